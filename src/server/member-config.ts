@@ -1,5 +1,6 @@
 /** The settings of a server as its member reads them: the same names, but parsed, judged as a whole, and without zeros that stand for a default. */
 
+import type { RevisionLimits } from "../core/follow/revision-request.ts";
 import { parseUrlsMap } from "../core/membership/member-urls.ts";
 import { LOOKS_MAX } from "../core/watch/watch-hub.ts";
 import type { MemoryLimits } from "../io/node/memory-usage.ts";
@@ -44,6 +45,7 @@ export interface MemberConfig
   readonly savedIndexDatabaseBytesMin: number;
   /** A start builds an index of more keys in bulk. A smaller one fits the processor's cache. */
   readonly bulkRestoreKeysMin: number;
+  readonly followLimits: RevisionLimits;
 }
 
 export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
@@ -56,6 +58,8 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
   if (!initialCluster.ok) throw new BootstrapError(`error setting up initial cluster: ${initialCluster.reason}`);
   const compaction = compactionPolicy(config.autoCompaction);
   if (!compaction.ok) throw new BootstrapError(compaction.reason);
+  const follow = followRefusal(config, initialCluster.members.size);
+  if (follow !== undefined) throw new BootstrapError(follow);
   const budget = { ...memoryBudget(limits.memoryBytes), ...heapBudget(limits) };
   return {
     ...config,
@@ -86,7 +90,26 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
     purgeMs: 30_000,
     savedIndexDatabaseBytesMin: 128 << 20,
     bulkRestoreKeysMin: 20_000,
+    // etcd 3.5 has read no WAL record above 10 MiB.
+    followLimits: { smallEventsMax: 128, requestBytesMax: Math.max(8 << 20, config.maxRequestBytes) },
   };
+}
+
+function followRefusal(config: ServerConfig, initialMembers: number): string | undefined {
+  if ((config.follow ?? []).length === 0) return undefined;
+  const others = {
+    "--join": (config.join ?? []).length > 0,
+    "--initial-cluster-state other than new": config.autoBootstrap === true || config.initialClusterState !== "new",
+    "--initial-cluster with other members": initialMembers > 1,
+    discovery: config.discoverySrv !== "" || config.discovery.endpoints.length > 0,
+    "--force-new-cluster": config.forceNewCluster,
+    "--auth-root-password-file": (config.authRootPasswordFile ?? "") !== "",
+  };
+  const [flag] = Object.entries(others).find(([, isSet]) => isSet) ?? [];
+  return (
+    flag &&
+    `--follow cannot be combined with ${flag}: a follower is a cluster of one, with the data and users of its source`
+  );
 }
 
 /** Watchers hear of progress ten times a second at most, as in etcd. */

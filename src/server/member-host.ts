@@ -10,6 +10,7 @@ import type { Clock } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";
 import type { Tracer } from "../net/tracing/tracer.ts";
 import type { MemberDamage } from "./damage/member-damage.ts";
+import type { Following } from "./follow/following.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberState } from "./member-state.ts";
 import type { MemberMetrics } from "./monitoring/member-metrics.ts";
@@ -60,6 +61,8 @@ export interface MemberHost {
   readonly quotaAlarm: { claim(): Promise<void> } | undefined;
   /** Why it takes no writes, while its files are not in their place. */
   readonly misplacement: EtcdError | undefined;
+  /** With --follow, until it is promoted. */
+  readonly follower: Following | undefined;
   linearizableRead(): Promise<void>;
   transferLeader(target: bigint): void;
   reportUnreachable(id: bigint): void;

@@ -35,6 +35,7 @@ import { failedReadJob } from "./damage/failed-read-job.ts";
 import { MemberDamage } from "./damage/member-damage.ts";
 import { scrubberJob } from "./damage/scrubber.ts";
 import { VoterDisks } from "./damage/voter-disks.ts";
+import type { Following } from "./follow/following.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberHost } from "./member-host.ts";
 import type { MemberParts } from "./member-parts.ts";
@@ -98,6 +99,8 @@ export class Member implements MemberHost {
   /** Its owner starts it again after a {@link SnapshotRestart}. */
   mayRestart: boolean;
   quotaAlarm: MemberHost["quotaAlarm"];
+  /** With --follow, from before the start until a promotion. */
+  follower: Following | undefined;
   readonly #ready: Settlement<void>;
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;
@@ -137,6 +140,7 @@ export class Member implements MemberHost {
     this.isRemoved = false;
     this.mayRestart = false;
     this.quotaAlarm = undefined;
+    this.follower = undefined;
     this.#ready = settlement();
     this.#published = false;
     this.#stopping = false;
@@ -359,10 +363,17 @@ export class Member implements MemberHost {
     if (resumedCompaction !== undefined) this.#effects.compactionAccepted(resumedCompaction);
     this.upkeep.start();
     this.raft.start();
-    void publish(this).then((isPublished) => {
+    // Clients, the backup and maintenance all wait for the publication, and must not see a follower without its copy.
+    void (this.follower?.copied.then(() => publish(this)) ?? publish(this)).then((isPublished) => {
       this.#published = isPublished;
       if (isPublished) this.#ready.resolve();
     });
+  }
+
+  /** A follower takes writes from now on, and its leases get their whole time. */
+  endFollowing(): void {
+    this.follower = undefined;
+    if (this.isLeader) this.#effects.promoteLessor();
   }
 
   /** Stops: nothing is acknowledged any more; what was is durable. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryDisk } from "../../test/support/memory-disk.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
-import type { MarkerValues } from "../core/start/markers.ts";
+import { type MarkerValues, NO_SOURCE } from "../core/start/markers.ts";
 import { markerPath, overwriteWalMark, readMarker, writeMarker } from "./marker-file.ts";
 
 const VALUES: MarkerValues = {
@@ -18,6 +18,7 @@ const VALUES: MarkerValues = {
     wasRemoved: false,
   },
   incarnation: { incarnation: "pod", clusterId: 1n, memberId: 2n, isRemoved: false },
+  follow: { ...NO_SOURCE, phase: "stopped", reason: "r", sourceId: 0xabn, term: 2, surplus: -7, authRevision: 3 },
   repairs: { repairs: [{ timeMs: 5, method: "peer" }] },
   quotaAlarm: 0xabn,
   quotaBlame: '{"a":1}',
@@ -30,6 +31,8 @@ const RELEASED: Record<keyof MarkerValues, string> = {
   bootstrap: '{"proposal":{"token":"t","restorePoint":""},"hasRun":false}',
   rejoin: '{"clusterId":"1","peerUrls":["u"],"formerIds":["2"],"unalarmedIds":[],"asideNumber":1,"isMoving":true}',
   incarnation: '{"incarnation":"pod","clusterId":"1","memberId":"2","isRemoved":false}',
+  // Newer than that release.
+  follow: '{"phase":"stopped","reason":"r","sourceId":"ab","term":2,"surplus":-7,"authRevision":3}',
   repairs: '{"repairs":[{"timeMs":5,"method":"peer"}],"replayTo":0}',
   quotaAlarm: "ab",
   quotaBlame: '{"a":1}',

@@ -32,7 +32,7 @@ const NOT_COMMANDS: readonly string[] = [
 /** Commands that change nothing, unless they have --yes. */
 const READING = new RegExp(
   `^(${[
-    "etcdctl (get|watch|doctor|du|top|diff|history|export|console|options|completion|undelete|revert|import)",
+    "etcdctl (get|watch|doctor|follow status|du|top|diff|history|export|console|options|completion|undelete|revert|import)",
     "etcdctl (endpoint \\w+|auth status|(alarm|member|user|role|lease) list|(user|role) get|lease timetolive)",
     "etcdutl (recover|verify|hashkv|snapshot status|backup (list|verify|prune))",
     "kubectl (get|describe)",

@@ -136,7 +136,8 @@ export interface StartOptions {
 }
 
 const unreachable = (): Promise<never> => Promise.reject(new Error("connection refused"));
-const NOBODY: Pick<RepairEnvironment, "admin" | "peers" | "hashKv" | "withPeerDatabase" | "archive" | "backup"> = {
+type Ways = "admin" | "peers" | "hashKv" | "withPeerDatabase" | "archive" | "backup" | "sourceDialer";
+const NOBODY: Pick<RepairEnvironment, Ways> = {
   admin: {
     list: unreachable,
     addLearner: unreachable,
@@ -153,6 +154,7 @@ const NOBODY: Pick<RepairEnvironment, "admin" | "peers" | "hashKv" | "withPeerDa
   withPeerDatabase: unreachable,
   archive: undefined,
   backup: undefined,
+  sourceDialer: { dial: unreachable, password: () => "" },
 };
 
 export class SimulatedNode {

@@ -25,8 +25,8 @@ export interface RestoreOrigin {
 }
 
 export type Origin =
-  /** A new cluster, or one that was restored from a snapshot file. */
-  | { readonly kind: "empty" | "snapshot" }
+  /** A new cluster, one that was restored from a snapshot file, or a follower's first copy of its source. */
+  | { readonly kind: "empty" | "snapshot" | "copy" }
   | RestoreOrigin
   /** The member has found its own log in this history. */
   | { readonly kind: "history"; readonly history: string };
@@ -52,7 +52,7 @@ export function parseOrigin(text: string | undefined): Origin | undefined {
 /** May throw for a value of another shape. */
 function isWellFormed(origin: Origin): boolean {
   if (origin.kind === "history") return typeof origin.history === "string";
-  if (origin.kind !== "restore") return origin.kind === "empty" || origin.kind === "snapshot";
+  if (origin.kind !== "restore") return ["empty", "snapshot", "copy"].includes(origin.kind);
   const points = [origin.parent, ...origin.sightings.map(({ end }) => end)];
   return points.every(({ index, revision }) => Number.isSafeInteger(index) && Number.isSafeInteger(revision));
 }

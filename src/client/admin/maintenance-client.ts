@@ -1,5 +1,14 @@
 /** Looking after members: status, hash, snapshot, defragmentation, alarms, leader, downgrade (clientv3 Maintenance). */
-import { utf8Text } from "../../base/bytes.ts";
+
+import { utf8, utf8Text } from "../../base/bytes.ts";
+import {
+  FOLLOW_PROMOTE,
+  FOLLOW_RESET,
+  FOLLOW_STATUS,
+  type FollowStatus,
+  type Promotion,
+  type PromotionRefusal,
+} from "../../proto/follow-methods.ts";
 import {
   AlarmAction,
   type AlarmMember,
@@ -49,6 +58,29 @@ export class MaintenanceClient {
    */
   async resourceMetrics(options: MemberOptions = {}): Promise<string> {
     return utf8Text((await this.#caller.unary(RESOURCE_METRICS, {}, "read", options, this.#pin(options))).blob);
+  }
+
+  /**
+   * Null for an etcd-ts member without --follow. etcd and earlier releases reject with Unimplemented.
+   * @internal
+   */
+  async followStatus(options: MemberOptions = {}): Promise<FollowStatus | null> {
+    return JSON.parse(
+      utf8Text((await this.#caller.unary(FOLLOW_STATUS, {}, "read", options, this.#pin(options))).blob),
+    );
+  }
+
+  /** @internal */
+  async followPromote(options: MemberOptions & { readonly force: boolean }): Promise<Promotion | PromotionRefusal> {
+    const request = { blob: utf8(JSON.stringify({ force: options.force })) };
+    return JSON.parse(
+      utf8Text((await this.#caller.unary(FOLLOW_PROMOTE, request, "write", options, this.#pin(options))).blob),
+    );
+  }
+
+  /** @internal */
+  async followReset(options: MemberOptions = {}): Promise<void> {
+    await this.#caller.unary(FOLLOW_RESET, {}, "write", options, this.#pin(options));
   }
 
   /** `revision` 0 or absent: the newest. */

@@ -326,14 +326,15 @@ export class Store {
 
   /**
    * Starts hashing the state at a revision (0: the newest). Run its steps on a reader pinned after this call, then `close` it.
-   * Throws Compacted or FutureRev. Look into `hashes` first: hashes of compacted revisions are kept there.
+   * Throws Compacted or FutureRev. Look into `hashes` first: hashes of compacted revisions are kept there. With a later `compactRevision` than its own,
+   * which the caller must hold, it gives the hash of a store that has compacted there.
    */
-  startHash(revision: number): HashJob {
+  startHash(revision: number, compactRevision: number = this.#compactRevision): HashJob {
     if (revision > 0 && revision < this.#compactRevision) throw etcdError("Compacted");
     if (revision > 0 && revision > this.#revision) throw etcdError("FutureRev");
     return new HashJob(this, this.#crc32c, {
       revision: revision === 0 ? this.#revision : revision,
-      compactRevision: this.#compactRevision,
+      compactRevision,
     });
   }
 }

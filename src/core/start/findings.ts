@@ -25,8 +25,11 @@ export const FINDINGS = {
    * - `unfinished`: a power loss has torn it during the first start.
    */
   database: ["intact", "missing", "damaged", "unfinished", "unsupported"],
-  /** `restored`: never started since a restore. `earlier`: from before an earlier start of the only voter. */
-  origin: ["own", "restored", "earlier", "foreign"],
+  /**
+   * - `restored`: never started since a restore. `earlier`: from before an earlier start of the only voter.
+   * - `unflagged`: a follower's copy, without --follow. `uncopied`: no copy, with --follow. `discarded`: a copy that was given up.
+   */
+  origin: ["own", "restored", "earlier", "foreign", "unflagged", "uncopied", "discarded"],
   /** `readmitted`: removed, under another --join-incarnation. */
   standing: ["member", "alone", "removed", "readmitted"],
 } as const;
@@ -51,6 +54,7 @@ export interface Settings {
   readonly replaces: boolean;
   readonly listsOnlyItself: boolean;
   readonly hasBackup: boolean;
+  readonly follows?: boolean;
   /** Undefined if a change of --join-incarnation readmits nobody. */
   readonly incarnation: string | undefined;
 }
@@ -81,7 +85,7 @@ export function assess(facts: Facts, settings: Settings, observed: Observed = {}
   const mark = ownMark(facts);
   const [log, logText] = judgeLog(facts, settings, observed, mark);
   const [database, databaseText] = judgeDatabase(facts, observed);
-  const origin = originOf(facts, settings);
+  const origin = followingOf(facts, settings) ?? originOf(facts, settings);
   const databaseProblem = origin === "foreign" ? foreignText(facts) : databaseText;
   const isLogFirst = log !== "doubtful" && logText !== undefined;
   // Without a WAL, what is left to say is about the database.
@@ -228,6 +232,18 @@ function judgeDatabase({ dirs, log, database }: Facts, { damage }: Observed): [F
       : `${database.metaProblem}, and the other one names an older transaction`;
   const file = `database file (${dirs.db} index ${database.index})`;
   return ["damaged", `${file} does not match with snapshot (index ${log.snapshot.index}): ${cause}`];
+}
+
+/** Undefined if the files and --follow agree. A damaged marker counts as a follower's, unless others have joined. */
+function followingOf(
+  { markers: { follow }, log, database }: Facts,
+  { follows }: Settings,
+): Findings["origin"] | undefined {
+  if (follow.value?.phase === "promoted") return undefined;
+  const isCopy = follow.state !== "absent" && database.members.length <= 1;
+  if (follows !== true) return isCopy ? "unflagged" : undefined;
+  if (isCopy) return follow.value?.phase === "discarded" ? "discarded" : undefined;
+  return log.state === "absent" && database.index === 0 ? undefined : "uncopied";
 }
 
 function originOf(facts: Facts, { hasBackup }: Settings): Findings["origin"] {

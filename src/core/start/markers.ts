@@ -61,11 +61,42 @@ export interface IncarnationRecord {
   readonly isRemoved: boolean;
 }
 
+/** The data is a copy of another cluster (`server/follow`), or was one. */
+export interface FollowRecord {
+  /** `stopped`: the source conflicts with the copy. `discarded`: the operator has then given the copy up. */
+  readonly phase: (typeof FOLLOW_PHASES)[number];
+  readonly reason: string;
+  /** The source's cluster ID; 0 if unknown. */
+  readonly sourceId: bigint;
+  /** Lower bounds for as long as the source keeps its log: see `core/follow/source-evidence.ts`. */
+  readonly term: number;
+  readonly surplus: number;
+  /** Of the source's users, when they were last copied. */
+  readonly authRevision: number;
+  /** For the status after a restart: the source's last revision, and the Unix time at which the copy was last current. */
+  readonly sourceRevision: number;
+  readonly currentMs: number;
+}
+
+const FOLLOW_PHASES = ["following", "stopped", "discarded", "promoted"] as const;
+
+export const NO_SOURCE: FollowRecord = {
+  phase: "following",
+  reason: "",
+  sourceId: 0n,
+  term: 0,
+  surplus: 0,
+  authRevision: 0,
+  sourceRevision: 0,
+  currentMs: 0,
+};
+
 export interface MarkerValues {
   readonly walMark: WalMark;
   readonly bootstrap: BootstrapRecord;
   readonly rejoin: RejoinRecord;
   readonly incarnation: IncarnationRecord;
+  readonly follow: FollowRecord;
   /** The file outlives the member's ID. */
   readonly repairs: { readonly repairs: readonly Repair[] };
   /** The member whose quota, not an operator, raised NOSPACE. */
@@ -118,6 +149,13 @@ export const MARKERS: { readonly [Name in keyof MarkerValues]: Format<MarkerValu
     const [clusterId, memberId] = [idOf(fields.clusterId), idOf(fields.memberId)];
     if (typeof fields.incarnation !== "string" || clusterId === undefined || memberId === undefined) return undefined;
     return { incarnation: fields.incarnation, clusterId, memberId, isRemoved: fields.isRemoved === true };
+  }),
+  follow: json("member/follow.json", (fields): FollowRecord | undefined => {
+    const [phase, sourceId] = [FOLLOW_PHASES.find((each) => each === fields.phase), idOf(fields.sourceId)];
+    if (phase === undefined || sourceId === undefined || typeof fields.reason !== "string") return undefined;
+    const names = ["term", "surplus", "authRevision", "sourceRevision", "currentMs"] as const;
+    const numbers = Object.fromEntries(names.map((name) => [name, Number(fields[name] ?? 0)]));
+    return { ...NO_SOURCE, ...numbers, phase, sourceId, reason: fields.reason };
   }),
   repairs: json(`${SET_ASIDE_FOLDER}/repairs.json`, (fields): MarkerValues["repairs"] => ({
     repairs: itemsOf(fields.repairs).flatMap((item) =>

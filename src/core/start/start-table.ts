@@ -8,8 +8,8 @@ import { AssertionError, assert } from "../../base/assert.ts";
 import type { Findings } from "./findings.ts";
 
 export const FLAGS = {
-  /** `search`: --join or `auto`. `lone`: `new`, and --initial-cluster lists only this member. */
-  state: ["new", "lone", "existing", "search"],
+  /** `search`: --join or `auto`. `lone`: `new`, and --initial-cluster lists only this member. `follow`: --follow. */
+  state: ["new", "lone", "existing", "search", "follow"],
   /** --force-new-cluster */
   force: [false, true],
   /** --auto-maintenance. `spent`: the day's repairs are used up. */
@@ -66,7 +66,8 @@ export type Change =
   | "distrust"
   | "repair"
   | "rejoin"
-  | "abandon";
+  | "abandon"
+  | "reset";
 
 export type Decision =
   | { readonly action: Launch | Change | "refuse"; readonly reason: string }
@@ -86,6 +87,9 @@ export const ROWS: readonly Row[] = [
   [{ pending: "move" }, "resume", "setting the data aside was interrupted"],
   [{ pending: "own-restore", state: "search" }, "discard", "its own restore was interrupted, and it has never run"],
   [{ pending: ["own-restore", "restore"] }, "refuse", "a restore has failed here, or still runs"],
+  [{ origin: "unflagged" }, "refuse", "it is a follower's copy, and --follow is not set"],
+  [{ origin: "uncopied" }, "refuse", "--follow is set, and the data is no follower's copy"],
+  [{ origin: "discarded" }, "reset", "the operator has given this follower's copy up"],
   [{ standing: "readmitted" }, "rejoin", "its cluster has removed it, and --join-incarnation has changed"],
   [{ log: "misplaced" }, "refuse", "--wal-dir does not hold the log of this database"],
   [{ database: "unsupported" }, "refuse", "this release cannot open the database"],

@@ -86,12 +86,12 @@ export class MemberEffects implements ApplyEffects {
   firstCommitInTerm(term: number): void {
     const { clock, isLeader, node, reads } = this.#member;
     // DIVERGES: etcd takes the first entry of an earlier leader for its own, and renews leases whose expiry is further on in the log.
-    if (isLeader && term === node.basicStatus().hardState.term) this.#promote();
+    if (isLeader && term === node.basicStatus().hardState.term) this.promoteLessor();
     reads.firstCommitInTerm();
     clock.nextTurn(() => this.#versions.monitor());
   }
 
-  #promote(): void {
+  promoteLessor(): void {
     const { clock, config, state } = this.#member;
     const { lessor } = state;
     lessor.promote(config.electionTicks * config.heartbeatIntervalMs, clock.now(), config.keysPerStep * LEASES_PER_KEY);

@@ -153,7 +153,7 @@ export class ContinuousBackup implements Job {
     const isBehind = (): boolean => tracker.tip !== undefined && tracker.tip.index < log.lastIndex;
     if (tracker.tip?.isRestorable === true) this.#bases.cancel("the member stops");
     await this.#step?.ended;
-    if (isBehind())
+    if (isBehind() && !this.#holdsStaleCopy)
       await failures.attempt("ship the log", async () => {
         await this.#poll();
         if (!isBehind() || !(this.isShipping || (await tracker.compare(tracker.knownTip)) === "same")) return;
@@ -179,6 +179,7 @@ export class ContinuousBackup implements Job {
     const succeeded = await failures.attempt("ship the log", async () => {
       await this.#lineage.origin();
       if (isPollDue(this.#state, this.#view())) await this.#poll();
+      if (this.#holdsStaleCopy) return;
       await this.#recipients.check(this.#tracker.tip);
       const step = shippingStep(this.#state, this.#view());
       if (step.kind === "takeOver") await this.#takeOver(step.mayLeaveGap);
@@ -188,6 +189,16 @@ export class ContinuousBackup implements Job {
     if (!succeeded) this.#record({ kind: "failed" });
     this.#noteRestorable();
     this.#step = undefined;
+  }
+
+  /**
+   * A follower that is cut off from its source has shipped all its revisions. Any further object would claim that the
+   * source was unchanged until now, and retention would in time remove the last good history.
+   */
+  get #holdsStaleCopy(): boolean {
+    const { follower, state } = this.#parts.member;
+    const { tip } = this.#tracker;
+    return follower?.isCurrent === false && tip?.isRestorable === true && tip.revision >= state.store.revision;
   }
 
   #view(): ShippingView {

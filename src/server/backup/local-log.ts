@@ -67,9 +67,10 @@ export class LocalLog {
     for (const entry of entries) this.#queue.add(entry);
     const { index } = entries.at(-1)!;
     if (index <= this.lastIndex) return;
-    const { isPublished, isLeader, committedIndex, clock } = this.#member;
+    const { isPublished, isLeader, committedIndex, clock, follower } = this.#member;
     const hasNewLeader = !isLeader && clock.now() - this.#leaderChangeMs < CATCH_UP_MS;
-    this.#mark(index, !isPublished || hasNewLeader || committedIndex - index > CATCH_UP_ENTRIES);
+    const isBehind = committedIndex - index > CATCH_UP_ENTRIES || follower?.isCurrent === false;
+    this.#mark(index, !isPublished || hasNewLeader || isBehind);
   }
 
   #mark(index: number, isLate: boolean): void {

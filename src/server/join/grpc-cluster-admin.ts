@@ -1,8 +1,10 @@
 /** Membership requests over gRPC, with the --join-* credentials. They are rare, so each has its own connection. */
+
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { createMember } from "../../core/membership/member.ts";
 import type { Clock } from "../../io/clock.ts";
 import { readPasswordFile } from "../../io/node/password-file.ts";
+import type { Hop } from "../../net/transport/client/connection-advice.ts";
 import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
@@ -51,8 +53,8 @@ export async function withJoinChannel<T>(
   options: { config: MemberConfig; clock: Clock; secondOpinions?: SecondOpinionPolicy | undefined },
   use: (channel: GrpcChannel) => Promise<T>,
 ): Promise<T> {
-  const { config, clock, secondOpinions } = options;
-  const channel = await dial(endpoint, config, clock, secondOpinions);
+  const { config } = options;
+  const channel = await dialWithJoinTls(endpoint, options, { verb: "join" });
   try {
     if (config.joinUser !== "") {
       const user = { name: config.joinUser, password: readPassword(config.joinPasswordFile) };
@@ -68,11 +70,10 @@ export async function withJoinChannel<T>(
   }
 }
 
-function dial(
+export function dialWithJoinTls(
   endpoint: string,
-  config: MemberConfig,
-  clock: Clock,
-  secondOpinions?: SecondOpinionPolicy,
+  { config, clock, secondOpinions }: Parameters<typeof withJoinChannel>[1],
+  { verb, ...advice }: { readonly verb: string; readonly hop?: Hop },
 ): Promise<GrpcChannel> {
   const { target, tls } = endpointAddress(endpoint.trim(), 2379);
   if (target === undefined) throw new Error("not a host and a port");
@@ -83,7 +84,8 @@ function dial(
       isPreferred: false,
       flags: { ...joinTlsFiles(config), insecureSkipVerify: config.joinInsecureSkipTlsVerify },
       secondOpinions,
-      refusal: (reason) => `cannot join: ${reason}`,
+      refusal: (reason) => `cannot ${verb}: ${reason}`,
+      ...advice,
     },
   );
 }

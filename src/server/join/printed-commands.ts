@@ -28,3 +28,11 @@ export function etcdctlWords(
   if (needsLogin) flags.push(`--user=${config.joinUser || "root"}`);
   return ["etcdctl", ...flags];
 }
+
+/** As {@link etcdctlWords}, for this member itself. The --join-* files are another cluster's if it has a CA of its own. */
+export function ownEtcdctlWords(config: MemberConfig, { needsLogin }: { readonly needsLogin: boolean }): string[] {
+  const { trustedCaFile } = config.clientTls;
+  const isOtherCa = trustedCaFile !== "" && config.joinCacert !== "" && config.joinCacert !== trustedCaFile;
+  const own = isOtherCa ? { ...config, joinCacert: "", joinCert: "", joinKey: "" } : config;
+  return etcdctlWords(own, { endpoint: config.advertiseClientUrls[0]!.text, needsLogin });
+}

@@ -9,6 +9,7 @@ import { auditFamilies } from "../audit/audit-families.ts";
 import { backupFamilies } from "../backup/backup-families.ts";
 import type { FeatureName } from "../config.ts";
 import { damageFamilies } from "../damage/disk-metrics.ts";
+import { followFamilies } from "../follow/follow-families.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { RunningMember } from "../running-member.ts";
 import { maintenanceFamilies } from "./maintenance-metrics.ts";
@@ -42,6 +43,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   resourceFamilies(families, running.member);
   auditFamilies(families, running.audit);
   backupFamilies(families, running.backup);
+  followFamilies(families, running.member);
   v2Families(families);
   grpcFamilies(families, sources.transport);
   peerFamilies(families, running.member, sources.peers);

@@ -5,6 +5,7 @@ import { AUTH_OPTIONS } from "./auth.ts";
 import { BACKUP_OPTIONS } from "./backup.ts";
 import { CERTIFICATE_OPTIONS } from "./certificates.ts";
 import { DISK_OPTIONS } from "./disk.ts";
+import { FOLLOW_OPTIONS } from "./follow.ts";
 import type { Options, SettingsOf } from "./option.ts";
 import { QUOTA_OPTIONS } from "./quota.ts";
 import { REPAIR_OPTIONS } from "./repair.ts";
@@ -14,6 +15,7 @@ export const OWN_GROUPS: Readonly<Record<string, Options>> = {
   "Audit log": AUDIT_OPTIONS,
   "Required authentication": AUTH_OPTIONS,
   "Continuous backup": BACKUP_OPTIONS,
+  "Following another cluster": FOLLOW_OPTIONS,
   "Certificate verification": CERTIFICATE_OPTIONS,
   "Damage detection": DISK_OPTIONS,
   "Self-repair": REPAIR_OPTIONS,
@@ -27,6 +29,7 @@ export type OwnSettings = SettingsOf<
     typeof BACKUP_OPTIONS &
     typeof CERTIFICATE_OPTIONS &
     typeof DISK_OPTIONS &
+    typeof FOLLOW_OPTIONS &
     typeof REPAIR_OPTIONS &
     typeof QUOTA_OPTIONS
 >;

@@ -98,7 +98,7 @@ export class MemberRaft {
       windowLimits: config,
       priorityRequests: config.features.PriorityRequest,
       applyLag: () => this.log.committedIndex - appliedIndex(),
-      refusal: () => member.misplacement,
+      refusal: (field) => member.follower?.refuse(field) ?? member.misplacement,
     });
     this.#soleVoter = new SoleVoter({ memberId, driver, logger });
     this.#electionTicks = electionTicksOf(member, driver);

@@ -6,6 +6,7 @@ import { type EtcdError, etcdError, textError } from "../../base/errors/etcd-err
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { encodeRaftRequest, RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
+import type { LogRequest } from "../../core/follow/revision-request.ts";
 import { inOnePiece } from "../../core/kv/encoded-pieces.ts";
 import type { ConfChange } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -33,8 +34,8 @@ export class Proposer {
   readonly #priorityRequests: boolean;
   /** How many committed entries are not applied yet. */
   readonly #applyLag: () => number;
-  /** Why the member takes no writes at all for now. */
-  readonly #refusal: () => EtcdError | undefined;
+  /** Why the member takes no such request for now; field 0 is a change of the membership. */
+  readonly #refusal: (field: number) => EtcdError | undefined;
   readonly #windowBytes: number;
   readonly #mediumWrites: ProposalWindow;
   readonly #largeWrites: ProposalWindow;
@@ -50,7 +51,7 @@ export class Proposer {
     windowLimits: WindowLimits;
     priorityRequests: boolean;
     applyLag: () => number;
-    refusal: () => EtcdError | undefined;
+    refusal: (field: number) => EtcdError | undefined;
   }) {
     this.#driver = options.driver;
     this.#pending = options.pending;
@@ -81,7 +82,7 @@ export class Proposer {
    * allocated with headroom (`base/memory/headroom.ts`): then it becomes the log entry in place, and must not be changed. `waiting` is settled once, maybe in this turn with a refusal.
    */
   propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: PendingRequest): void {
-    const refusal = this.#refusal() ?? this.#lagRefusal(field);
+    const refusal = this.#refusal(field) ?? this.#lagRefusal(field);
     if (refusal !== undefined) {
       waiting.settle(undefined, refusal);
       return;
@@ -140,9 +141,32 @@ export class Proposer {
     });
   }
 
+  /**
+   * For a follower's copy, past all limits and refusals. The requests enter the log together and in order, or not at all.
+   * Rejects with the first error, once all have ended.
+   */
+  requestAll(requests: readonly LogRequest[], identity: AuthInfo | undefined): Promise<void> {
+    const nowMs = this.#clock.now();
+    return new Promise((resolve, reject) => {
+      let left = requests.length;
+      let failure: EtcdError | undefined;
+      const settle = (_response: unknown, error: EtcdError | undefined): void => {
+        failure ??= error;
+        if (--left > 0) return;
+        if (failure === undefined) resolve();
+        else reject(failure);
+      };
+      for (const { field, bytes } of requests) {
+        const suffix = this.#ids.next();
+        this.#pending.add(suffix, nowMs, { settle }, field);
+        this.#driver.propose(encodeRaftRequest(field, bytes, this.#ids.id(suffix), identity), suffix);
+      }
+    });
+  }
+
   /** Proposes a change of the membership; resolves once raft knows that it is applied. Rejects with EtcdError. */
   changeMembership(change: Omit<ConfChange, "id">, call?: AskingCall): Promise<void> {
-    const refusal = this.#refusal();
+    const refusal = this.#refusal(0);
     if (refusal !== undefined) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {
       const suffix = this.#ids.next();

@@ -9,6 +9,7 @@ import { PeerRequests } from "../../net/peer/peer-requests.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
+import { nodeSourceDialer } from "../follow/node-dialer.ts";
 import { grpcClusterAdmin } from "../join/grpc-cluster-admin.ts";
 import { httpJoinPeers } from "../join/http-join-peers.ts";
 import { workerArchive, workerSnapshot } from "../join/worker-archive.ts";
@@ -46,6 +47,7 @@ export function nodeRepairEnvironment(
     snapshot: config.initialClusterFromSnapshot === "" ? undefined : workerSnapshot(config, outside),
     removeTree: (path) => rm(path, { recursive: true, force: true }),
     closed,
+    sourceDialer: nodeSourceDialer(config, outside),
     backup: config.backupUrl === "" ? undefined : workerRepairArchive(config, clock, closed),
     async hashKv(peerUrls, clusterId, revision) {
       const dialer = peerDialer(config, { ...outside, logger: SILENT_LOGGER }, tls.dialPeers);

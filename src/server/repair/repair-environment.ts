@@ -1,8 +1,10 @@
 /** Everything outside its process that a repair uses. Real: `node-repair.ts`. Simulated: `test/sim/repair`. */
+
 import type { ArchivedDatabase, ArchiveQuery } from "../../backup/repair/archived-database.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { Owner } from "../../core/start/facts.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
+import type { SourceDialer } from "../follow/source-link.ts";
 import type { JoinEnvironment } from "../join/join-environment.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 
@@ -34,6 +36,8 @@ export interface RepairEnvironment extends JoinEnvironment {
   withPeerDatabase<T>(source: DatabaseSource, owner: Owner, use: (database: PeerDatabase) => Promise<T>): Promise<T>;
   /** Undefined without --backup-url. */
   readonly backup: RepairArchive | undefined;
+  /** For the URLs of --follow. */
+  readonly sourceDialer: SourceDialer;
 }
 
 /** The evidence allows no repair, or no repair from this source. */

@@ -11,6 +11,8 @@ import type { Member } from "../member.ts";
 
 /** Election timeouts without a leader after which streams that insist on one are ended. */
 const NO_LEADER_TIMEOUTS = 3;
+/** The one write that is no proposal. */
+const KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";
 
 export class GateServer implements CallGate {
   readonly admission: CallAdmission;
@@ -30,7 +32,8 @@ export class GateServer implements CallGate {
     this.admission = new CallAdmission({
       hasLeader: () => member.leader !== NONE && this.#stuckTimeouts < NO_LEADER_TIMEOUTS,
       isLearner: () => member.state.cluster.isLocalMemberLearner,
-      refusal: (method) => refuseOnDamage(member, method),
+      refusal: (method) =>
+        (method === KEEP_ALIVE ? member.follower?.refusal : undefined) ?? refuseOnDamage(member, method),
     });
     // A watch that has nowhere else to go is not interrupted.
     const failRefusedStreams = (): void => {

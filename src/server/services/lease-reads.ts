@@ -78,7 +78,7 @@ export class LeaseReads {
     if (lease === undefined) throw etcdError("LeaseNotFound");
     return {
       id: request.id,
-      ttl: lease.remainingSeconds(member.clock.now()),
+      ttl: member.follower === undefined ? lease.remainingSeconds(member.clock.now()) : lease.ttlSeconds,
       grantedTTL: lease.ttlSeconds,
       keys:
         request.keys && lease.keys !== undefined

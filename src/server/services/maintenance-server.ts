@@ -11,7 +11,7 @@ import { minorVersionText, versionText } from "../../base/text/semver.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
-import type { KeyValueHash } from "../../core/mvcc/hash.ts";
+import type { HashJob, KeyValueHash } from "../../core/mvcc/hash.ts";
 import { NONE } from "../../core/raft/types.ts";
 import { parseDowngradeTarget, refuseDowngrade, refuseDowngradeCancel } from "../../core/version/downgrade.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
@@ -67,6 +67,8 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     if (member.misplacement !== undefined) errors.unshift(member.misplacement.message);
     for (const damage of [member.damage.wal, member.damage.database])
       if (damage !== undefined) errors.unshift(damageRefusal(damage).message);
+    const copy = member.follower?.status();
+    if (copy?.state === "stopped") errors.unshift(`etcdserver: this follower has stopped: ${copy.problem}`);
     if (member.leader === NONE) errors.unshift("etcdserver: no leader");
     return {
       version: SERVER_VERSION_TEXT,
@@ -128,7 +130,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const { store } = state;
     const known = revision > 0 ? store.hashes.get(revision) : undefined;
     const current = store.revision;
-    const found = known ?? (await this.#computeHash(revision));
+    const found = known ?? (await runHash(this.#member, store.startHash(revision)));
     metrics.hashRevSeconds.observe((clock.now() - startMs) / 1000);
     return {
       hash: found.hash,
@@ -137,23 +139,6 @@ export class MemberMaintenanceServer implements MaintenanceServer {
       revision: current,
       isAmbiguous: found.isAmbiguous === true,
     };
-  }
-
-  async #computeHash(revision: number): Promise<KeyValueHash> {
-    const { clock, state } = this.#member;
-    const job = state.store.startHash(revision);
-    try {
-      const reader = await state.backend.pin();
-      try {
-        while (!job.prepare(HASH_KEYS_PER_STEP)) await yieldTurn(clock);
-        await reader.scanSlices(Bucket.Key, EMPTY_BYTES, job.end, (key, value) => job.add(key, value));
-        return job.result;
-      } finally {
-        reader.release();
-      }
-    } finally {
-      job.close();
-    }
   }
 
   async snapshot(allocate?: (bytes: number) => Uint8Array): Promise<DatabaseSnapshot> {
@@ -248,6 +233,22 @@ export class MemberMaintenanceServer implements MaintenanceServer {
   #minorVersionText(): string {
     const version = this.#member.state.cluster.version;
     return version === undefined ? "" : minorVersionText(version);
+  }
+}
+
+/** Runs a hash of the member's store in slices, and closes it. */
+export async function runHash({ clock, state }: Member, job: HashJob): Promise<KeyValueHash> {
+  try {
+    const reader = await state.backend.pin();
+    try {
+      while (!job.prepare(HASH_KEYS_PER_STEP)) await yieldTurn(clock);
+      await reader.scanSlices(Bucket.Key, EMPTY_BYTES, job.end, (key, value) => job.add(key, value));
+      return job.result;
+    } finally {
+      reader.release();
+    }
+  } finally {
+    job.close();
   }
 }
 

@@ -1,4 +1,5 @@
 /** What answers the clients of a member: the gRPC services, their gate, and the checker of corruption. */
+
 import { authMethods } from "../../api/grpc/auth.ts";
 import { clusterMethods } from "../../api/grpc/cluster.ts";
 import { electionMethods } from "../../api/grpc/election.ts";
@@ -19,6 +20,7 @@ import { RESOURCE_METRICS } from "../../proto/resource-metrics-method.ts";
 import { Authenticator } from "../auth/authenticator.ts";
 import type { PasswordHasher } from "../auth/password-hasher.ts";
 import type { TokenProvider } from "../auth/token-provider.ts";
+import { followMethods } from "../follow/follow-service.ts";
 import type { Member } from "../member.ts";
 import { resourceMetricsForRoot } from "../monitoring/resource-families.ts";
 import type { PeerRequests } from "../peer-transport.ts";
@@ -98,6 +100,7 @@ export function memberServices(
       gate.requireAdmin(identity);
       return SnapshotResponse.create({ blob: utf8(resourceMetricsForRoot(member)) });
     }),
+    ...followMethods(gate, member),
     ...authMethods(gate, new MemberAuthServer(member, authenticator)),
     ...lockMethods(gate, local),
     ...electionMethods(gate, local),

@@ -40,10 +40,10 @@ export class ReceivedDatabases {
 
   /**
    * Keeps the database of the snapshot with this index, as {@link Snapshotter.saveDatabase}. Raft must be given the snapshot in the turn in which this
-   * resolves: later the file counts as one that raft did not want.
+   * resolves: later the file counts as one that raft did not want. `check` takes the place of the usual one, and may change the file.
    */
-  receive(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number> {
-    const receipt = this.#save(index, chunks);
+  receive(index: number, chunks: AsyncIterable<Uint8Array>, check?: (path: string) => Promise<void>): Promise<number> {
+    const receipt = this.#save(index, chunks, check ?? ((path) => this.#check(path)));
     const ended = (): void => void this.#receipts.delete(settled);
     const settled = receipt.then(ended, ended);
     this.#receipts.add(settled);
@@ -55,12 +55,16 @@ export class ReceivedDatabases {
     return this.#parts.snapshotter.releaseDatabases((found) => found === index);
   }
 
-  async #save(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number> {
+  async #save(
+    index: number,
+    chunks: AsyncIterable<Uint8Array>,
+    check: (path: string) => Promise<void>,
+  ): Promise<number> {
     const { snapshotter, wal, commitIndex, makeRoom } = this.#parts;
     // Such as that of a leader that was deposed while it sent it.
     await snapshotter.releaseDatabases((found) => found > commitIndex() && this.#receipts.size === 1);
     try {
-      return await snapshotter.saveDatabase(index, this.#behindTheLog(chunks), (path) => this.#check(path));
+      return await snapshotter.saveDatabase(index, this.#behindTheLog(chunks), check);
     } catch (error) {
       // For the leader's next attempt.
       if (isOutOfSpace(error) || wal.waitsForRoom) await makeRoom();

@@ -3,8 +3,9 @@
  * index and starts the member again in the same process, and that start adopts the database (ADR 0063).
  */
 export class SnapshotRestart extends Error {
-  constructor() {
-    super("the member restarts to install a snapshot, since its memory may not hold two key indexes");
+  /** A follower that gives up its copy restarts in the same way, with another message. */
+  constructor(message = "the member restarts to install a snapshot, since its memory may not hold two key indexes") {
+    super(message);
     this.name = "SnapshotRestart";
   }
 }

@@ -80,6 +80,12 @@ export async function change(
       logger.warn(message, { reason: found.logProblem, path });
       return repaired("restore");
     }
+    case "reset": {
+      const path = await setDataAside(environment, identity, []);
+      await removeMarker(environment, "rejoin");
+      logger.warn("set this follower's copy aside", { path });
+      return { memory: {} };
+    }
     default:
       return unreachable(action);
   }

@@ -1,16 +1,19 @@
 /** Turns a decision to run the member into the arguments of `runMember()`, and the jobs that its start leaves it. */
+
 import { assert } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import type { BootstrapProposal } from "../../core/membership/bootstrap-step.ts";
 import type { Repair } from "../../core/repair/repair-plan.ts";
 import { isFaulty, type Markers } from "../../core/start/facts.ts";
-import type { MarkerValues } from "../../core/start/markers.ts";
+import type { FollowRecord, MarkerValues } from "../../core/start/markers.ts";
 import type { Launch } from "../../core/start/start-table.ts";
 import { passFileError } from "../../io/discard.ts";
 import { DISPLACED_SUFFIX } from "../../io/file-system.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { markerPath, readMarker, removeMarker, writeMarker } from "../../storage/marker-file.ts";
 import type { StoredData } from "../bootstrap/bootstrap.ts";
+import { prepareFollowing } from "../follow/follow-start.ts";
+import { Follower } from "../follow/follower.ts";
 import { markSnapshotUsed } from "../join/first-state.ts";
 import { formerAlarmsJob } from "../join/former-alarms.ts";
 import { mayReplace } from "../join/join-environment.ts";
@@ -66,8 +69,11 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry): Promise<Laun
         } as const);
   const joined = search?.kind === "joined" ? search.cluster : undefined;
   const hasMark = markers.walMark.state !== "absent";
+  const follow = await prepareFollowing(inquiry.round, stored === undefined);
+  // With default flags it would have the cluster ID of its source, or of the copy that it has given up.
+  const identity = follow && { initialClusterToken: `follower-${environment.random.integer(2 ** 32)}` };
   return {
-    config: searches(config) ? { ...config, ...state } : config,
+    config: searches(config) ? { ...config, ...state } : { ...config, ...identity },
     network: (usual) => ({
       ...usual,
       // The search has made the checks of a first start.
@@ -82,7 +88,7 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry): Promise<Laun
     }),
     stored,
     repairs: markers.repairs.value?.repairs ?? [],
-    attach: attachment(environment, { markers, proposal, actions }),
+    attach: attachment(environment, { markers, proposal, actions, follow }),
   };
 }
 
@@ -116,13 +122,19 @@ interface Outcome {
   readonly markers: Markers;
   readonly proposal: BootstrapProposal | undefined;
   readonly actions: readonly MaintenanceAction[];
+  readonly follow: FollowRecord | undefined;
 }
 
-function attachment(environment: RepairEnvironment, { markers, proposal, actions }: Outcome): LaunchPlan["attach"] {
+function attachment(
+  environment: RepairEnvironment,
+  { markers, proposal, actions, follow }: Outcome,
+): LaunchPlan["attach"] {
   const { config, admin } = environment;
   return async ({ member, corruption }) => {
+    const follower = follow && new Follower(environment, member, follow);
+    member.follower = follower;
     await dropFaultyMarkers(environment, markers);
-    member.upkeep.add(rejoinCheck(member, config, searches(config) ? admin : undefined));
+    member.upkeep.add(follower, rejoinCheck(member, config, searches(config) ? admin : undefined));
     if (!searches(config)) return { ready: member.ready };
     for (const action of actions) member.metrics.maintenance.count(action);
     // A learner would fail the requests of clients.
@@ -145,12 +157,12 @@ function attachment(environment: RepairEnvironment, { markers, proposal, actions
   };
 }
 
-/** The decision has counted them. The mark and the incarnation are written again, and the origin stays as a trace. */
+/** The decision has counted them. The mark, the incarnation and a follower's record are written again, and the origin stays as a trace. */
 async function dropFaultyMarkers(environment: RepairEnvironment, markers: Markers): Promise<void> {
   for (const name of Object.keys(markers) as (keyof MarkerValues)[]) {
     if (!isFaulty(markers[name])) continue;
     environment.logger.warn("a marker file is damaged; check the disk", { path: markerPath(environment, name) });
-    if (name === "walMark" || name === "incarnation" || name === "origin") continue;
+    if (name === "walMark" || name === "incarnation" || name === "origin" || name === "follow") continue;
     // A search may have written it anew.
     if (isFaulty(await readMarker(environment, name))) await removeMarker(environment, name).catch(passFileError);
   }

@@ -32,6 +32,16 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
     return new BootstrapError(
       `${dirs.root}/${RESTORE_MARK}: a restore has failed here, or still runs: repeat it, or move the directory's contents elsewhere`,
     );
+  if (found.origin === "unflagged")
+    return new BootstrapError(
+      `${dirs.root} is a follower's copy of another cluster, and takes no writes: start it with --follow again. ` +
+        "To make it writable, then run `etcdctl follow promote`, which also works if the source is gone",
+    );
+  if (found.origin === "uncopied")
+    return new BootstrapError(
+      `--follow: ${dirs.root} has the data of a cluster, and is no follower's copy. Remove the flag to run that cluster, ` +
+        "or give the follower an empty --data-dir",
+    );
   if (found.log === "misplaced") return new BootstrapError(found.logProblem);
   if (found.database === "unsupported") return new BootstrapError(found.databaseProblem);
   if (answers.founders === "known") return new BootstrapError(`${name} has already been bootstrapped`);

@@ -12,13 +12,14 @@ export function startSettings(config: MemberConfig): Settings {
     replaces: mayReplace(config),
     listsOnlyItself: listsOnlyItself(config),
     hasBackup: config.backupUrl !== "",
+    follows: config.follow.length > 0,
     incarnation: mayBeReadmitted(config) ? config.joinIncarnation : undefined,
   };
 }
 
 export function startFlags(config: MemberConfig, { markers }: Facts, nowMs: number): Flags {
   return {
-    state: searches(config) ? "search" : isLoneFounder(config) ? "lone" : config.initialClusterState,
+    state: stateOf(config),
     force: config.forceNewCluster,
     repairs: config.autoMaintenance ? repairsLeft(markers.repairs, nowMs) : "off",
     replaces: mayReplace(config),
@@ -27,13 +28,18 @@ export function startFlags(config: MemberConfig, { markers }: Facts, nowMs: numb
   };
 }
 
+function stateOf(config: MemberConfig): Flags["state"] {
+  if (config.follow.length > 0) return "follow";
+  return searches(config) ? "search" : isLoneFounder(config) ? "lone" : config.initialClusterState;
+}
+
 export function searches(config: MemberConfig): boolean {
   return config.join.length > 0 || config.autoBootstrap === true;
 }
 
 /** The first member of a cluster that may have grown since (ADR 0056). Between two identities it acts as under `auto`. */
 export function isLoneFounder(config: MemberConfig): boolean {
-  const isStatic = config.discoverySrv === "" && config.discovery.endpoints.length === 0;
+  const isStatic = config.discoverySrv === "" && config.discovery.endpoints.length === 0 && config.follow.length === 0;
   const isPlain = config.initialClusterState === "new" && !searches(config) && !config.forceNewCluster;
   return isStatic && isPlain && listsOnlyItself(config) && config.listenPeerUrls.length > 0;
 }

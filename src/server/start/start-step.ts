@@ -14,6 +14,7 @@ import { RestoredMeanwhileError, RestoreWatch } from "./restore-watch.ts";
 import { isLoneFounder, startFlags, startSettings } from "./start-flags.ts";
 
 const LONG_WAITS: readonly Question[] = ["search", "place", "copy", "siblings"];
+const OWN_ORIGINS: readonly Situation["origin"][] = ["own", "restored", "earlier"];
 
 export type Step =
   | { readonly kind: "launch"; readonly plan: LaunchPlan }
@@ -66,7 +67,7 @@ function withEffectiveConfig(environment: RepairEnvironment, survey: Survey, mem
 /** Whether the log is to speak of a repair. */
 function needsRepair({ log, database, origin, standing, pending, repairs, force }: Situation): boolean {
   const isDamaged = log === "short" || log === "lost" || database === "damaged" || database === "unfinished";
-  const isOwn = origin !== "foreign" && (standing === "member" || standing === "alone") && log !== "misplaced";
+  const isOwn = OWN_ORIGINS.includes(origin) && (standing === "member" || standing === "alone") && log !== "misplaced";
   return isDamaged && isOwn && pending === "none" && repairs !== "off" && !force;
 }
 

@@ -37,8 +37,8 @@ export class LeaseExpiry {
   }
 
   tick(): void {
-    const { isLeader, state, clock } = this.#member;
-    if (!isLeader) return;
+    const { isLeader, follower, state, clock } = this.#member;
+    if (!isLeader || follower !== undefined) return;
     const now = clock.now();
     const term = this.#termLed;
     if (term === 0) return;

@@ -87,8 +87,9 @@ export class VersionKeeper {
   }
 
   async #updateClusterVersion(): Promise<void> {
-    const { isLeader, isReplaying, logger, proposer } = this.#member;
-    if (!isLeader || isReplaying) return;
+    const { isLeader, isReplaying, follower, logger, proposer } = this.#member;
+    // A follower of another cluster has that cluster's version.
+    if (!isLeader || isReplaying || follower !== undefined) return;
     const versions = await this.#memberVersions();
     for (const [id, at] of versions)
       if (versionLessThan(SERVER_VERSION, parseVersion(at?.server ?? "") ?? SERVER_VERSION))

@@ -271,3 +271,8 @@ function silenceAdvice({ reason, usesTls, behaviour }: ConnectionFailure, hop: H
   const scheme = usesTls ? `It may not use TLS. ${hop.usePlain}` : `It may expect TLS. ${hop.useTls}`;
   return `${closed} ${scheme} If the scheme is right: ${hop.dropCauses}`;
 }
+
+/** Whether nothing has responded at the endpoint. */
+export function isUnanswered(reason: string): boolean {
+  return [REFUSED, UNRESOLVED, UNROUTED, TIMED_OUT, /connect ENOENT/].some((pattern) => pattern.test(reason));
+}

@@ -34,6 +34,8 @@ export interface CallListener {
   onHeaders?(fields: readonly string[]): void;
   /** One message: stays as it is while referenced, but a small one holds up to 64 KiB of others. A ProtoError from here ends the call as Internal. */
   onMessage(message: Uint8Array): void;
+  /** If set, it takes the place of `onMessage`, and gets the body as it arrives, envelopes included: a view, valid in this call. */
+  onBody?(bytes: Uint8Array): void;
   /** After `send` has returned false: more can be sent. */
   onDrain?(): void;
   /** Exactly once, last. */
@@ -224,7 +226,8 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     }
     const length = end - start;
     const reader = this.#reader;
-    if (
+    if (this.#listener.onBody !== undefined) this.#listener.onBody(bytes.subarray(start, end));
+    else if (
       reader === undefined &&
       length >= ENVELOPE_BYTES &&
       bytes[start] === 0 &&

@@ -1,0 +1,56 @@
+/** The RPCs of a member with --follow, which etcd lacks. Requests and responses are JSON in `blob`. */
+import { SnapshotResponse } from "./generated/rpc.ts";
+import type { MethodInfo } from "./message-codec.ts";
+
+export interface FollowStatus {
+  /**
+   * - `copying`: it has no copy yet, and serves only metrics.
+   * - `connecting`: it is not connected, and will continue by itself.
+   * - `stopped`: it keeps its copy, and waits for the operator.
+   */
+  readonly state: "copying" | "following" | "connecting" | "stopped";
+  /** Why it does not follow; empty if nothing has failed. */
+  readonly problem: string;
+  /** The URLs of --follow, and the one in use, or else an empty string. */
+  readonly source: readonly string[];
+  readonly endpoint: string;
+  /** Hexadecimal. */
+  readonly sourceClusterId: string;
+  readonly revision: number;
+  /** As last seen. */
+  readonly sourceRevision: number;
+  /** The copy has all that the source had so long ago. */
+  readonly lagSeconds: number;
+  /** Both since the member started. */
+  readonly revisionsCopied: number;
+  readonly snapshotsCopied: number;
+  /** The last comparison that found no difference. It has no hash if keys and values were compared instead. */
+  readonly lastEqual?: { readonly revision: number; readonly timeMs: number; readonly hash?: number | undefined };
+}
+
+export interface Promotion {
+  /** The copy equals the source, and keeps its revision. */
+  readonly isVerified: boolean;
+  /** The last revision that was copied, and the revision now. */
+  readonly copiedRevision: number;
+  readonly revision: number;
+  /** Unless verified: why not, and what may be lost. */
+  readonly loss: string;
+}
+
+/** A promotion that changed nothing. `force` would overrule it. */
+export interface PromotionRefusal {
+  readonly refusal: string;
+}
+
+function method(name: string): MethodInfo<SnapshotResponse, SnapshotResponse> {
+  const codecs = { request: SnapshotResponse, response: SnapshotResponse };
+  return { name, path: `/etcdts.Follow/${name}`, ...codecs, clientStreaming: false, serverStreaming: false };
+}
+
+/** Returns a {@link FollowStatus}, or `null` from a member that does not follow. */
+export const FOLLOW_STATUS: MethodInfo<SnapshotResponse, SnapshotResponse> = method("Status");
+/** Takes `{"force":true}` or `{}`, and returns a {@link Promotion} or a {@link PromotionRefusal}. Needs the root role. */
+export const FOLLOW_PROMOTE: MethodInfo<SnapshotResponse, SnapshotResponse> = method("Promote");
+/** Makes a stopped follower set its copy aside and restart. Returns `{}`. Needs the root role. */
+export const FOLLOW_RESET: MethodInfo<SnapshotResponse, SnapshotResponse> = method("Reset");

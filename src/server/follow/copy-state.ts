@@ -1,0 +1,70 @@
+/** What a follower knows about its copy and its source, beyond one connection. The record is `member/follow.json`. */
+import { idHex } from "../../base/bytes.ts";
+import { CopyLag } from "../../core/follow/copy-lag.ts";
+import type { FollowRecord } from "../../core/start/markers.ts";
+import { Semaphore } from "../../io/semaphore.ts";
+import type { FollowStatus } from "../../proto/follow-methods.ts";
+import { type MarkerLocation, writeMarker } from "../../storage/marker-file.ts";
+import type { Member } from "../member.ts";
+
+export class CopyState {
+  record: FollowRecord;
+  hasCopy = false;
+  /** The next connection takes a snapshot, for this reason. */
+  snapshotReason: string | undefined = undefined;
+  /** The member of the source that it reads from now. */
+  endpoint: string | undefined = undefined;
+  /** Why the last connection has ended, until the next one works. */
+  problem = "";
+  revisionsCopied = 0;
+  snapshotsCopied = 0;
+  lastEqual: FollowStatus["lastEqual"] = undefined;
+  readonly lag: CopyLag;
+  readonly #member: Member;
+  readonly #location: MarkerLocation;
+  readonly #saves: Semaphore = new Semaphore({ activeMax: 1 });
+
+  constructor(member: Member, location: MarkerLocation, record: FollowRecord) {
+    const { clock } = member;
+    const ageMs = record.currentMs === 0 ? 0 : Math.max(0, clock.wallNow() - record.currentMs);
+    this.record = record;
+    this.lag = new CopyLag(clock.now() - ageMs);
+    this.lag.sourceRevision = record.sourceRevision;
+    this.#member = member;
+    this.#location = location;
+  }
+
+  get lagMs(): number {
+    const { state, clock } = this.#member;
+    return this.lag.ms(state.store.revision, clock.now());
+  }
+
+  /** The changes count once they are durable. */
+  save(changes: Partial<FollowRecord>): Promise<void> {
+    return this.#saves.run(async () => {
+      const currentMs = Math.round(this.#member.clock.wallNow() - this.lagMs);
+      const record = { ...this.record, currentMs, sourceRevision: this.lag.sourceRevision, ...changes };
+      await writeMarker(this.#location, "follow", record);
+      this.record = record;
+    });
+  }
+
+  status(): FollowStatus {
+    const { config, state } = this.#member;
+    const { phase, reason, sourceId } = this.record;
+    const running = this.endpoint === undefined ? "connecting" : "following";
+    return {
+      state: phase === "following" ? (this.hasCopy ? running : "copying") : "stopped",
+      problem: phase === "following" ? this.problem : reason,
+      source: config.follow,
+      endpoint: this.endpoint ?? "",
+      sourceClusterId: idHex(sourceId),
+      revision: state.store.revision,
+      sourceRevision: this.lag.sourceRevision,
+      lagSeconds: Math.round(this.lagMs) / 1000,
+      revisionsCopied: this.revisionsCopied,
+      snapshotsCopied: this.snapshotsCopied,
+      ...(this.lastEqual === undefined ? {} : { lastEqual: this.lastEqual }),
+    };
+  }
+}

@@ -1,0 +1,89 @@
+/** Watches all keys of the source, and repeats each revision as one entry of this member's log. */
+import { RequestField } from "../../core/apply/raft-request.ts";
+import { type LogRequest, RevisionRequest } from "../../core/follow/revision-request.ts";
+import { Slices } from "../../io/slices.ts";
+import type { Member } from "../member.ts";
+import type { CopyLog } from "./copy-log.ts";
+import { SnapshotNeeded, SourceConflict } from "./follow-errors.ts";
+import { leaseGrants } from "./leases.ts";
+import type { Source } from "./source.ts";
+
+/** Far below the 5000 unapplied entries at which the member refuses logins. */
+const BATCH_REVISIONS_MAX = 1000;
+
+export interface ReplayParts {
+  readonly member: Member;
+  readonly log: CopyLog;
+  readonly source: Source;
+  /** The source is known to have more than the copy. */
+  isBehind(): boolean;
+  onCopied(revisions: number): void;
+}
+
+export class Replay {
+  readonly #parts: ReplayParts;
+  /** The last revision whose events have begun. */
+  #revision: number;
+  #open: RevisionRequest | undefined = undefined;
+  #batch: LogRequest[] = [];
+  #leases: Set<bigint> = new Set();
+
+  /** All earlier entries must be applied. */
+  constructor(parts: ReplayParts) {
+    this.#parts = parts;
+    this.#revision = parts.member.state.store.revision;
+  }
+
+  /** Ends only with an error. */
+  async run(): Promise<void> {
+    const { member, source, isBehind } = this.#parts;
+    const slices = new Slices(member.clock);
+    for await (const events of source.events(this.#revision + 1, isBehind)) {
+      for (const [i, event] of events.entries()) {
+        if (this.#open !== undefined && event?.kv?.modRevision !== this.#open.revision && this.#close())
+          await this.#flush();
+        if (event === undefined) continue;
+        const open = this.#open ?? this.#begin(event.kv?.modRevision);
+        if (open.needsStore) await this.#flush();
+        open.add(event);
+        if (i % 256 === 255 && slices.isOver) await slices.next();
+      }
+      await this.#flush();
+    }
+  }
+
+  #begin(revision: number | undefined): RevisionRequest {
+    const { state, config } = this.#parts.member;
+    // etcd before 3.5.16 loses a deletion at the revision of a compaction.
+    if (revision !== this.#revision + 1)
+      throw new SnapshotNeeded(`the source has sent revision ${revision} after ${this.#revision}`);
+    this.#revision = revision;
+    this.#open = new RevisionRequest(revision, state, config.followLimits);
+    return this.#open;
+  }
+
+  /** Returns whether the batch must be written before the next revision. */
+  #close(): boolean {
+    const open = this.#open!;
+    const request = open.finish();
+    if (request === undefined) throw new SnapshotNeeded(`revision ${open.revision} does not fit into a log entry`);
+    this.#open = undefined;
+    this.#batch.push(request);
+    for (const lease of open.leases) this.#leases.add(lease);
+    // A later revision may name the revoked lease again.
+    return request.field === RequestField.LeaseRevoke || this.#batch.length >= BATCH_REVISIONS_MAX;
+  }
+
+  async #flush(): Promise<void> {
+    const { member, log, source, onCopied } = this.#parts;
+    const [batch, leases] = [this.#batch, this.#leases];
+    if (batch.length === 0) return;
+    this.#batch = [];
+    this.#leases = new Set();
+    const before = member.state.store.revision;
+    await log.write(async () => [...(await leaseGrants(member, source, leases)), ...batch]);
+    if (member.state.store.revision !== before + batch.length)
+      throw new SourceConflict(`a revision after ${before} deletes keys that the copy lacks: one side is damaged`);
+    onCopied(batch.length);
+  }
+}

@@ -1,0 +1,83 @@
+/** A connection to one member of the source. The real one is a GrpcChannel; the simulator has its own. */
+
+import { concatBytes } from "../../base/bytes.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { type Settlement, settlement } from "../../base/settlement.ts";
+import type { Clock } from "../../io/clock.ts";
+import type { CallOptions } from "../../net/transport/client/grpc-channel.ts";
+import type { CallListener, CallStatus, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
+import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+
+type LinkCall = Pick<GrpcClientCall, "send" | "sendLast" | "cancel" | "pauseReceiving" | "resumeReceiving">;
+
+export interface SourceLink {
+  unary(path: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array>;
+  open(path: string, listener: CallListener, options: CallOptions): LinkCall;
+  close(): void;
+}
+
+export interface SourceDialer {
+  /** Rejects with GrpcError, or with BootstrapError for unusable TLS files. */
+  dial(endpoint: string): Promise<SourceLink>;
+  /** Of --join-user. Throws BootstrapError. */
+  password(): string;
+}
+
+export interface BodyRequest extends CallOptions {
+  readonly path: string;
+  readonly request: Uint8Array;
+  /** The client may send further messages. */
+  readonly isBidirectional: boolean;
+  /** Asked after each {@link STALL_MS} without data. */
+  isStalled(): boolean;
+}
+
+const STALL_MS = 30_000;
+const QUEUED_BYTES_MAX = 4 << 20;
+const CHUNK_BYTES = 1 << 20;
+
+/** The body of a streamed response, as fast as it is consumed. Chunks belong to the caller. Throws GrpcError. */
+export async function* responseBody(link: SourceLink, clock: Clock, body: BodyRequest): AsyncGenerator<Uint8Array> {
+  const queue: Uint8Array[] = [];
+  let queuedBytes = 0;
+  let end: CallStatus | undefined;
+  let arrival: Settlement<void> | undefined;
+  const listener: CallListener = {
+    onMessage: () => undefined,
+    onBody(bytes) {
+      queue.push(new Uint8Array(bytes));
+      queuedBytes += bytes.length;
+      if (queuedBytes > QUEUED_BYTES_MAX) call.pauseReceiving();
+      arrival?.resolve();
+    },
+    onEnd(status) {
+      end = status;
+      arrival?.resolve();
+    },
+  };
+  const call = link.open(body.path, listener, body);
+  if (body.isBidirectional) call.send(body.request);
+  else call.sendLast(body.request);
+  try {
+    while (queue.length > 0 || end === undefined) {
+      if (queue.length === 0) {
+        arrival = settlement();
+        const timer = clock.setRepeating(STALL_MS, () => {
+          if (body.isStalled()) call.cancel(`no data for ${STALL_MS / 1000} s`);
+        });
+        await arrival.promise;
+        timer.cancel();
+        continue;
+      }
+      let count = 0;
+      for (let bytes = 0; count < queue.length && bytes < CHUNK_BYTES; ) bytes += queue[count++]!.length;
+      const chunk = concatBytes(queue.splice(0, count));
+      queuedBytes -= chunk.length;
+      if (end === undefined && queuedBytes <= QUEUED_BYTES_MAX) call.resumeReceiving();
+      yield chunk;
+    }
+  } finally {
+    call.cancel();
+  }
+  if (end.code !== GrpcCode.OK) throw new GrpcError(end);
+}
