@@ -64,7 +64,7 @@ function memberRow(member: MemberReport, leaderId: string | undefined): string[]
   );
 }
 
-function findingLines({ severity, summary, code, evidence, remedy }: Finding): string[] {
+export function findingLines({ severity, summary, code, evidence, remedy }: Finding): string[] {
   return [
     wrappedText(`${summary} [${code}]`, `${severity.toUpperCase()}: `),
     ...evidence.map((line) => wrappedText(line, "  - ")),
@@ -75,7 +75,7 @@ function findingLines({ severity, summary, code, evidence, remedy }: Finding): s
   ];
 }
 
-function checkLines(checks: readonly CheckReport[]): string[] {
+export function checkLines(checks: readonly CheckReport[]): string[] {
   const names = (matches: (check: CheckReport) => boolean): string =>
     checks.flatMap((check) => (matches(check) ? check.name : [])).join(", ");
   const passed = names(({ status }) => status === "passed");

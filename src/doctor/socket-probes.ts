@@ -1,4 +1,4 @@
-/** The probes that do not use gRPC: a port with its certificates, and /metrics. None of them rejects. */
+/** The probes that do not use gRPC: a port with its certificates, and pages such as /metrics. None of them rejects. */
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { get as getHttp, type IncomingMessage } from "node:http";
@@ -22,24 +22,36 @@ export interface ProbeOptions extends Pick<EtcdClientOptions, "tls" | "machine">
   readonly dialTimeoutMs: number;
 }
 
-const METRICS_BYTES_MAX = 16 << 20;
+export interface Page {
+  readonly status: number;
+  readonly text: string;
+}
+
+const PAGE_BYTES_MAX = 16 << 20;
 const CHAIN_LENGTH_MAX = 8;
 
 export async function scrapeMetrics(url: string, options: ProbeOptions): Promise<Probe<Metrics>> {
+  const page = await fetchPage(url, "/metrics", options);
+  if (!page.ok) return page;
+  const { status, text } = page.value;
+  if (status !== 200) return failure("other", `/metrics returned status ${status}`);
+  return { ok: true, value: parseMetrics(text) };
+}
+
+export async function fetchPage(url: string, path: string, options: ProbeOptions): Promise<Probe<Page>> {
   const signal = AbortSignal.timeout(Math.ceil(options.dialTimeoutMs));
   try {
     const endpoint = parseEndpoint(url, options.tls !== undefined);
     const tls = tlsFor(endpoint, options);
     const request = withHostLookup((byName) => {
-      const target = { ...tls, ...endpoint.address, ...byName, path: "/metrics", agent: false, signal };
+      const target = { ...tls, ...endpoint.address, ...byName, path, agent: false, signal };
       return tls === undefined ? getHttp(target) : askIfRequestRefused(getHttps(target), tls.secondOpinion);
     });
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request.once("response", resolve).on("error", reject);
     });
-    const body = await wholeBody(response, METRICS_BYTES_MAX);
-    if (response.statusCode !== 200) return failure("other", `/metrics returned status ${response.statusCode}`);
-    return { ok: true, value: parseMetrics(utf8Text(body)) };
+    const body = await wholeBody(response, PAGE_BYTES_MAX);
+    return { ok: true, value: { status: response.statusCode!, text: utf8Text(body) } };
   } catch (error) {
     return socketFailure(error, signal);
   }
@@ -111,6 +123,7 @@ function summarize(role: Certificate["role"], certificate: PeerCertificate): Cer
     serial: certificate.serialNumber,
     notBeforeMs: Date.parse(certificate.valid_from),
     notAfterMs: Date.parse(certificate.valid_to),
+    rsaBits: certificate.modulus === undefined ? undefined : certificate.bits,
   };
 }
 

@@ -19,6 +19,8 @@ export interface Certificate {
   readonly serial: string;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
+  /** Undefined for other kinds of keys. */
+  readonly rsaBits?: number | undefined;
 }
 
 export interface PortSurvey {

@@ -10,13 +10,14 @@ import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
 import { examined, withProxy } from "../net/transport/client/failure-evidence.ts";
+import type { StatusResponse } from "../proto/generated/rpc.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import { withLeaderContact } from "./leader-contact.ts";
 import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
 import { type Metrics, metricValue, parseMetrics } from "./metrics.ts";
 import { readContents } from "./resource-contents.ts";
 import { prefixArgument, resourceSpaces } from "./resource-metrics.ts";
-import { ownCertificates, type ProbeOptions, probePort, scrapeMetrics } from "./socket-probes.ts";
+import { fetchPage, ownCertificates, type Page, type ProbeOptions, probePort, scrapeMetrics } from "./socket-probes.ts";
 import {
   type EndpointSurvey,
   type Failure,
@@ -111,6 +112,14 @@ export class Surveyor {
   /** The metrics of one endpoint, for callers that sample them between surveys. */
   metrics(url: string): Promise<Probe<Metrics>> {
     return scrapeMetrics(url, this.#options);
+  }
+
+  page(url: string, path: string): Promise<Probe<Page>> {
+    return fetchPage(url, path, this.#options);
+  }
+
+  status(url: string): Promise<Probe<StatusResponse>> {
+    return this.#call(url, (client) => client.maintenance.status());
   }
 
   async close(): Promise<void> {

@@ -217,6 +217,8 @@ test("migration.md leads from etcd 3.6 and back", { skip: skip || missing("etcd-
     awaitStorage("3.6.0"),
     "etcdctl put greeting hello",
     `(ETCDCTL_ENDPOINTS=https://10.0.0.1:2379\n${guide("migration", "Before you start")[0]})`,
+    // A busy machine can cause warnings, which exit with 4.
+    `${inline("migration", "etcdctl doctor --migration")} || [ $? = 4 ]`,
     checkConfig,
     `ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true ${checkConfig} || echo 'refused: old setting'`,
     inline("migration", "etcdctl member update ID --peer-urls=URLS")
@@ -245,6 +247,7 @@ test("migration.md leads from etcd 3.6 and back", { skip: skip || missing("etcd-
     "etcdctl get greeting",
   );
   assert.match(output, /--feature-gates=InitialCorruptCheck[\s\S]*refused: old setting/);
+  assert.match(output, /rules out a migration[\s\S]*Stop etcd on [abc],/);
   assert.match(output, /"etcdcluster":"3.7.0"/);
   const hashes = output.match(/(?<=:2379, )\d+(?=, 2\b)/g);
   assert.deepEqual(hashes, Array(9).fill(hashes?.[0]), output);

@@ -25,6 +25,12 @@ Exit codes: 0 no problem found, 4 warnings only, 5 a critical problem.
           usage: "Greatest acceptable age of --backup-url",
         },
         {
+          name: "migration",
+          kind: "bool",
+          default: "false",
+          usage: "Also report what stands in the way of switching this cluster to etcd-ts, and the next steps",
+        },
+        {
           name: "skip-hashes",
           kind: "bool",
           default: "false",

@@ -1,12 +1,16 @@
 /** Runs `etcdctl doctor`. */
 
 import { parseArchiveUrl } from "../../../../backup/store/archive-url.ts";
+import { migrationText } from "../../../../doctor/migration-printer.ts";
+import { assessMigration, overallStatus } from "../../../../doctor/migration-report.ts";
+import { surveySetups } from "../../../../doctor/migration-survey.ts";
 import { reportJson, reportText } from "../../../../doctor/printer.ts";
 import { diagnose } from "../../../../doctor/report.ts";
 import { Surveyor } from "../../../../doctor/surveyor.ts";
 import { withClosing } from "../../../../io/closing.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
+import { refusedFlags } from "../../../flags/refused-flags.ts";
 import { writeOut } from "../../../print/output.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
 import { pastedEtcdctl } from "../../connection/pasted-etcdctl.ts";
@@ -26,12 +30,19 @@ export async function runDoctor(invocation: Invocation): Promise<void> {
   const parsed = backupUrl === "" ? undefined : parseArchiveUrl(backupUrl);
   if (parsed?.ok === false) throw badArgs(`invalid --backup-url: ${parsed.reason}`);
   const surveyor = new Surveyor(await clientOptions(invocation));
-  const survey = await withClosing(surveyor, () => surveyor.survey({ skipHashes: flags.bool("skip-hashes") }));
+  const { survey, setups } = await withClosing(surveyor, async () => {
+    const survey = await surveyor.survey({ skipHashes: flags.bool("skip-hashes") });
+    return { survey, setups: flags.bool("migration") ? await surveySetups(survey, surveyor, refusedFlags) : undefined };
+  });
   const archive = parsed && {
     ...(await surveyBackup(backupUrl, survey.clusterId, flags.durationMs("command-timeout"))),
     ageMsMax: flags.durationMs("backup-max-age"),
   };
-  const report = diagnose({ ...survey, archive }, pastedEtcdctl(invocation));
-  writeOut(format === "json" ? reportJson(report) : reportText(report));
-  if (report.status !== "healthy") throw new CommandExit(EXIT_CODES[report.status], undefined);
+  const etcdctl = pastedEtcdctl(invocation);
+  const report = diagnose({ ...survey, archive }, etcdctl);
+  const migration = setups && assessMigration({ survey, setups, report }, etcdctl);
+  const whole = { ...report, migration };
+  writeOut(format === "json" ? reportJson(whole) : reportText(report) + (migration ? migrationText(migration) : ""));
+  const status = migration ? overallStatus(report, migration) : report.status;
+  if (status !== "healthy") throw new CommandExit(EXIT_CODES[status], undefined);
 }

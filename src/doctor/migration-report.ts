@@ -1,0 +1,89 @@
+/** The section of `doctor --migration`: runs its checks and reaches a verdict. It is plain data, as the report is. */
+import {
+  checkDowngrade,
+  checkFlags,
+  checkHealth,
+  checkKeySizes,
+  checkReleases,
+  checkRevision,
+  checkV2Keys,
+  type MigrationFacts,
+  type MigrationResults,
+  minorOf,
+  runsEtcdTs,
+  unmigrated,
+} from "./checks/migration.ts";
+import { migrationSteps } from "./checks/migration-steps.ts";
+import { nameOf, silenceOf } from "./cluster-facts.ts";
+import type { Etcdctl, Finding, Step } from "./finding.ts";
+import type { CheckReport, Report } from "./report.ts";
+import { isResponding } from "./survey.ts";
+
+export interface MigrationReport {
+  /**
+   * `blocked`: a critical finding. `incomplete`: none, but something that a client can usually see was not seen.
+   * `possible`: neither. `done`: every member runs etcd-ts.
+   */
+  readonly status: "blocked" | "incomplete" | "possible" | "done";
+  /** The IDs of the members that were seen to run etcd-ts. */
+  readonly migrated: readonly string[];
+  /** Critical ones first. */
+  readonly findings: readonly (Finding & { readonly check: string })[];
+  readonly checks: readonly CheckReport[];
+  /** Empty if the migration is blocked or done, or a member was not seen. */
+  readonly steps: readonly Step[];
+}
+
+const CHECKS: Readonly<Record<string, (facts: MigrationFacts, etcdctl: Etcdctl) => MigrationResults>> = {
+  health: checkHealth,
+  releases: checkReleases,
+  downgrade: checkDowngrade,
+  "command-lines": checkFlags,
+  "v2-keys": checkV2Keys,
+  "key-sizes": checkKeySizes,
+  revision: checkRevision,
+  machines: () => [{ invisible: "ETCD_* variables, systemd units and memory limits" }],
+};
+
+export function assessMigration(facts: MigrationFacts, etcdctl: Etcdctl): MigrationReport {
+  const migrated = facts.setups.flatMap(({ member }) => (runsEtcdTs(member) ? member.id : []));
+  const unseen = unseenMembers(facts);
+  if (unseen.length === 0 && unmigrated(facts).length === 0)
+    return { status: "done", migrated, findings: [], checks: [], steps: [] };
+  const findings: (Finding & { check: string })[] = [];
+  let isIncomplete = unseen.length > 0 || facts.setups.some(({ member }) => runsEtcdTs(member) === undefined);
+  const checks = Object.entries(CHECKS).map(([name, check]): CheckReport => {
+    const results = [...check(facts, etcdctl)];
+    const found = results.filter((result) => "code" in result);
+    findings.push(...found.map((finding) => ({ check: name, ...finding })));
+    const skips = results.flatMap((result) => ("skipped" in result ? result.skipped : []));
+    const invisible = results.flatMap((result) => ("invisible" in result ? result.invisible : []));
+    isIncomplete ||= skips.length > 0;
+    const skipped = [...new Set([...unseen, ...skips, ...invisible])];
+    return { name, status: found.length > 0 ? "failed" : skipped.length > 0 ? "incomplete" : "passed", skipped };
+  });
+  findings.sort((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"));
+  const status = findings[0]?.severity === "critical" ? "blocked" : isIncomplete ? "incomplete" : "possible";
+  const steps = status === "blocked" || unseen.length > 0 ? [] : [...migrationSteps(facts, etcdctl)];
+  return { status, migrated, findings, checks, steps };
+}
+
+/** Decides the exit code. An incomplete check counts as a warning, so that no script takes it for a pass. */
+export function overallStatus(report: Report, { status, findings }: MigrationReport): Report["status"] {
+  if (report.status === "critical" || status === "blocked") return "critical";
+  return status === "incomplete" || findings.length > 0 ? "warning" : report.status;
+}
+
+/** Why a member was not fully seen. No check passes then. */
+function unseenMembers({ survey, setups }: MigrationFacts): string[] {
+  if (setups.length === 0) return ["no member responded"];
+  if (!survey.hasMemberList) return ["the member list is unavailable"];
+  return survey.members.flatMap((member) => {
+    if (!isResponding(member)) return silenceOf(survey, member);
+    // A login fails on a learner, whose metrics then stand in.
+    const { statusFailure, list } = member.endpoint;
+    const denial = [statusFailure, list, member.hash].find((probe) => probe?.ok === false && probe.kind === "denied");
+    if (denial !== undefined && !member.isLearner) return `${nameOf(member)} denied access; log in as root`;
+    return minorOf(member.state.version) === undefined ? `${nameOf(member)} reports no version` : [];
+  });
+}

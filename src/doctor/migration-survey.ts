@@ -1,0 +1,118 @@
+/**
+ * The further probes of `doctor --migration`: each member's Status, /version, /debug/vars and, on etcd 3.5, its keys
+ * of the v2 API. All of them only read. A command line may hold secrets, so only conclusions from it are kept.
+ */
+import { parseVersion } from "../base/text/semver.ts";
+import { responding } from "./cluster-facts.ts";
+import type { Page } from "./socket-probes.ts";
+import { failure, type Probe, type RespondingMember, type Survey } from "./survey.ts";
+import type { Surveyor } from "./surveyor.ts";
+
+export interface CommandLine {
+  /** One sentence for each flag that cannot be kept. */
+  readonly refusals: readonly string[];
+  readonly hasConfigFile: boolean;
+  /** It names a file in kubeadm's directory for etcd's certificates. */
+  readonly hasKubeadmPaths: boolean;
+  /** Its v2 API shows keys that are stored in v3. */
+  readonly emulatesV2: boolean;
+}
+
+export interface Storage {
+  /** Empty before etcd 3.6. */
+  readonly version: string;
+  /** Empty without a downgrade; undefined before etcd 3.6, which does not report it. */
+  readonly downgradeTarget: string | undefined;
+}
+
+export interface MemberSetup {
+  readonly member: RespondingMember;
+  readonly clusterVersion: Probe<string>;
+  readonly storage: Probe<Storage>;
+  readonly commandLine: Probe<CommandLine>;
+  /** The number of keys that its v2 API lists; undefined if it does not serve that API. */
+  readonly v2Keys: Probe<number | undefined>;
+}
+
+type Prober = Pick<Surveyor, "page" | "status">;
+/** Takes the arguments without the program's name. */
+type FlagJudge = (args: readonly string[]) => readonly string[];
+
+export const V2_KEYS_PATH = "/v2/keys/?recursive=true";
+
+/** One for each member that responded. Never rejects. */
+export function surveySetups(survey: Survey, prober: Prober, refusedFlags: FlagJudge): Promise<MemberSetup[]> {
+  return Promise.all(responding(survey).map((member) => surveySetup(member, prober, refusedFlags)));
+}
+
+async function surveySetup(member: RespondingMember, prober: Prober, refusedFlags: FlagJudge): Promise<MemberSetup> {
+  const { url, statusFailure } = member.endpoint;
+  const mayServeV2 = (parseVersion(member.state.version)?.minor ?? 0) < 6;
+  const [status, versions, variables, v2] = await Promise.all([
+    statusFailure ?? prober.status(url),
+    prober.page(url, "/version"),
+    prober.page(url, "/debug/vars"),
+    mayServeV2 ? prober.page(url, V2_KEYS_PATH) : undefined,
+  ]);
+  const downgrade = status.ok ? status.value.downgradeInfo : undefined;
+  const downgradeTarget = downgrade && (downgrade.enabled ? downgrade.targetVersion : "");
+  return {
+    member,
+    clusterVersion: fromJson("/version", versions, ({ etcdcluster }) =>
+      typeof etcdcluster === "string" ? etcdcluster : undefined,
+    ),
+    storage: status.ok ? { ok: true, value: { version: status.value.storageVersion, downgradeTarget } } : status,
+    commandLine: fromJson("/debug/vars", variables, (json) => commandLineOf(json, member, refusedFlags)),
+    v2Keys:
+      v2 === undefined || (v2.ok && v2.value.status === 404)
+        ? { ok: true, value: undefined }
+        : fromJson("/v2/keys", v2, ({ node }) => (isObject(node) ? keyCount(node) : undefined)),
+  };
+}
+
+type JsonObject = Readonly<Record<string, unknown>>;
+
+function isObject(value: unknown): value is JsonObject {
+  return typeof value === "object" && value !== null;
+}
+
+/** `read` returns undefined for unexpected contents. */
+function fromJson<T>(path: string, page: Probe<Page>, read: (json: JsonObject) => T | undefined): Probe<T> {
+  if (!page.ok) return failure(page.kind, `${path}: ${page.reason}`);
+  if (page.value.status !== 200) return failure("other", `${path} returned status ${page.value.status}`);
+  let json: unknown;
+  try {
+    json = JSON.parse(page.value.text);
+  } catch {
+    return failure("other", `${path} is not JSON`);
+  }
+  const value = isObject(json) ? read(json) : undefined;
+  return value === undefined ? failure("other", `${path} does not describe this member`) : { ok: true, value };
+}
+
+function commandLineOf(json: JsonObject, { id }: RespondingMember, refusedFlags: FlagJudge): CommandLine | undefined {
+  const { cmdline, "raft.status": raft } = json;
+  // Through a load balancer or a proxy, the page can be that of another process.
+  if (!isObject(raft) || raft.id !== id || !Array.isArray(cmdline)) return undefined;
+  const [program = "", ...args] = cmdline.map(String);
+  // A program that embeds etcd has flags of its own.
+  if (!/etcd[^/\\]*$/.test(program)) return undefined;
+  const has = (name: string): boolean => args.some((arg) => /^--?([^=]+)/.exec(arg)?.[1] === name);
+  return {
+    refusals: refusedFlags(args),
+    hasConfigFile: has("config-file"),
+    hasKubeadmPaths: args.some((arg) => arg.includes("/etc/kubernetes/pki/etcd/")),
+    emulatesV2: has("experimental-enable-v2v3"),
+  };
+}
+
+/** Empty directories do not count, as at a start (`core/membership/v2-keys.ts`). */
+function keyCount(root: JsonObject): number {
+  let count = 0;
+  const pending = [root];
+  for (const { dir, nodes } of pending) {
+    if (dir !== true) count++;
+    for (const child of Array.isArray(nodes) ? nodes : []) if (isObject(child)) pending.push(child);
+  }
+  return count;
+}
