@@ -69,6 +69,7 @@ export const LONG = [
   "test/sim/disaster.test.ts",
   "test/sim/disk-",
   "test/sim/dying-disk.test.ts",
+  "test/sim/follow/",
   "test/sim/lasting-harm.test.ts",
   "test/sim/lineage-",
   "test/sim/long-lists.test.ts",

@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { promotionStep, type SourceFinding } from "./promotion-step.ts";
+
+const CANDIDATE = { isForced: false, revision: 10, sourceRevision: 12, lagSeconds: 3.2 };
+
+test("promotionStep() keeps the revision only for an equal source, and needs force for one that may take writes", () => {
+  const cases: [SourceFinding, plain: string, forced: string][] = [
+    [{ kind: "equal" }, "keep", "keep"],
+    [{ kind: "unreachable", reason: "r" }, "bump", "bump"],
+    [{ kind: "conflict", reason: "r", revision: 1 }, "bump", "bump"],
+    [{ kind: "unknown", reason: "r" }, "refuse", "bump"],
+    [{ kind: "writing", fromRevision: 12, revision: 13 }, "refuse", "bump"],
+  ];
+  for (const [finding, ...kinds] of cases)
+    assert.deepEqual(
+      [false, true].map((isForced) => promotionStep(finding, { ...CANDIDATE, isForced }).kind),
+      kinds,
+    );
+});
+
+test("promotionStep() bumps above a source that was bumped itself, and names the loss", () => {
+  const step = promotionStep({ kind: "conflict", reason: "restored", revision: 1_001_000_007 }, CANDIDATE);
+  assert.ok(step.kind === "bump");
+  assert.equal(step.revision, 2_002_000_000);
+  assert.match(step.loss, /after revision 10, at most those of the last 4 s. It was seen at revision 12/);
+});

@@ -1,0 +1,85 @@
+/** A power failure of the follower within each step that replaces its files. SIM_EVERY=1 tries every disk operation. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RequestField } from "../../../src/core/apply/raft-request.ts";
+import { CompactionRequest } from "../../../src/proto/generated/rpc.ts";
+import { FollowWorld, keysText } from "./follow-world.ts";
+
+const STRIDE = process.env.SIM_EVERY === "1" ? 1 : 11;
+
+interface Step {
+  /** Starts the step. It is over once `isDone` holds. */
+  begin(world: FollowWorld): Promise<void>;
+  isDone(world: FollowWorld): boolean;
+  check(world: FollowWorld): Promise<void>;
+}
+
+const isFollowing = (world: FollowWorld): boolean => world.status?.state === "following";
+const STEPS: Record<string, Step> = {
+  "the first copy": {
+    async begin(world) {
+      world.follower.wipe();
+      world.startFollower();
+    },
+    isDone: isFollowing,
+    check: (world) => world.untilEqual(),
+  },
+  "a new snapshot": {
+    async begin(world) {
+      world.follower.kill();
+      for (const key of ["d", "e"]) await world.put(key, "missed");
+      await world.request(RequestField.Compaction, CompactionRequest.encode({ revision: 6 }));
+      world.startFollower();
+    },
+    isDone: isFollowing,
+    check: (world) => world.untilEqual(),
+  },
+  "a reset": {
+    async begin(world) {
+      await world.replaceSource();
+      await world.put("new", "v");
+      await world.until(() => world.status?.state === "stopped", "the follower stops");
+      void world.command("reset");
+    },
+    isDone: isFollowing,
+    async check(world) {
+      await world.world.run(3000);
+      if (world.status?.state === "stopped") await world.world.runUntil(world.command("reset"));
+      await world.untilEqual();
+      assert.ok(await world.world.runUntil(world.follower.disk.stat("data/set-aside/1/member/snap/db")));
+    },
+  },
+  "a promotion without the source": {
+    async begin(world) {
+      world.sources[0]!.kill();
+      void world.command("promote");
+    },
+    isDone: (world) => world.status === undefined,
+    async check(world) {
+      await world.until(() => world.follower.running?.member.isPublished === true, "the member serves");
+      if (world.status !== undefined) await world.world.runUntil(world.command("promote"));
+      assert.equal(world.status, undefined);
+      assert.ok(world.copy.state.store.revision > 1e9, "it is never writable at its old revision");
+      assert.equal(keysText(world.copy.state.store).match(/first/g)?.length, 3);
+    },
+  },
+};
+
+for (const [name, step] of Object.entries(STEPS))
+  test(`a follower comes through a power failure during ${name}`, async () => {
+    let crashes = 0;
+    for (let operation = 1; ; operation += STRIDE, crashes++) {
+      const world = await FollowWorld.start(operation);
+      await step.begin(world);
+      let isDead = false;
+      world.follower.disk.dieAt(world.follower.disk.operations + operation, () => {
+        isDead = true;
+      });
+      await world.until(() => isDead || step.isDone(world), `operation ${operation}`);
+      if (!isDead) break;
+      world.follower.kill({ powerLoss: true });
+      world.startFollower();
+      await step.check(world);
+    }
+    assert.ok(crashes >= 5, `${crashes} crashes`);
+  });

@@ -1,0 +1,70 @@
+/** A follower under random load and faults on both sides. SIM_SEED and SIM_SEEDS choose other runs. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { seedOr } from "../lone-member.ts";
+import { FollowWorld, type SourceBackup } from "./follow-world.ts";
+import { randomRequests } from "./source-load.ts";
+
+const STEPS = 60;
+
+/** Resolves to whether the source was wiped or restored. */
+async function disturb(world: FollowWorld, mayRestore: boolean): Promise<boolean> {
+  const { random, follower, sources } = world;
+  let backup: SourceBackup | undefined;
+  let [isDown, isReplaced] = [false, false];
+  const crashFollower = (): void => {
+    follower.kill({ powerLoss: random.chance(0.5) });
+    isDown = true;
+  };
+  for (let step = 0; step < STEPS; step++) {
+    if (world.leader !== undefined)
+      for (const request of randomRequests(world)) world.propose(...request).catch(() => undefined);
+    await world.world.run(random.chance(0.1) ? 3000 : random.integer(200));
+    if (!isDown) assert.equal(follower.end, undefined);
+    if (isDown && random.chance(0.3)) {
+      isDown = false;
+      world.startFollower();
+    } else if (!isDown && random.chance(0.06)) crashFollower();
+    else if (!isDown && random.chance(0.08))
+      follower.disk.dieAt(follower.disk.operations + random.integer(80), crashFollower);
+    if (random.chance(world.isCut ? 0.2 : 0.02)) world.isCut = !world.isCut;
+    if (random.chance(0.04)) {
+      const node = sources[random.integer(sources.length)]!;
+      node.kill({ powerLoss: random.chance(0.5) });
+      world.startSource(node);
+    }
+    if (!mayRestore || !random.chance(0.05)) continue;
+    await world.until(() => world.leader !== undefined, "the source has a leader");
+    if (backup === undefined) backup = await world.backUpSource();
+    else {
+      const ways = [{}, { backup }, { backup, revisionBump: 1000 }, { backup, token: "other" }];
+      await world.replaceSource(ways[random.integer(ways.length)]);
+      isReplaced = true;
+    }
+  }
+  world.isCut = false;
+  if (!isDown) crashFollower();
+  world.startFollower();
+  return isReplaced;
+}
+
+const first = seedOr(1);
+const seeds = Array.from({ length: Number(process.env.SIM_SEEDS ?? 6) }, (_, i) => first + i);
+
+for (const seed of seeds)
+  test(`a follower equals its source at its revision, or has stopped after a restore and says why (SIM_SEED=${seed})`, async () => {
+    const config = { followCheckIntervalMs: seed % 3 === 0 ? 1000 : 3_600_000 };
+    const world = await FollowWorld.start(seed, { members: seed % 4 < 2 ? 1 : 3, config });
+    const isReplaced = await disturb(world, seed % 2 === 0);
+    await world.until(() => ["following", "stopped"].includes(world.status?.state ?? ""), "the follower settles");
+    await world.world.run(5000);
+    world.assertOneLine();
+    if (world.status!.state === "stopped") {
+      assert.ok(isReplaced, world.status!.problem);
+      assert.match(world.status!.problem, /^the source was (wiped|restored|replaced)/);
+      assert.deepEqual(await world.world.runUntil(world.command("reset")), {});
+      await world.until(() => world.logged(/set this follower's copy aside/) === 1, "the copy is set aside");
+    }
+    await world.untilEqual();
+    assert.equal((await world.world.runUntil(world.command("promote"))).isVerified, true);
+  });

@@ -1,0 +1,296 @@
+/**
+ * A simulated source, and a member that follows it. Each wipe or restore of the source begins a new line of history.
+ * Whatever the follower serves must be a state of the source, and all its states must lie on one line.
+ */
+import assert from "node:assert/strict";
+import { Archive } from "../../../src/backup/archive/archive.ts";
+import { restoreSnapshot } from "../../../src/backup/snapshot/snapshot-restore.ts";
+import { StoreWriter } from "../../../src/backup/writer/archive-writer.ts";
+import { concatBytes, latin1, utf8, utf8Text } from "../../../src/base/bytes.ts";
+import { RequestField } from "../../../src/core/apply/raft-request.ts";
+import { loadAccounts, userChanges } from "../../../src/core/follow/user-changes.ts";
+import { executeRange } from "../../../src/core/kv/range.ts";
+import type { Store } from "../../../src/core/mvcc/store.ts";
+import { inTurns, sleep } from "../../../src/io/clock.ts";
+import { FOLLOW_PROMOTE, FOLLOW_RESET, type FollowStatus } from "../../../src/proto/follow-methods.ts";
+import { PutRequest, RangeRequest, SnapshotResponse } from "../../../src/proto/generated/rpc.ts";
+import { ContinuousBackup } from "../../../src/server/backup/continuous-backup.ts";
+import { PROMOTING } from "../../../src/server/follow/follower.ts";
+import type { Member } from "../../../src/server/member.ts";
+import type { MemberConfig } from "../../../src/server/member-config.ts";
+import type { RepairEnvironment } from "../../../src/server/repair/repair-environment.ts";
+import { MemoryStore } from "../../backup/memory-store.ts";
+import { FakeCall } from "../../support/fake-call.ts";
+import { SimulatedClock } from "../clock.ts";
+import { CONFIG } from "../cluster.ts";
+import { memberNetwork } from "../member-network.ts";
+import { SimulatedNetwork } from "../network.ts";
+import { LogRing, SimulatedNode } from "../node.ts";
+import { SeededRandom } from "../random.ts";
+import { type LinkWorld, SimulatedLink, unavailable } from "./simulated-link.ts";
+
+export const ROOT_PASSWORD = "secret";
+
+/** The keys at each revision. */
+type Line = Map<number, string>;
+
+export interface SourceBackup {
+  readonly bytes: Uint8Array;
+  readonly line: Line;
+}
+
+export class FollowWorld implements LinkWorld {
+  readonly world = new SimulatedClock();
+  readonly log = new LogRing();
+  readonly random: SeededRandom;
+  readonly sources: SimulatedNode[];
+  readonly follower: SimulatedNode;
+  readonly calls: string[] = [];
+  readonly objects = new Map<string, Uint8Array>();
+  readonly archive = new Archive(new MemoryStore(this.objects));
+  isCut = false;
+  password = ROOT_PASSWORD;
+  readonly #network: SimulatedNetwork;
+  readonly #lines: Line[] = [new Map([[1, ""]])];
+  /** The revisions that the follower has served under each of its cluster IDs. */
+  readonly #served = new Map<bigint, Line>();
+
+  constructor(seed: number, options: { members?: number; config?: Partial<MemberConfig>; ships?: boolean } = {}) {
+    const { world, log } = this;
+    this.random = new SeededRandom(seed);
+    this.#network = new SimulatedNetwork(world, this.random.fork());
+    const names = ["s1", "s2", "s3"].slice(0, options.members ?? 1);
+    const initialCluster = new Map(names.map((name) => [name, [`http://${name}:2380`]]));
+    const small = { ...CONFIG, keysPerStep: 8, corruptCheckTimeMs: 0, heartbeatIntervalMs: 100 };
+    const node = (name: string, config: Partial<MemberConfig>): SimulatedNode =>
+      new SimulatedNode({
+        name,
+        world,
+        log,
+        random: this.random.fork(),
+        diskLatencyMs: 2,
+        config: { ...small, ...config },
+      });
+    this.sources = names.map((name) => node(name, { initialCluster }));
+    for (const source of this.sources) {
+      this.#network.add(source);
+      source.onStart = ({ member }) => this.#record(member, this.#lines.at(-1)!);
+    }
+    this.follower = node("follower", {
+      follow: names.map((name) => `http://${name}:2379`),
+      joinUser: "root",
+      followLimits: { smallEventsMax: 3, requestBytesMax: 200 },
+      ...options.config,
+    });
+    this.follower.onStart = ({ member }) => {
+      if (!this.#served.has(member.clusterId)) this.#served.set(member.clusterId, new Map());
+      const isCopy = (): boolean => member.follower !== undefined && member.follower.status().problem !== PROMOTING;
+      this.#record(member, this.#served.get(member.clusterId)!, isCopy);
+      const writer = new StoreWriter(new MemoryStore(this.objects, () => sleep(member.clock, 5)));
+      if (options.ships) member.upkeep.add(new ContinuousBackup(member, this.follower.disk, { writer }));
+    };
+  }
+
+  /** A source with a few keys, and a follower that has them. */
+  static async start(...options: ConstructorParameters<typeof FollowWorld>): Promise<FollowWorld> {
+    const world = new FollowWorld(...options);
+    await world.startSources();
+    for (const key of ["a", "b", "c"]) await world.put(key, "first");
+    world.startFollower();
+    await world.untilEqual();
+    return world;
+  }
+
+  #record(member: Member, line: Line, counts = (): boolean => true): void {
+    const note = (): void => {
+      const { store } = member.state;
+      if (!counts()) return;
+      const keys = keysText(store);
+      assert.equal(
+        line.get(store.revision) ?? keys,
+        keys,
+        `revision ${store.revision} of ${member.config.name} changed`,
+      );
+      line.set(store.revision, keys);
+    };
+    const notify = member.hub.notify.bind(member.hub);
+    member.hub.notify = (events, revision) => {
+      note();
+      notify(events, revision);
+    };
+    member.onApplied.add(note);
+  }
+
+  assertOneLine(): void {
+    for (const served of this.#served.values())
+      assert.ok(
+        this.#lines.some((line) => [...served].every(([revision, keys]) => line.get(revision) === keys)),
+        "the follower has served only states of one history of the source",
+      );
+  }
+
+  get leader(): Member | undefined {
+    const leaders = this.sources.flatMap(({ alive, running }) =>
+      alive && running!.member.isLeader ? running!.member : [],
+    );
+    return leaders.sort((a, b) => b.header.raftTerm - a.header.raftTerm)[0];
+  }
+
+  get copy(): Member {
+    return this.follower.running!.member;
+  }
+
+  get status(): FollowStatus | undefined {
+    return this.follower.running?.member.follower?.status();
+  }
+
+  logged(message: RegExp): number {
+    return this.log.lines.filter((line) => line.node === "follower" && message.test(line.message)).length;
+  }
+
+  async until(condition: () => boolean, what: string, withinMs = 120_000): Promise<void> {
+    const endMs = this.world.now() + withinMs;
+    await this.world.runWhile(() => this.world.now() < endMs && !condition());
+    assert.ok(condition(), `${what}: ${JSON.stringify(this.status)} ${this.follower.end}\n${this.log.text(15)}`);
+  }
+
+  startSource(node: SimulatedNode): void {
+    void node.start({ network: memberNetwork(this.#network, node) });
+  }
+
+  async startSources(): Promise<void> {
+    for (const node of this.sources) this.startSource(node);
+    const isUp = (): boolean => this.sources.every(({ running }) => running?.member.isPublished);
+    await this.until(() => isUp() && this.leader !== undefined, "the source starts");
+  }
+
+  /** A refusal is left in `follower.end`. */
+  startFollower(config: Partial<MemberConfig> = {}): void {
+    const { follower } = this;
+    const environment = (usual: RepairEnvironment): RepairEnvironment => {
+      const { process } = follower;
+      const dial = async (endpoint: string): Promise<SimulatedLink> => {
+        await sleep(process, this.isCut ? 3000 : 1);
+        const node = this.sources.find(({ name }) => endpoint.includes(name));
+        if (this.isCut) throw unavailable("dial timed out");
+        if (!node?.alive || !node.running!.member.isPublished) throw unavailable("connection refused");
+        return new SimulatedLink(this, process, node);
+      };
+      return { ...usual, sourceDialer: { dial, password: () => this.password } };
+    };
+    follower.start({ config, ports: { environment, isDialed: async () => false } }).catch((error: Error) => {
+      follower.end = error;
+    });
+  }
+
+  /** Without running the clock. Rejects if the source has no leader, or refuses. */
+  async propose(field: RequestField, request: Uint8Array): Promise<void> {
+    const { proposer, state } = this.leader!;
+    await proposer.request(field, request, { identity: state.auth.rootInfo() });
+  }
+
+  request(field: RequestField, request: Uint8Array): Promise<void> {
+    return this.world.runUntil(this.propose(field, request));
+  }
+
+  put(key: string, value: string, lease = 0n): Promise<void> {
+    return this.request(RequestField.Put, PutRequest.encode({ key: utf8(key), value: utf8(value), lease }));
+  }
+
+  /** Keys, leases and users. */
+  async untilEqual(): Promise<void> {
+    const isEqual = (): boolean => {
+      const theirs = this.leader?.state;
+      if (theirs === undefined || this.status?.state !== "following" || !this.copy.isPublished) return false;
+      const own = this.copy.state;
+      if (own.store.revision !== theirs.store.revision || own.lessor.size !== theirs.lessor.size) return false;
+      return userChanges(loadAccounts(own.backend), loadAccounts(theirs.backend)).length === 0;
+    };
+    for (let i = 0; i < 1500 && !isEqual(); i++) await this.world.run(100);
+    await this.until(isEqual, "the follower reaches its source", 0);
+    const leases = async ({ state, clock }: Member): Promise<bigint[]> =>
+      (await inTurns(clock, state.lessor.list(1000))).map(({ id }) => id).sort();
+    assert.equal(keysText(this.copy.state.store), keysText(this.leader!.state.store));
+    const [own, theirs] = await this.world.runUntil(Promise.all([leases(this.copy), leases(this.leader!)]));
+    assert.deepEqual(own, theirs);
+    this.assertOneLine();
+  }
+
+  async backUpSource(): Promise<SourceBackup> {
+    const { maintenance } = this.sources.find(({ running }) => running?.member === this.leader)!.running!;
+    const line = this.#lines.at(-1)!;
+    const save = async (): Promise<SourceBackup> => {
+      const snapshot = await maintenance.snapshot();
+      const parts: Uint8Array[] = [];
+      for await (const piece of snapshot.pieces) parts.push(new Uint8Array(piece));
+      snapshot.close();
+      return { bytes: concatBytes([...parts, snapshot.digest()]), line };
+    };
+    return await this.world.runUntil(save());
+  }
+
+  /** Without a backup the source begins empty. Without a token it keeps its cluster ID, as under stock etcd. */
+  async replaceSource(options: { backup?: SourceBackup; revisionBump?: number; token?: string } = {}): Promise<void> {
+    const { backup, revisionBump = 0, token } = options;
+    const line: Line = new Map([[1, ""]]);
+    this.#lines.push(line);
+    for (const node of this.sources) node.wipe();
+    for (const node of backup === undefined ? [] : this.sources) {
+      const restore = async (): Promise<void> => {
+        const { name, disk, logger, config, peerUrls } = node;
+        const file = await disk.open("backup.db", "create");
+        await file.writev([backup!.bytes], 0);
+        await file.close();
+        await restoreSnapshot(
+          { fileSystem: disk, clock: this.world, logger, resolve: async () => "10.0.0.1" },
+          {
+            ...{
+              snapshotPath: "backup.db",
+              name,
+              dataDir: config.dataDir,
+              walDir: "",
+              peerURLs: peerUrls,
+              revisionBump,
+            },
+            initialCluster: this.sources.map((each) => `${each.name}=${each.peerUrls.join()}`).join(),
+            initialClusterToken: token ?? config.initialClusterToken,
+            skipHashCheck: false,
+            initialMemoryMapBytes: 0n,
+          },
+        );
+      };
+      await this.world.runUntil(restore());
+    }
+    let restoredRevision = 1;
+    const [first] = this.sources as [SimulatedNode];
+    const { onStart } = first;
+    first.onStart = (running) => {
+      first.onStart = onStart;
+      restoredRevision = running.member.state.store.revision - revisionBump;
+      onStart!(running);
+    };
+    await this.startSources();
+    for (const [revision, keys] of backup?.line ?? []) if (revision <= restoredRevision) line.set(revision, keys);
+  }
+
+  /** `etcdctl follow promote` or `reset`, without running the clock. The call has the rights of root. */
+  async command(name: "promote" | "reset", request: object = {}): Promise<Record<string, unknown>> {
+    const { methods, gate, member } = this.follower.running!;
+    const { path } = name === "promote" ? FOLLOW_PROMOTE : FOLLOW_RESET;
+    const method = methods.get(path)!;
+    const call = new FakeCall();
+    const { identify } = gate;
+    gate.identify = (_call, settle) => settle(member.state.auth.rootInfo(), undefined);
+    if (method.kind === "unary") method.handle(call, SnapshotResponse.encode({ blob: utf8(JSON.stringify(request)) }));
+    gate.identify = identify;
+    while (!call.finished) await sleep(member.clock, 10);
+    return call.error === undefined
+      ? JSON.parse(utf8Text(SnapshotResponse.decode(call.sent[0]!).blob))
+      : { error: call.error.message };
+  }
+}
+
+export function keysText(store: Store): string {
+  const everything = RangeRequest.create({ key: new Uint8Array(1), rangeEnd: new Uint8Array(1) });
+  return executeRange(store, everything).kvs.map(latin1).join("\n");
+}
