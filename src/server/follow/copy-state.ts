@@ -26,7 +26,9 @@ export class CopyState {
 
   constructor(member: Member, location: MarkerLocation, record: FollowRecord) {
     const { clock } = member;
-    const ageMs = record.currentMs === 0 ? 0 : Math.max(0, clock.wallNow() - record.currentMs);
+    // After a damaged record, the copy may be of any age.
+    const isNew = record.currentMs === 0 && record.phase === "following";
+    const ageMs = isNew ? 0 : Math.max(0, clock.wallNow() - record.currentMs);
     this.record = record;
     this.lag = new CopyLag(clock.now() - ageMs);
     this.lag.sourceRevision = record.sourceRevision;
