@@ -29,7 +29,7 @@ async function runTests(args) {
   const unknown = parts.find((part) => !all.some((file) => file.includes(part)));
   if (unknown !== undefined) throw new Error(`"${unknown}" is not up, exec, load or down, and matches no test file`);
   const files = all.filter((file) => parts.length === 0 || parts.some((part) => file.includes(part)));
-  await prepare(files.some((file) => file.includes("kubeadm")) ? ["etcd"] : []);
+  await prepare(files.some((file) => file.includes("kubeadm")) ? ["etcd", "etcd-3.6"] : []);
   const flags = Object.entries(values).map(([name, value]) => `--${name}=${value}`);
   // Without --test, which holds back a file's output. The first file that fails ends the run.
   for (const file of files)
