@@ -24,6 +24,14 @@ const WATCH_FIELDS = { canceled: 4, compactRevision: 5, cancelReason: 6, event: 
 
 const TOKEN_ERRORS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
 const CREDENTIAL_ERRORS: readonly EtcdErrorName[] = ["AuthFailed", "PermissionDenied", "UserEmpty", "UserNotFound"];
+/** The Maintenance service of etcd 3.5 responds with the errors of its auth package, untranslated. */
+const UNTRANSLATED: Partial<Record<EtcdErrorName, string>> = {
+  InvalidAuthToken: "auth: invalid auth token",
+  AuthOldRevision: "auth: revision in header is old",
+  UserEmpty: "auth: user name is empty",
+  UserNotFound: "auth: user not found",
+  PermissionDenied: "auth: permission denied",
+};
 
 export interface SourceParts {
   readonly clock: Clock;
@@ -199,7 +207,8 @@ export class Source {
 
 /** etcd's errors differ only by their messages. */
 function isError(error: unknown, names: readonly EtcdErrorName[]): boolean {
-  return error instanceof GrpcError && names.some((name) => ETCD_ERRORS[name].message === error.details);
+  if (!(error instanceof GrpcError)) return false;
+  return names.some((name) => ETCD_ERRORS[name].message === error.details || UNTRANSLATED[name] === error.details);
 }
 
 export function unlessCompacted<T>(response: Promise<T>): Promise<T | undefined> {
