@@ -46,6 +46,11 @@ export function probeRead(member: Member, serializable: boolean): Promise<string
       serve(serializable ? undefined : member.misplacement);
       return;
     }
+    // Its own log has a leader long before that.
+    if (member.follower !== undefined && !member.isPublished) {
+      serve({ message: "this follower has no copy to serve yet" });
+      return;
+    }
     const timer = clock.setTimer(requestTimeoutMs(member.config), () =>
       serve({ message: "context deadline exceeded" }),
     );
