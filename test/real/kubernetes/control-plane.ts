@@ -41,6 +41,8 @@ export interface ControlPlaneOptions {
   readonly folder: string;
   /** Client URLs of etcd. */
   readonly etcdServers: readonly string[];
+  /** Of the API server. Default: a free one. */
+  readonly port?: number;
   /** Further flags of the API server. */
   readonly args?: readonly string[];
   /** The controller manager exits when it cannot write for a while. */
@@ -66,7 +68,7 @@ export class ControlPlane {
   static async start(options: ControlPlaneOptions): Promise<ControlPlane> {
     const { folder } = options;
     mkdirSync(folder, { recursive: true });
-    const plane = new ControlPlane(folder, await freePort(), options.version ?? "1.34");
+    const plane = new ControlPlane(folder, options.port ?? (await freePort()), options.version ?? "1.34");
     const { privateKey, publicKey } = generateKeyPairSync("rsa", {
       modulusLength: 2048,
       publicKeyEncoding: { type: "spki", format: "pem" },
