@@ -35,6 +35,20 @@ export function spread(values: readonly number[]): string {
 
 export const median = (all: readonly number[]): string => all.toSorted((a, b) => a - b)[all.length >> 1]!.toFixed(2);
 
+/** Prints a row for each figure and a column for each subject. The first subject is etcd; the others get a ratio to it. */
+export function printBesideEtcd(
+  title: string,
+  subjects: readonly { readonly title: string }[],
+  results: readonly Record<string, number>[],
+): void {
+  console.log(`\n| ${title} | ${subjects.map((subject) => subject.title).join(" | ")} |`);
+  for (const [name, etcd] of Object.entries(results[0]!)) {
+    const ratio = (value: number): string => (etcd === 0 ? "" : ` (${(value / etcd).toFixed(2)})`);
+    const ours = results.slice(1).map((each) => each[name]!.toFixed(1) + ratio(each[name]!));
+    console.log(`| ${name} | ${etcd.toFixed(1)} | ${ours.join(" | ")} |`);
+  }
+}
+
 /** Resident memory of the process: now, and the most since its start or {@link forgetPeak}. Linux. */
 export function memoryMiB({ child }: { readonly child: ChildProcess }): { resident: number; peak: number } {
   const status = readFileSync(`/proc/${child.pid}/status`, "utf8");

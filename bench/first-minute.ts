@@ -7,13 +7,12 @@
  * The longest sync is that of another file, and tells a stalled disk from a stalled server. Linux.
  */
 import { execFileSync } from "node:child_process";
-import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { quantile } from "./figures.ts";
-import { etcdAndBuilds, fill, killAll, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
-import { scattered } from "./scattered.ts";
+import { printBesideEtcd, quantile } from "./figures.ts";
+import { etcdAndBuilds, fill, killAll, REAL_ETCD, type Server, sleep, start, stop, work } from "./measured-server.ts";
+import { scatteredPodKey } from "./scattered.ts";
 import { writeDuring } from "./write-during.ts";
 
 const { values: options } = parseArgs({
@@ -29,13 +28,8 @@ const LOAD = { putsPerSecond: 200, valueBytes: 500 };
 async function load(keys: number): Promise<void> {
   const server = await start("loaded", [REAL_ETCD], PORT);
   const value = new Uint8Array(LOAD.valueBytes).fill(120);
-  await fill(server, keys, (i) => ({
-    key: Buffer.from(`/registry/pods/namespace-${i % 100}/web-`.padEnd(64, scattered(i))),
-    value,
-  }));
-  server.channel.close();
-  server.child.kill("SIGTERM");
-  await once(server.child, "exit");
+  await fill(server, keys, (i) => ({ key: scatteredPodKey(i), value }));
+  await stop(server);
 }
 
 async function lacksChecksums({ port }: Server): Promise<boolean> {
@@ -71,12 +65,7 @@ try {
   const subjects = etcdAndBuilds(options.ours);
   const results: Record<string, number>[] = [];
   for (const { command } of subjects) results.push(await measure(command));
-  console.log(`| ${options.keys} keys | ${subjects.map(({ title }) => title).join(" | ")} |`);
-  for (const [name, etcd] of Object.entries(results[0]!)) {
-    const ratio = (value: number): string => (etcd === 0 ? "" : ` (${(value / etcd).toFixed(2)})`);
-    const ours = results.slice(1).map((each) => each[name]!.toFixed(1) + ratio(each[name]!));
-    console.log(`| ${name} | ${etcd.toFixed(1)} | ${ours.join(" | ")} |`);
-  }
+  printBesideEtcd(`${options.keys} keys`, subjects, results);
 } finally {
   await killAll();
   rmSync(work, { recursive: true, force: true });

@@ -13,9 +13,9 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { RangeRequest, RangeResponse } from "../src/proto/generated/rpc.ts";
-import { cpuSeconds, quantile } from "./figures.ts";
+import { cpuSeconds, printBesideEtcd, quantile } from "./figures.ts";
 import { etcdAndBuilds, fill, killAll, type Server, sleep, start, stop, work } from "./measured-server.ts";
-import { scattered } from "./scattered.ts";
+import { scatteredPodKey } from "./scattered.ts";
 
 const { values: options } = parseArgs({
   options: {
@@ -40,14 +40,10 @@ function wholeNumber(name: Exclude<keyof typeof options, "ours">): number {
   return Number(options[name]);
 }
 
-function keyOf(i: number): Uint8Array {
-  return Buffer.from(`/registry/pods/namespace-${i % 100}/web-`.padEnd(64, scattered(i)));
-}
-
 async function load(server: Server, { keys, valueBytes }: { keys: number; valueBytes: number }): Promise<Figures> {
   const value = new Uint8Array(valueBytes).fill(120);
   const before = cpuSeconds(server);
-  await fill(server, keys, (i) => ({ key: keyOf(i), value }));
+  await fill(server, keys, (i) => ({ key: scatteredPodKey(i), value }));
   return { "load: CPU per key, µs": ((cpuSeconds(server) - before) * 1e6) / keys };
 }
 
@@ -113,11 +109,7 @@ async function compare(title: string, run: (server: Server, command: string[]) =
     await killAll();
     rmSync(join(work, DATA), { recursive: true });
   }
-  console.log(`\n| ${title} | ${subjects.map((subject) => subject.title).join(" | ")} |`);
-  for (const [name, etcd] of Object.entries(results[0]!)) {
-    const ours = results.slice(1).map((each) => `${each[name]!.toFixed(1)} (${(each[name]! / etcd).toFixed(2)})`);
-    console.log(`| ${name} | ${etcd.toFixed(1)} | ${ours.join(" | ")} |`);
-  }
+  printBesideEtcd(title, subjects, results);
 }
 
 try {
