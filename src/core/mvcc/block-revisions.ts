@@ -15,11 +15,14 @@ import { BLOCK_KEYS_MAX } from "./key-block.ts";
 import type { BlockValues } from "./key-table.ts";
 import { OlderRevisions } from "./older-revisions.ts";
 import { CREATED, MAIN, NEWEST_COLUMNS, OLDER_COUNT, STORED_BYTES, SUB, VERSION } from "./revision-columns.ts";
+import { Fate, type RevisionFates } from "./revision-fates.ts";
 
 /** In place of a version: the revision is a deletion. */
 export const TOMBSTONE = -1;
 /** In place of the newest version: a compaction has left nothing of the key. */
 const FORGOTTEN = -2;
+/** Bounds the time to compact one key, which may have millions of revisions. */
+const NOTED_REVISIONS_MAX = 128;
 
 /** One revision of a key. */
 export interface KeyRevision {
@@ -212,12 +215,18 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
   /**
    * Forgets the revisions that no read at or after `revision` can see. True if one at or before it stays: a put, or a
    * tombstone exactly at the revision. If nothing stays ({@link isForgotten}), the caller removes the key.
+   * `fates` learns of the put that stays, and of the newest revisions that go.
    */
-  compact(slot: number, revision: number): boolean {
+  compact(slot: number, revision: number, fates?: RevisionFates): boolean {
     const i = this.#compactionPoint(slot, revision);
     if (i < 0) return false;
     const stays = this.#isPut(slot, i) || this.#get(slot, i, MAIN) === revision;
     const dropped = stays ? i : i + 1;
+    if (fates !== undefined) {
+      for (let j = Math.max(0, dropped - NOTED_REVISIONS_MAX); j < dropped; j++)
+        fates.note(this.#get(slot, j, MAIN), this.#get(slot, j, SUB), Fate.Dropped);
+      if (this.#isPut(slot, i)) fates.note(this.#get(slot, i, MAIN), this.#get(slot, i, SUB), Fate.KeptPut);
+    }
     const older = this.#olderCount(slot);
     if (dropped > 0) this.#older?.dropFirst(slot, Math.min(dropped, older));
     if (dropped > older) this.#newest.set(slot, VERSION, FORGOTTEN);

@@ -4,7 +4,8 @@
  * the target.
  *
  * etcd gathers the revisions to keep in a set. Here the index tells: once compacted, it knows no others at or below the target.
- * It is asked only about keys that may have had more (`history-filter.ts`).
+ * It is asked only about keys that may have had more (`history-filter.ts`), and about revisions whose fate it has
+ * not noted (`revision-fates.ts`).
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
@@ -16,6 +17,7 @@ import { HistoryFilter } from "./history-filter.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { KeyValueReader } from "./key-value.ts";
 import type { IndexCompaction } from "./ordered-keys.ts";
+import { Fate, RevisionFates } from "./revision-fates.ts";
 import { isTombstoneKey, mainOf, revisionKey, subOf } from "./revision-key.ts";
 
 /** What the driver does after a step. */
@@ -64,7 +66,11 @@ export class CompactionJob {
   #plan: CompactionPlan;
   readonly #hasher: KeyValueHasher;
   readonly #kv: KeyValueReader = new KeyValueReader();
-  readonly #found: IndexCompaction & { history: HistoryFilter | undefined } = { kept: 0, history: undefined };
+  readonly #found: IndexCompaction & { history: HistoryFilter | undefined } = {
+    kept: 0,
+    history: undefined,
+    fates: undefined,
+  };
   #indexKey: string | undefined;
   #indexStarted: boolean;
   /** Entries seen since the last batch of deletions, and the keys among them to delete. */
@@ -117,6 +123,11 @@ export class CompactionJob {
     return this.#deleted;
   }
 
+  /** Entries that were found to be deleted so far, those of the current batch included. */
+  get doomedEntries(): number {
+    return this.#deleted + this.#doomed.length;
+  }
+
   /** The hash of the compacted state, for logs; undefined until done. */
   get hash(): KeyValueHash | undefined {
     return this.#hash;
@@ -147,6 +158,7 @@ export class CompactionJob {
       if (this.#store.isHeldBelow(this.revision)) return CompactionStep.Waiting;
       this.#indexStarted = true;
       this.#found.history = new HistoryFilter(this.#store.index.size);
+      this.#found.fates = new RevisionFates(this.revision);
     }
     if (this.#indexKey === undefined) return CompactionStep.Entries;
     this.#indexKey = this.#store.index.compactSome(this.#indexKey, this.revision, INDEX_ENTRIES_PER_STEP, this.#found);
@@ -201,11 +213,12 @@ export class CompactionJob {
 
   /** Of the entry whose value was parsed last. */
   #stays(key: Uint8Array, main: number, valueBytes: number): boolean {
-    if (this.#found.history!.isSolePut(key, this.#kv)) {
+    const fate = this.#found.fates!.of(main, subOf(key));
+    if (fate === Fate.KeptPut || (fate === Fate.Unknown && this.#found.history!.isSolePut(key, this.#kv))) {
       this.#keepsAny = true;
       return true;
     }
-    const entry = this.#store.index.get(this.#kv.key);
+    const entry = fate === Fate.Dropped ? undefined : this.#store.index.get(this.#kv.key);
     if (entry?.retains(main, subOf(key)) !== true) {
       // A restore ignores entries at revision 0, so they were never counted.
       if (main > 0) this.#store.usage.drop(entry?.key ?? this.#kv.key, valueBytes);

@@ -15,6 +15,7 @@ import type { HistoryFilter } from "./history-filter.ts";
 import type { KeyBlock } from "./key-block.ts";
 import { KeyEntry } from "./key-entry.ts";
 import type { KeyTable } from "./key-table.ts";
+import type { RevisionFates } from "./revision-fates.ts";
 
 /** To add the count of a block that knows it costs as much as to look at so many entries. */
 const KNOWN_COUNT_ENTRIES = 0.25;
@@ -28,6 +29,8 @@ export interface IndexCompaction {
   kept: number;
   /** Is shown each entry with a history, as it was before. */
   history?: Pick<HistoryFilter, "note"> | undefined;
+  /** Learns what becomes of the revisions of those entries. */
+  fates?: RevisionFates | undefined;
 }
 
 type IndexTable = KeyTable<BlockRevisions>;
@@ -109,7 +112,7 @@ export function compactBlocks(
       const slot = block.slotAt(position);
       if (values.hasHistory(slot)) {
         result.history?.note(new KeyEntry(table, block, slot));
-        if (values.compact(slot, atRevision)) result.kept++;
+        if (values.compact(slot, atRevision, result.fates)) result.kept++;
         if (values.isForgotten(slot)) forgotten.push(position);
       } else if (values.modMain(slot) <= atRevision) result.kept++;
     }
