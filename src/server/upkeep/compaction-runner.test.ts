@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
-import { options } from "../../../test/support/disk-backend.ts";
+import { options, clock as realClock } from "../../../test/support/disk-backend.ts";
 import { HandClock } from "../../../test/support/fake-call.ts";
 import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
@@ -280,5 +280,32 @@ test("a turn compacts the index for a millisecond or two, also when forgetting a
   }
   clock.settle();
   await done;
+  await backend.close();
+});
+
+test("a compaction verifies a leaf that it rewrites once, and looks up few keys", async (t) => {
+  const backend = await BoltBackend.open(options(new MemoryDisk()));
+  const store = new Store({ backend, leases: new NoLeases(), crc32c });
+  for (let i = 0; i < 600; i++) {
+    const key = i % 3 === 0 ? `overwritten${i % 2}` : `k${i}`;
+    store.beginWrite();
+    store.put(key, utf8(key), new Uint8Array(100), 0n);
+    store.endWrite();
+  }
+  const job = store.scheduleCompaction(store.revision);
+  backend.endBatch();
+  await backend.commit();
+  const { pager } = backend.file;
+  await pager.forgetAll();
+  const checks = t.mock.method(pager.verifier, "isSound").mock;
+  const lookups = t.mock.method(store.index, "get").mock;
+  const config = { compactionBatchLimit: 1000, compactionSleepIntervalMs: 0 };
+  const runner = new CompactionRunner({ clock: realClock, logger: SILENT_LOGGER, config, makeRoom: async () => false });
+  await runner.run(job, backend);
+  await backend.commit();
+  assert.equal(job.deletedEntries, 198);
+  assert.ok(lookups.callCount() < 20, `${lookups.callCount()} lookups`);
+  const pages = new Set(checks.calls.map((call) => call.arguments[0].id)).size;
+  assert.ok(pages > 80 && checks.callCount() < 1.2 * pages, `${checks.callCount()} checks of ${pages} pages`);
   await backend.close();
 });

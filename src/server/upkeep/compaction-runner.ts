@@ -160,8 +160,15 @@ export class CompactionRunner {
         ownDeletions = 0;
         return this.#commit(backend).then(() => this.#pause(backend, this.#sleepMs));
       };
+      let doomed = job.doomedEntries;
+      // The next commit copies what stays of such a leaf. Reading and verifying it again took a tenth of the CPU.
+      const isLeafRewritten = (entries: number): boolean => {
+        const lost = job.doomedEntries - doomed;
+        doomed += lost;
+        return lost > 0 && lost < entries;
+      };
       try {
-        await reader.scanSlices(Bucket.Key, from, job.end, visit, pause);
+        await reader.scanSlices(Bucket.Key, from, job.end, visit, pause, isLeafRewritten);
       } finally {
         reader.release();
       }

@@ -66,6 +66,7 @@ export class BoltPinnedReader implements PinnedReader {
   /**
    * As {@link scan} for ranges of any size: reads ahead, holds the loop for one slice at a time. Views are
    * good until the visitor returns. The reader must not be released before it resolves. `pause` is asked after some entries each: a promise is waited for.
+   * Leaves bypass the cache unless `shouldCache` says otherwise (see {@link walkEntries}).
    */
   async scanSlices(
     bucket: string,
@@ -73,6 +74,7 @@ export class BoltPinnedReader implements PinnedReader {
     to: Uint8Array | undefined,
     visit: Visit,
     pause?: () => Promise<void> | undefined,
+    shouldCache?: (entries: number) => boolean,
   ): Promise<boolean> {
     assert(!this.#released, "a released reader is not read");
     const tree = this.state.buckets.get(bucket);
@@ -80,7 +82,8 @@ export class BoltPinnedReader implements PinnedReader {
     const over = buffered === undefined ? undefined : new BufferLayer(buffered, from, visit);
     const below: Visit = over === undefined ? visit : (key, value) => over.visitBelow(key, value);
     const isComplete =
-      tree === undefined || (await walkEntries(this.file.pager, this.#clock, tree, below, { from, to }, pause));
+      tree === undefined ||
+      (await walkEntries(this.file.pager, this.#clock, tree, below, { from, to }, pause, shouldCache));
     return isComplete && (over === undefined || over.visitBefore(to));
   }
 

@@ -152,7 +152,10 @@ export class TreeWalk {
   }
 }
 
-/** Visits entries with from <= key < to as {@link TreeWalk}; the views are good until the visitor returns. */
+/**
+ * Visits entries with from <= key < to as {@link TreeWalk}; the views are good until the visitor returns.
+ * `shouldCache` is asked after each leaf, with the number of its entries.
+ */
 export function walkEntries(
   pager: Pager,
   clock: Clock,
@@ -160,11 +163,13 @@ export function walkEntries(
   visit: (key: Uint8Array, value: Uint8Array) => boolean | void,
   range: WalkRange = {},
   pause: () => Promise<void> | undefined = () => undefined,
+  shouldCache?: (entries: number) => boolean,
 ): Promise<boolean> {
   const visitor: WalkVisitor = {
     pause,
     leaf(page, from, to) {
       for (let i = from; i < to; i++) if (visit(page.key(i), page.value(i)) === false) return false;
+      if (shouldCache?.(page.count) === true && page !== tree.inline) pager.keep(page);
       return true;
     },
   };
