@@ -1,6 +1,6 @@
 # Alert rules for clusters of etcd-ts or etcd, which have the same metrics. List this file under `rule_files` in prometheus.yml. The scrape job must be named etcd.
 # Rules that compare members ignore the labels instance, pod and node. If other labels differ between the members of a
-# cluster, add them to those lists.
+# cluster, add them to those lists. A member with --follow is a cluster of its own: give it a label that its source lacks.
 groups:
   - name: etcd
     rules:
@@ -188,7 +188,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "The backup cannot restore the last five minutes. Look for 'backup failed' in the members' logs."
+          summary: "The backup cannot restore the last five minutes. Unless a follower lags, look for 'backup failed' in the members' logs."
           runbook: docs/guide/runbook.md#the-backup-has-a-problem
       - alert: EtcdBackupFails
         expr: increase(etcd_ts_backup_failures_total{job="etcd"}[15m]) > 0
@@ -210,6 +210,21 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is ahead, which hides a stale backup and misdates its changes."
           runbook: docs/guide/runbook.md#the-backup-has-a-problem
+      - alert: EtcdFollowerStopped
+        expr: etcd_ts_follow_state{job="etcd",state="stopped"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has stopped following its source, and its copy may be the only good one. Run etcdctl doctor."
+          runbook: docs/guide/runbook.md#a-follower-stops-or-lags
+      - alert: EtcdFollowerLagging
+        expr: >-
+          etcd_ts_follow_lag_seconds{job="etcd"} > 30
+          unless ignoring (state) etcd_ts_follow_state{job="etcd",state="stopped"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The copy on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind its source. Run etcdctl doctor."
+          runbook: docs/guide/runbook.md#a-follower-stops-or-lags
       - alert: EtcdMemoryLow
         expr: etcd_ts_memory_needed_bytes{job="etcd"} / etcd_ts_memory_limit_bytes{job="etcd"} > 0.9
         for: 5m

@@ -62,10 +62,21 @@ export class Backend {
   }
 
   session(): Session {
-    const { target, backup, allowWrites, isDemo = false } = this.#options;
+    const { target, backup, isDemo = false } = this.#options;
+    const isFollower = this.#connection?.monitor.isFollower === true;
+    const allowWrites = this.#options.allowWrites && !isFollower;
     const { kind, warnings } = this.newest();
     const label = "source" in target ? target.label : target.cluster.endpoints.join(", ");
-    return { kind, label, warnings, backupUrl: backup?.url, allowWrites, user: this.ownUser().name, isDemo };
+    return {
+      kind,
+      label,
+      warnings,
+      backupUrl: backup?.url,
+      allowWrites,
+      isFollower,
+      user: this.ownUser().name,
+      isDemo,
+    };
   }
 
   ownUser(): Omit<OwnAccess, "roles"> {

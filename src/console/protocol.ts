@@ -143,7 +143,10 @@ export interface Session {
   label: string;
   warnings: readonly string[];
   backupUrl: string | undefined;
+  /** False for a follower, whatever the flag says. */
   allowWrites: boolean;
+  /** The member has --follow, as of the last overview. */
+  isFollower: boolean;
   /** The console's own etcd user. */
   user: string | undefined;
   isDemo: boolean;
@@ -176,6 +179,19 @@ export interface Member {
   state:
     | { version: string; revision: number; sizeBytes: number; sizeInUseBytes: number; quotaBytes: number | undefined }
     | undefined;
+  /** Only with --follow. */
+  follow?: Follow;
+}
+
+export interface Follow {
+  state: "copying" | "following" | "connecting" | "stopped";
+  source: readonly string[];
+  /** The URL in use; empty without a connection. */
+  endpoint: string;
+  sourceRevision: number;
+  lagSeconds: number;
+  revisionsCopied: number;
+  lastEqual?: { revision: number; timeMs: number; hash?: number | undefined };
 }
 
 export interface Finding {

@@ -39,6 +39,11 @@ export function isStockEtcd(member: RespondingMember): boolean {
   return metricsOf(member)?.has("go_info") === true;
 }
 
+/** A member with --follow. It is a cluster of one, and takes no writes. */
+export function isFollower({ endpoint }: MemberSurvey): boolean {
+  return endpoint?.follow !== undefined;
+}
+
 /** The damage that a member has found on its disk, from its status or else from its metrics. */
 export function damageOf(member: RespondingMember): string[] {
   const reported = member.state.errors.filter((text) => text.startsWith(DAMAGED_PREFIX));

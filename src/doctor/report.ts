@@ -1,9 +1,11 @@
 /** Runs all checks on a survey. The report is plain data that `JSON.stringify` accepts. */
 
+import type { FollowStatus } from "../proto/follow-methods.ts";
 import { checkHashes, checkVersions } from "./checks/agreement.ts";
 import { checkLag, checkQuorum, checkUnstarted } from "./checks/consensus.ts";
 import { checkDamage } from "./checks/damage.ts";
 import { checkBackup, checkCertificates } from "./checks/expiry.ts";
+import { checkFollow } from "./checks/follow.ts";
 import { checkDisks, checkPeerLatency } from "./checks/latency.ts";
 import { checkMemory } from "./checks/memory.ts";
 import { checkPeers } from "./checks/peers.ts";
@@ -13,6 +15,7 @@ import { checkAlarms, checkSpace } from "./checks/storage.ts";
 import {
   isAvailabilityUnknown,
   isAvailable,
+  isFollower,
   isUnstarted,
   leaderIdOf,
   type Quorum,
@@ -30,6 +33,8 @@ export interface MemberReport extends ListedMember {
   readonly endpoint: string | undefined;
   readonly lagEntries: number | undefined;
   readonly state: MemberState | undefined;
+  /** Only for a member with --follow. */
+  readonly follow?: FollowStatus;
 }
 
 export interface CheckReport {
@@ -75,7 +80,8 @@ const plainEtcdctl: Etcdctl = (url, user) => ["etcdctl", `--endpoints=${url}`, .
 
 export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Report {
   const findings: (Finding & { check: string })[] = [];
-  const checks = Object.entries(CHECKS).map(([name, check]): CheckReport => {
+  const applicable = responding(survey).some(isFollower) ? { follow: checkFollow, ...CHECKS } : CHECKS;
+  const checks = Object.entries(applicable).map(([name, check]): CheckReport => {
     const results = [...check(survey, etcdctl)];
     const found = results.filter((result) => "code" in result);
     const skipped = [...new Set(results.flatMap((result) => ("skipped" in result ? result.skipped : [])))];
@@ -128,6 +134,7 @@ function memberReport(survey: Survey, member: MemberSurvey): MemberReport {
     endpoint: endpoint?.url,
     lagEntries,
     state,
+    ...(endpoint?.follow?.ok === true && { follow: endpoint.follow.value }),
   };
 }
 

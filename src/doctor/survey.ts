@@ -1,5 +1,6 @@
 /** A survey: everything that was observed of a cluster, as data. `surveyor.ts` takes it; `checks/` judge it. */
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
+import type { FollowStatus } from "../proto/follow-methods.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import type { Metrics } from "./metrics.ts";
 
@@ -76,6 +77,8 @@ export interface EndpointSurvey {
   readonly list: Probe<readonly ListedMember[]>;
   readonly metrics: Probe<Metrics>;
   readonly port: PortSurvey;
+  /** Only for a member with --follow. */
+  readonly follow?: Probe<FollowStatus> | undefined;
 }
 
 export interface KeyHash {

@@ -10,6 +10,7 @@ import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
 import { examined, withProxy } from "../net/transport/client/failure-evidence.ts";
+import { type FollowStatus, STOPPED_PREFIX } from "../proto/follow-methods.ts";
 import type { StatusResponse } from "../proto/generated/rpc.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import { withLeaderContact } from "./leader-contact.ts";
@@ -163,7 +164,11 @@ export class Surveyor {
     const [scraped, port] = await sockets;
     const metrics = status.ok ? await this.#withHiddenNames(url, scraped) : scraped;
     const samples = metrics.ok ? metrics.value : undefined;
+    // Other members are not asked: etcd would count the unknown call as an error.
+    const hasStopped = status.ok && status.value.errors.some((text) => text.startsWith(STOPPED_PREFIX));
+    const isFollower = hasStopped || samples?.has("etcd_ts_follow_state") === true;
     return {
+      ...(isFollower && { follow: status.ok ? await this.#followStatus(url) : status }),
       url,
       state: status.ok ? stateFromStatus(status.value, samples) : samples && stateFromMetrics(samples),
       statusFailure: status.ok ? undefined : status,
@@ -174,6 +179,13 @@ export class Surveyor {
       metrics,
       port,
     };
+  }
+
+  /** Undefined if the member has just been promoted. */
+  async #followStatus(url: string): Promise<Probe<FollowStatus> | undefined> {
+    const probe = await this.#call(url, (client) => client.maintenance.followStatus());
+    if (!probe.ok) return probe;
+    return probe.value === null ? undefined : { ok: true, value: probe.value };
   }
 
   async #examine(

@@ -2,6 +2,11 @@
 import { SnapshotResponse } from "./generated/rpc.ts";
 import type { MethodInfo } from "./message-codec.ts";
 
+/** Starts a follower's response to a write. The URLs of its source come after it. */
+export const READ_ONLY_PREFIX = "etcdserver: this member is a read-only follower of ";
+/** Starts the error in the Status response of a follower that has stopped. The reason comes after it. */
+export const STOPPED_PREFIX = "etcdserver: this follower has stopped: ";
+
 export interface FollowStatus {
   /**
    * - `copying`: it has no copy yet, and serves only metrics.

@@ -76,6 +76,17 @@ const CASES: Readonly<Record<string, Case>> = {
   EtcdBackupFails: oneMember("etcd_ts_backup_failures_total", level(9), perMinute(1)),
   EtcdBackupRivalHistories: oneMember('etcd_ts_backup_rival_histories{history="h"}', level(0), level(1)),
   EtcdBackupClockAhead: oneMember("etcd_ts_backup_restorable_timestamp_seconds", perMinute(60), level(1e6)),
+  EtcdFollowerStopped: oneMember('etcd_ts_follow_state{state="stopped"}', level(0), level(1), {
+    'etcd_ts_follow_state{state="connecting"}': [1, 0, 0].map(level),
+  }),
+  // The lag of the stopped one is not reported again.
+  EtcdFollowerLagging: {
+    firing: {
+      etcd_ts_follow_lag_seconds: [level(0.5), perMinute(60), perMinute(60)],
+      'etcd_ts_follow_state{state="stopped"}': [0, 0, 1].map(level),
+    },
+    quiet: { etcd_ts_follow_lag_seconds: level(0.5), 'etcd_ts_follow_state{state="stopped"}': level(0) },
+  },
   EtcdShortOfCpu: oneMember("etcd_ts_cpu_wait_ratio", level(0.1), level(0.5)),
   EtcdSyncSlow: slowHistogram("etcd_disk_wal_fsync_duration_seconds"),
   EtcdCommitSlow: slowHistogram("etcd_disk_backend_commit_duration_seconds"),

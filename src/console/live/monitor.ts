@@ -1,5 +1,6 @@
 /** Doctor's surveys for the overview. All open pages share them, and without a page the cluster gets no requests. */
 
+import { isFollower } from "../../doctor/cluster-facts.ts";
 import type { Etcdctl } from "../../doctor/finding.ts";
 import { diagnose } from "../../doctor/report.ts";
 import type { Survey } from "../../doctor/survey.ts";
@@ -26,6 +27,7 @@ export class Monitor {
   readonly #events = new EventLog();
   #last: { readonly survey: Survey; readonly status: Status } | undefined;
   #current: Promise<Status> | undefined;
+  #isFollower = false;
 
   constructor(options: MonitorOptions) {
     this.#surveyor = new Surveyor(options.cluster);
@@ -35,6 +37,11 @@ export class Monitor {
   /** As of the last survey. */
   get lacksQuorum(): boolean {
     return this.#last?.status.availability === "no-quorum";
+  }
+
+  /** As of the last survey that reached a member. */
+  get isFollower(): boolean {
+    return this.#isFollower;
   }
 
   status(): Promise<Status> {
@@ -55,6 +62,7 @@ export class Monitor {
   async #poll(): Promise<Status> {
     const survey = await this.#surveyor.survey({ skipHashes: true, skipPeerPorts: true, skipContents: true });
     const health = diagnose(survey, this.#options.etcdctl);
+    if (survey.members.length > 0) this.#isFollower = survey.members.some(isFollower);
     const isRecent = ({ timeMs }: Sample): boolean => timeMs > survey.atMs - CHART_MS && timeMs < survey.atMs;
     const samples = this.#last?.status.samples.filter(isRecent) ?? [];
     samples.push(sampleOf({ before: this.#last?.survey ?? survey, after: survey }));

@@ -1,6 +1,15 @@
 /** Members that have found damage on their own disk. */
 import { changing, reading } from "../../base/text/printed-command.ts";
-import { damageOf, metricsOf, nameOf, replaceStep, responding, restoreFlags, snapshotName } from "../cluster-facts.ts";
+import {
+  damageOf,
+  isFollower,
+  metricsOf,
+  nameOf,
+  replaceStep,
+  responding,
+  restoreFlags,
+  snapshotName,
+} from "../cluster-facts.ts";
 import type { Etcdctl, Results, Step } from "../finding.ts";
 import type { MemberSurvey, RespondingMember, Survey } from "../survey.ts";
 
@@ -29,11 +38,13 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
       memberId: member.id,
       summary: `the disk of member ${nameOf(member)} is damaged`,
       evidence: [...evidence, ...repairs, ...(isLastResort ? [lastResortText(silent)] : [])],
-      remedy: isAlone
-        ? rescueSteps(survey, member, etcdctl)
-        : isLastResort
-          ? lastResortSteps(survey, member, silent, etcdctl)
-          : [replaceStep(survey, member, "Check its disk. Stop it, keep its data directory, and")],
+      remedy: isFollower(member)
+        ? followerSteps(survey, member, etcdctl)
+        : isAlone
+          ? rescueSteps(survey, member, etcdctl)
+          : isLastResort
+            ? lastResortSteps(survey, member, silent, etcdctl)
+            : [replaceStep(survey, member, "Check its disk. Stop it, keep its data directory, and")],
     };
   }
 }
@@ -75,6 +86,17 @@ function lastResortSteps(
       text: "If no voter becomes intact, stop all members, and print a plan for recovery from their directories. Add --salvage if it asks for that, which lists what is lost:",
       command: reading`etcdutl recover DATA_DIR OTHER_DATA_DIRS ${restoreFlags(member)}`,
     },
+  ];
+}
+
+/** A restore in its directory would turn it into a second cluster that takes writes. */
+function followerSteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Step[] {
+  return [
+    {
+      text: "Check its disk. If its source is up and has the right data, stop the follower, move its data directory aside, and start it again: it takes a new copy.",
+    },
+    { text: "Only if its source is lost or wrong, rescue the copy as follows. A restore ends the following." },
+    ...rescueSteps(survey, member, etcdctl),
   ];
 }
 

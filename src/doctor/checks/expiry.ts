@@ -1,10 +1,11 @@
 /** Certificates that are about to expire, and backups that are out of date. */
 import { reading } from "../../base/text/printed-command.ts";
 import { metricsOf, responding } from "../cluster-facts.ts";
-import type { Finding, Results } from "../finding.ts";
+import type { Finding, Results, Skip } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import type { Certificate, Survey } from "../survey.ts";
 import { checkBackupEvidence, isInFuture, RESTORABLE_TIME } from "./backup-evidence.ts";
+import { progressOf } from "./follow.ts";
 import { missingMetrics } from "./latency.ts";
 
 const MINUTE_MS = 60_000;
@@ -78,7 +79,7 @@ function checkBackupAge(survey: Survey): Results {
   if (survey.archive === undefined) return checkBackupMetrics(survey);
   const { url, newestMs, ageMsMax } = survey.archive;
   if (!newestMs.ok) return [{ skipped: `cannot read the archive: ${newestMs.reason}` }];
-  return survey.atMs - newestMs.value > ageMsMax ? [staleBackup(survey, newestMs.value, url)] : [];
+  return survey.atMs - newestMs.value > ageMsMax ? [staleOrWaiting(survey, newestMs.value, url)] : [];
 }
 
 function* checkBackupMetrics(survey: Survey): Results {
@@ -95,8 +96,16 @@ function* checkBackupMetrics(survey: Survey): Results {
   if (plausible.length === 0) return;
   const newestMs = Math.max(...plausible);
   const ageMs = survey.atMs - (newestMs || Math.min(...timesMs("process_start_time_seconds")));
-  if (ageMs > BACKUP_AGE_MS_MAX) yield staleBackup(survey, newestMs, "BACKUP_URL");
+  if (ageMs > BACKUP_AGE_MS_MAX) yield staleOrWaiting(survey, newestMs, "BACKUP_URL");
   else if (newestMs === 0) yield { skipped: "the first backup is not complete yet" };
+}
+
+/** A follower's backup ends where its copy does. That is the follow check's finding, and no fault of the backup. */
+function staleOrWaiting(survey: Survey, newestMs: number, url: string): Finding | Skip {
+  const lagMs = 1000 * Math.max(0, ...responding(survey).map((member) => progressOf(member)?.lagSeconds ?? 0));
+  if (lagMs < MINUTE_MS || survey.atMs - lagMs - newestMs > BACKUP_AGE_MS_MAX)
+    return staleBackup(survey, newestMs, url);
+  return { skipped: `the backup ends at ${timeText(newestMs)}, and advances only when the follower's copy does` };
 }
 
 function staleBackup({ atMs }: Survey, newestMs: number, url: string): Finding {

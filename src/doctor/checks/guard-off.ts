@@ -1,6 +1,6 @@
 /** Members whose quota guard is off. That is no fault in itself, so it is no finding. */
 import { GUARD_OFF, type GuardOffReason } from "../../base/text/quota-guard-off.ts";
-import { metricsOf, namesOf, responding } from "../cluster-facts.ts";
+import { isFollower, metricsOf, namesOf, responding } from "../cluster-facts.ts";
 import { metricValue } from "../metrics.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
 
@@ -11,7 +11,9 @@ export function hasKubernetes(survey: Survey): boolean {
 /** One for each reason. */
 export function guardOffTexts(survey: Survey): string[] {
   return (Object.keys(GUARD_OFF) as GuardOffReason[]).flatMap((reason) => {
-    const members = responding(survey).filter((member) => gauge(member, "etcd_ts_quota_guard_off", { reason }) > 0);
+    const members = responding(survey).filter(
+      (member) => !isFollower(member) && gauge(member, "etcd_ts_quota_guard_off", { reason }) > 0,
+    );
     return members.length === 0 ? [] : `the quota guard is off on ${namesOf(members)}: ${GUARD_OFF[reason]}`;
   });
 }

@@ -1,7 +1,7 @@
 /** Members whose data nears their memory limit. etcd does not report these figures. */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";
-import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
+import { isFollower, metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Results } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import type { Survey } from "../survey.ts";
@@ -36,7 +36,9 @@ export function* checkMemory(survey: Survey): Results {
           text: `Raise its memory limit to ${Math.ceil(needed / ADVISED_SHARE / MIB)} MiB, and restart it. Do so for one member at a time.`,
         },
         {
-          text: "To need less, delete keys in small ranges, and compact after each: a deletion takes memory until it is compacted.",
+          text: isFollower(member)
+            ? "A follower holds all keys of its source. It needs less only if it keeps less history (--auto-compaction-retention)."
+            : "To need less, delete keys in small ranges, and compact after each: a deletion takes memory until it is compacted.",
         },
       ],
     };

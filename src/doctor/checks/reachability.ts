@@ -5,6 +5,7 @@ import {
   isAvailabilityUnknown,
   isAvailable,
   isConnected,
+  isFollower,
   isHung,
   isReplaceable,
   isServing,
@@ -127,7 +128,12 @@ function retry(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl): Step 
   return { text: `${advice} Then confirm:`, command: reading`${etcdctl(url)} endpoint status` };
 }
 
-function foreignEndpoint(survey: Survey, { url, state }: EndpointSurvey, etcdctl: Etcdctl): Finding {
+function foreignEndpoint(survey: Survey, { url, state, follow }: EndpointSurvey, etcdctl: Etcdctl): Finding {
+  // Either of the two may be a follower's source, which nobody must stop.
+  const hasFollower = follow !== undefined || responding(survey).some(isFollower);
+  const advice = hasFollower
+    ? "A follower is a cluster of its own. Run doctor on each alone, and give no client the endpoints of both."
+    : "Clients that use it see other data. Stop it, or take it out of their endpoints.";
   return {
     code: "foreign-member",
     severity: "critical",
@@ -135,7 +141,7 @@ function foreignEndpoint(survey: Survey, { url, state }: EndpointSurvey, etcdctl
     evidence: [`it responds as member ${state!.id} of cluster ${state!.clusterId ?? "unknown"}`],
     remedy: [
       {
-        text: "Clients that use it see other data. Stop it, or take it out of their endpoints. Its own view:",
+        text: `${advice} Its own view:`,
         command: reading`${etcdctl(url)} member list --consistency=s -w table`,
       },
     ],

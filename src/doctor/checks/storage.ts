@@ -2,9 +2,11 @@
 import { DAMAGED_PREFIX } from "../../base/errors/damage-refusal.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
+import { STOPPED_PREFIX } from "../../proto/follow-methods.ts";
 import {
   alarmedIds,
   clearNoSpaceStep,
+  isFollower,
   isStockEtcd,
   metricsOf,
   nameOf,
@@ -39,7 +41,8 @@ export function* checkAlarms(survey: Survey, etcdctl: Etcdctl): Results {
   const noSpaceIds = alarmedIds(survey, "NOSPACE");
   if (noSpaceIds.length > 0) yield noSpace(survey, noSpaceIds, etcdctl);
   for (const id of alarmedIds(survey, "CORRUPT")) yield corruptAlarm(survey, id, etcdctl);
-  for (const member of members.filter(({ state }) => state.errors.some((text) => !text.startsWith(DAMAGED_PREFIX))))
+  const hasOwnCheck = (text: string): boolean => text.startsWith(DAMAGED_PREFIX) || text.startsWith(STOPPED_PREFIX);
+  for (const member of members.filter(({ state }) => !state.errors.every(hasOwnCheck)))
     yield {
       code: "member-error",
       severity: "critical",
@@ -66,7 +69,7 @@ function noSpace(survey: Survey, ids: readonly string[], etcdctl: Etcdctl): Find
   return {
     code: "alarm-nospace",
     severity: "critical",
-    summary: "the NOSPACE alarm blocks writes",
+    summary: `the NOSPACE alarm blocks ${members.some(isFollower) ? "copying from the source" : "writes"}`,
     evidence: [
       `raised for ${names.join(", ")}`,
       ...diskFull.map((member) => `${nameOf(member)} reports that its disk is full`),
@@ -194,7 +197,9 @@ function shrinkSteps(survey: Survey, members: readonly RespondingMember[], etcdc
   return [
     ...(members.some(mayHoldMuchHistory) ? [compactionStep(survey, members, etcdctl)] : []),
     ...defragmentSteps(members, etcdctl),
-    { text: "If the file stays large, raise --quota-backend-bytes, or delete keys and run doctor again." },
+    members.some(isFollower)
+      ? { text: "If the file stays large, raise --quota-backend-bytes: a follower needs at least its source's." }
+      : { text: "If the file stays large, raise --quota-backend-bytes, or delete keys and run doctor again." },
   ];
 }
 

@@ -1,6 +1,7 @@
 /** Metrics of the space that each resource uses, of the quota guard and of prefix quotas. etcd has none of them. */
 import { MetricFamilies, type Sample } from "../../api/http/metric-families.ts";
 import type { PrefixQuota } from "../../core/space/prefix-quota.ts";
+import type { QuotaGuard } from "../../core/space/quota-guard.ts";
 import { isKubernetesPrefix } from "../../core/space/resource-prefix.ts";
 import { OTHER_RESOURCES, type Resource } from "../../core/space/resource-usage.ts";
 import type { Member } from "../member.ts";
@@ -12,7 +13,7 @@ const LARGEST_NAMED = 20;
 const GROWING_NAMED = 5;
 const REFUSED_NAMED = 5;
 
-type Parts = Pick<Member, "clock" | "config" | "state"> & { readonly isForRoot?: boolean };
+type Parts = Pick<Member, "clock" | "config" | "state" | "follower"> & { readonly isForRoot?: boolean };
 
 export function resourceFamilies(f: MetricFamilies, member: Parts): void {
   usageFamilies(f, member);
@@ -21,9 +22,9 @@ export function resourceFamilies(f: MetricFamilies, member: Parts): void {
 }
 
 /** The same families without hidden names, in Prometheus' format. */
-export function resourceMetricsForRoot({ clock, config, state }: Parts): string {
+export function resourceMetricsForRoot({ clock, config, state, follower }: Parts): string {
   const families = new MetricFamilies();
-  resourceFamilies(families, { clock, config, state, isForRoot: true });
+  resourceFamilies(families, { clock, config, state, follower, isForRoot: true });
   return families.text();
 }
 
@@ -98,7 +99,7 @@ function guardFamilies(f: MetricFamilies, member: Parts): void {
   f.gauge(
     "etcd_ts_quota_restricted",
     "1 while the quota guard refuses events and the resources that filled the quota.",
-    () => Number(member.state.admission?.guard?.isRestricting === true),
+    () => Number(refusingGuard(member)?.isRestricting === true),
   );
   f.gauge(
     "etcd_ts_quota_refused_resource",
@@ -166,8 +167,13 @@ function namedResources(member: Parts): Set<Resource> {
   ]);
 }
 
+/** A follower copies every resource. Its guard only lends it the reserve. */
+function refusingGuard({ follower, state }: Parts): QuotaGuard | undefined {
+  return follower === undefined ? state.admission?.guard : undefined;
+}
+
 function refusedResources(member: Parts): Resource[] {
-  const culprits = member.state.admission?.guard?.culprits ?? [];
+  const culprits = refusingGuard(member)?.culprits ?? [];
   return culprits.filter((resource) => mayName(member, resource)).slice(0, REFUSED_NAMED);
 }
 

@@ -19,6 +19,7 @@ import { loadStorageVersion } from "../../core/version/storage-version.ts";
 import { sleep, yieldTurn } from "../../io/clock.ts";
 import type { HashKv } from "../../net/peer/peer-server.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
+import { STOPPED_PREFIX } from "../../proto/follow-methods.ts";
 import { ServingStatus } from "../../proto/generated/health.ts";
 import { DowngradeInfoSetRequest } from "../../proto/generated/membership.ts";
 import {
@@ -68,7 +69,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     for (const damage of [member.damage.wal, member.damage.database])
       if (damage !== undefined) errors.unshift(damageRefusal(damage).message);
     const copy = member.follower?.status();
-    if (copy?.state === "stopped") errors.unshift(`etcdserver: this follower has stopped: ${copy.problem}`);
+    if (copy?.state === "stopped") errors.unshift(STOPPED_PREFIX + copy.problem);
     if (member.leader === NONE) errors.unshift("etcdserver: no leader");
     return {
       version: SERVER_VERSION_TEXT,

@@ -41,7 +41,7 @@ export function PlanDialog<Name extends PlanCall>({
   onClose,
   children,
 }: Parent<Props<Name>>): VNode {
-  const { allowWrites } = useSession();
+  const { allowWrites, isFollower } = useSession();
   const load: Load<Preview> = useRead(call, params, { delayMs: TYPING_PAUSE_MS });
   const { id = "", counts } = load.data ?? {};
   const count = counts ? counts.add + counts.change + counts.delete : 0;
@@ -61,7 +61,8 @@ export function PlanDialog<Name extends PlanCall>({
       {children}
       {!allowWrites && (
         <Notice>
-          This is a preview. To write it, start the console with <code>--allow-writes</code>.
+          This is a preview. To write it, start the console {isFollower && "on this follower's source, "}with{" "}
+          <code>--allow-writes</code>.
         </Notice>
       )}
       {params && <Loaded load={load}>{(plan) => <Plan {...plan} />}</Loaded>}

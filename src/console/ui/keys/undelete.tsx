@@ -36,7 +36,7 @@ export function UndeleteButton(props: Props): VNode | null {
 }
 
 function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () => void }): VNode {
-  const { allowWrites } = useSession();
+  const { allowWrites, isFollower } = useSession();
   const { key = "" } = selection;
   const [scope, setScope] = useState<keyof Selection>(key === "" ? "prefix" : "key");
   const [texts, setTexts] = useState<Selection>({
@@ -71,7 +71,8 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
       </div>
       {!allowWrites && (
         <Notice>
-          This is a preview. To restore keys, start the console with <code>--allow-writes</code>.
+          This is a preview. To restore keys, start the console {isFollower && "on this follower's source, "}with{" "}
+          <code>--allow-writes</code>.
         </Notice>
       )}
       {text === "" ? (

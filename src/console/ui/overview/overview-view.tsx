@@ -11,6 +11,7 @@ import { href } from "../state/route.ts";
 import { Charts, quotaOf } from "./charts.tsx";
 import { Events } from "./events.tsx";
 import { Findings } from "./findings.tsx";
+import { Following } from "./following.tsx";
 import { Members } from "./members.tsx";
 
 export const SOURCE_NAMES: Readonly<Record<Session["kind"], string>> = {
@@ -39,6 +40,7 @@ export function OverviewView({ overview }: { overview: Load<Overview> }): VNode 
       {(data) => (
         <>
           <Summary {...data} />
+          {data.health.members.map(({ id, follow }) => follow && <Following key={id} {...follow} />)}
           <Members {...data} />
           <Findings health={data.health} />
           <Charts {...data} />

@@ -11,7 +11,7 @@ const WAL_SEGMENT_BYTES = 64_000_000;
 /** The reserve leaves the disk space for so many more WAL segments. */
 const SPARE_WAL_SEGMENTS = 2;
 
-type Parts = Pick<Member, "clock" | "logger" | "config" | "memberId" | "state">;
+type Parts = Pick<Member, "clock" | "logger" | "config" | "memberId" | "state" | "follower">;
 
 export class GuardKeeper {
   readonly #member: Parts;
@@ -124,7 +124,11 @@ export class GuardKeeper {
     const { culprits } = guard;
     if (logged !== undefined && culprits.every(({ name }) => logged.includes(name))) return;
     this.#logged = culprits.map(({ name }) => name);
-    logger.warn("the quota is reached; refusing events and the resources that filled it", {
+    const message =
+      this.#member.follower === undefined
+        ? "the quota is reached; refusing events and the resources that filled it"
+        : "the quota is reached, and copying pauses at the end of the reserve; raise --quota-backend-bytes";
+    logger.warn(message, {
       resources: culprits.map((resource) => guard.describe(resource)),
       ...sizes,
       "reserve-size": humanBytes(guard.reserveBytes),

@@ -14,7 +14,7 @@ const ALARM_REPEAT_MS = 60_000;
 const ALARM_GRACE_MS = 60_000;
 const PREFIXES_SHOWN = 5;
 
-type Parts = Pick<Member, "clock" | "logger" | "config" | "state">;
+type Parts = Pick<Member, "clock" | "logger" | "config" | "state" | "follower">;
 
 export class SpaceAdvice {
   readonly #member: Parts;
@@ -51,7 +51,10 @@ export class SpaceAdvice {
       "quota-size": humanBytes(state.quota.bytesMax),
       "largest-prefixes": largest.slice(0, PREFIXES_SHOWN).map((each) => `${each.name} ${humanBytes(sizeOf(each))}`),
     };
-    if (liveBytes >= historyBytes)
+    // --auto-compaction-retention makes a follower keep more, and only its source can delete keys.
+    if (this.#member.follower !== undefined)
+      logger.warn("the copy is filling the quota; raise --quota-backend-bytes to at least the source's", fields);
+    else if (liveBytes >= historyBytes)
       logger.warn("live keys are filling the quota; delete keys or raise --quota-backend-bytes", fields);
     else if (config.autoCompaction === undefined && !isCompactedByKubernetes(state))
       logger.warn("history is filling the quota; set --auto-compaction-retention, for example to 1h", fields);

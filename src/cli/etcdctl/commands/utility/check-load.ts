@@ -5,6 +5,7 @@ import { goQuote } from "../../../../base/go/go-quote.ts";
 import { changing } from "../../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../../base/text/shell-quote.ts";
 import { NodeRandom } from "../../../../io/node/random.ts";
+import { READ_ONLY_PREFIX } from "../../../../proto/follow-methods.ts";
 import { KVService, MaintenanceService } from "../../../../proto/generated/rpc.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { writeOut } from "../../../print/output.ts";
@@ -102,9 +103,11 @@ export async function putInParallel(
   const random = new NodeRandom();
   const value = new Uint8Array(shape.valueBytes);
   const prefix = utf8(shape.prefix);
+  // A follower refuses every put, and a report would blame its speed.
+  let refusal: ClientError | undefined;
   await Promise.all(
     connections.map(async (connection) => {
-      while (await next()) {
+      while (refusal === undefined && (await next())) {
         const key = new Uint8Array(prefix.length + shape.keyBytes);
         key.set(prefix);
         key.set(random.bytes(8), prefix.length);
@@ -114,11 +117,13 @@ export async function putInParallel(
           report.add((clock.now() - start) / 1000);
         } catch (error) {
           if (!(error instanceof ClientError)) throw error;
+          if (error.message.includes(READ_ONLY_PREFIX)) refusal = error;
           report.fail(error.message);
         }
       }
     }),
   );
+  if (refusal !== undefined) throw failed(refusal);
 }
 
 /** Deletes the check's keys; gives the revision of that. Throws {@link ClientError}. */
