@@ -49,6 +49,7 @@ export const LONG = [
   "test/cluster/second-day.test.ts",
   "test/cluster/silent-dns.test.ts",
   "test/console/commands.test.ts",
+  "test/console/follower.test.ts",
   "test/console/writes.test.ts",
   "test/http/gateway-lists.test.ts",
   "test/inspect/commands.test.ts",

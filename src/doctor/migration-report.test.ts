@@ -14,6 +14,7 @@ import { failure, type MemberSurvey, type PortSurvey, type Probe, type Survey } 
 interface Staged {
   readonly version: string;
   readonly isOurs?: boolean;
+  readonly follows?: boolean;
   readonly isDown?: boolean;
   readonly isLearner?: boolean;
   readonly hasMetrics?: boolean;
@@ -73,6 +74,7 @@ function memberOf(staged: Staged, at: number, all: readonly Staged[]): MemberSur
     statusFailure: undefined,
     readFailure: undefined,
     list: ok([]),
+    follow: staged.follows ? refused : undefined,
     metrics,
     port: port(url),
   };
@@ -249,4 +251,10 @@ test("the steps announce an outage, send kubeadm's members to its guide, and gue
   assert.match(unknown.text, /Nothing shows whether etcd-ts already runs on m1/);
   assert.equal(unknown.status, "incomplete");
   for (const { text } of [kubeadm, unknown]) assert.doesNotMatch(text, /Stop etcd/);
+});
+
+test("a follower does not pass for a migrated cluster", async () => {
+  const { status, exit, text, steps } = await assess([{ ...OURS, follows: true }]);
+  assert.deepEqual([status, exit, steps], ["incomplete", "warning", []]);
+  assert.match(text, /m1 is a follower; run this check at its source/);
 });

@@ -14,7 +14,7 @@ import {
   unmigrated,
 } from "./checks/migration.ts";
 import { migrationSteps } from "./checks/migration-steps.ts";
-import { nameOf, silenceOf } from "./cluster-facts.ts";
+import { isFollower, nameOf, silenceOf } from "./cluster-facts.ts";
 import type { Etcdctl, Finding, Step } from "./finding.ts";
 import type { CheckReport, Report } from "./report.ts";
 import { isResponding } from "./survey.ts";
@@ -80,6 +80,7 @@ function unseenMembers({ survey, setups }: MigrationFacts): string[] {
   if (!survey.hasMemberList) return ["the member list is unavailable"];
   return survey.members.flatMap((member) => {
     if (!isResponding(member)) return silenceOf(survey, member);
+    if (isFollower(member)) return `${nameOf(member)} is a follower; run this check at its source`;
     // A login fails on a learner, whose metrics then stand in.
     const { statusFailure, list } = member.endpoint;
     const denial = [statusFailure, list, member.hash].find((probe) => probe?.ok === false && probe.kind === "denied");
