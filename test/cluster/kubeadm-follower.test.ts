@@ -10,7 +10,7 @@ import { imageArchive, loadKubernetesImages } from "./node/images.ts";
 import { startNode } from "./node/kube-node.ts";
 import { nodeAddress } from "./node/node-files.ts";
 
-const [INSTALL, STATUS] = guide("follow", "Beside kubeadm") as [string, string];
+const [INSTALL, STATUS, RESTORE] = guide("follow", "Beside kubeadm") as [string, string, string];
 const EXPORTS = STATUS.replace(/^etcdctl .*/m, "");
 const ARCHIVE = "file:///var/backups/etcd-follower";
 const POD = "pod/etcd-follower-node1";
@@ -20,6 +20,19 @@ const LIMIT_MS = 180_000;
 
 const node = await startNode();
 after(() => node.stop());
+
+/** Moves the manifest to /root. */
+async function stopPod(manifest: string, commandLine: string): Promise<void> {
+  await node.sh(`mv ${manifest} /root`);
+  await node.until(`! pgrep --ns 1 --nslist net -f '${commandLine}'`, LIMIT_MS);
+}
+
+/** Returns the output of `follow status`. */
+async function untilStopped(): Promise<string> {
+  const metric = `curl --fail http://127.0.0.1:12381/metrics | grep -F 'state="stopped"} 1'`;
+  await node.until([metric, "curl --fail http://127.0.0.1:12381/readyz"], LIMIT_MS);
+  return (await node.run(STATUS)).stdout;
+}
 
 step("the follower copies kubeadm's etcd, and has its hash", [node], async () => {
   await loadKubernetesImages(node);
@@ -36,7 +49,7 @@ step("the follower copies kubeadm's etcd, and has its hash", [node], async () =>
   await node.sh([`ln -s ${await imageArchive("kubeadm")} etcd-ts.tar`, INSTALL]);
   await node.until(`kubectl -n kube-system wait --for=condition=Ready ${POD}`, LIMIT_MS);
   await deploy(node, "web");
-  assert.match(await node.sh(STATUS), /^State: +following\n.*^Last equal: +revision \d+, hash \d+/ms);
+  assert.match(await node.until(STATUS, LIMIT_MS), /^State: +following\n.*^Last equal: +revision \d+, hash \d+/ms);
   assert.equal(await node.sh("kubectl -n kube-system get pods -l component=etcd -o name"), "pod/etcd-node1\n");
   const metrics = await node.sh("curl --fail http://127.0.0.1:12381/metrics");
   assert.equal(Number(/^etcd_ts_memory_limit_bytes (\S+)/m.exec(metrics)?.[1]), 2 ** 31);
@@ -63,20 +76,39 @@ step("a deleted namespace returns from the follower's archive", [node], async ()
   assert.equal(await node.until(read, LIMIT_MS), prices);
 });
 
-step("when etcd loses its data, the follower stops and stays up, and Kubernetes runs on it", [node], async () => {
-  const pods = await podsOf(node, "web");
-  await node.sh(`mv ${API_SERVER} ${MANIFEST} /root`);
-  await node.until("! pgrep --ns 1 --nslist net -f '^(etcd --advertise|kube-apiserver)'", LIMIT_MS);
-  await node.sh(`rm -r /var/lib/etcd; mv etcd.yaml ${MANIFEST}`);
-  await node.until(`curl --fail http://127.0.0.1:12381/metrics | grep -F 'state="stopped"} 1'`, LIMIT_MS);
-  await node.sh("curl --fail http://127.0.0.1:12381/livez; curl --fail http://127.0.0.1:12381/readyz");
+let pods = "";
 
-  const { stdout: status } = await node.run(STATUS);
-  assert.match(status, /the source was wiped or restored/);
-  await node.sh([EXPORTS, /^ +(etcdctl .* follow promote)$/m.exec(status)![1]!]);
+step("when etcd loses its data, the follower stops, and stays up with its copy", [node], async () => {
+  pods = await podsOf(node, "web");
+  await stopPod(API_SERVER, "^kube-apiserver");
+  await stopPod(MANIFEST, "^etcd --advertise");
+  await node.sh(`rm -r /var/lib/etcd; mv etcd.yaml ${MANIFEST}`);
+  assert.match(await untilStopped(), /the source was wiped or restored/);
+  await node.sh("curl --fail http://127.0.0.1:12381/livez");
+  assert.equal(await node.sh(`ls ${LOGS}`), "0.log\n", "the kubelet has restarted the follower");
+});
+
+step("stock etcd runs Kubernetes on a restore of the archive, and the follower is reset", [node], async () => {
+  const [stop, , start] = guide("kubernetes", "The whole cluster");
+  await node.sh([
+    `mv kube-apiserver.yaml ${API_SERVER}`,
+    "mkdir /etc/kubernetes/stopped; mv /etc/kubernetes/manifests/etcd-follower.yaml /etc/kubernetes/stopped",
+    stop!.replace("file:///var/backups/etcd", ARCHIVE),
+    RESTORE.replaceAll("NAME", "node1").replace("ADDRESS", nodeAddress(1)),
+    start!,
+  ]);
+  await deploy(node, "restored");
+  assert.equal(await podsOf(node, "web"), pods);
+  await node.sh([EXPORTS, /^ +(etcdctl .* follow reset)$/m.exec(await untilStopped())![1]!]);
+  await node.until(STATUS, LIMIT_MS);
+});
+
+step("Kubernetes runs on the promoted follower", [node], async () => {
+  await stopPod(API_SERVER, "^kube-apiserver");
+  assert.match(await node.until([EXPORTS, guide("follow", "Promote")[0]!], LIMIT_MS), /^Promoted at revision/);
+  await stopPod(MANIFEST, "^etcd --advertise");
   const servers = `--etcd-servers=https://${nodeAddress(1)}:12379`;
   await node.sh(`sed 's#--etcd-servers=.*#${servers}#' kube-apiserver.yaml > ${API_SERVER}`);
-  await deploy(node, "later");
+  await deploy(node, "promoted");
   assert.equal(await podsOf(node, "web"), pods);
-  assert.equal(await node.sh(`ls ${LOGS}`), "0.log\n", "the kubelet has restarted the follower");
 });
