@@ -227,7 +227,10 @@ describe("a follower of stock etcd", { concurrency: true, skip: missing("etcd", 
     await assert.rejects(scene.start("copy", OUR_ETCD), /ended with 1:.*start it with --follow again/s);
     for (const key of ["lost/1", "other/2", "other/3"]) await source.put(key, "value");
     const copyMember = await scene.start("copy", stopped.command);
-    await untilStatus(copy, ({ state, problem }) => state === "stopped" && /"other\/2", at revision 4$/.test(problem));
+    await untilStatus(
+      copy,
+      ({ state, problem }) => state === "stopped" && problem.endsWith('"other/2", at revision 4'),
+    );
 
     const output = await mustPaste(await printedChoice(copyMember, "promote"));
     assert.match(output, /^Promoted without verification.*from 4 to 1001000000/s);
