@@ -44,7 +44,7 @@ test("a follower refuses every write, sends the source none, and reads from a me
   await assert.rejects(world.copy.proposer.changeMembership({ type: 0, nodeId: 1n, context: utf8("") }), refusal);
   const methods = new Set(world.calls.map((path) => path.split("/").at(-1)));
   const reads = ["AuthStatus", "Authenticate", "HashKV", "LeaseLeases", "Range", "Snapshot", "Status", "Watch"];
-  assert.deepEqual([...methods].sort(), reads);
+  assert.deepEqual(methods, new Set(reads));
   assert.ok(!world.status!.endpoint.includes(world.leader!.config.name));
   assert.notEqual(world.copy.clusterId, world.leader!.clusterId);
 });

@@ -40,16 +40,16 @@ export interface SourceBackup {
 }
 
 export class FollowWorld implements LinkWorld {
-  readonly world = new SimulatedClock();
-  readonly log = new LogRing();
+  readonly world: SimulatedClock = new SimulatedClock();
+  readonly log: LogRing = new LogRing();
   readonly random: SeededRandom;
   readonly sources: SimulatedNode[];
   readonly follower: SimulatedNode;
   readonly calls: string[] = [];
-  readonly objects = new Map<string, Uint8Array>();
-  readonly archive = new Archive(new MemoryStore(this.objects));
+  readonly objects: Map<string, Uint8Array> = new Map();
+  readonly archive: Archive = new Archive(new MemoryStore(this.objects));
   isCut = false;
-  password = ROOT_PASSWORD;
+  password: string = ROOT_PASSWORD;
   readonly #network: SimulatedNetwork;
   readonly #lines: Line[] = [new Map([[1, ""]])];
   /** The revisions that the follower has served under each of its cluster IDs. */
@@ -208,8 +208,8 @@ export class FollowWorld implements LinkWorld {
     };
     for (let i = 0; i < 1500 && !isEqual(); i++) await this.world.run(100);
     await this.until(isEqual, "the follower reaches its source", 0);
-    const leases = async ({ state, clock }: Member): Promise<bigint[]> =>
-      (await inTurns(clock, state.lessor.list(1000))).map(({ id }) => id).sort();
+    const leases = async ({ state, clock }: Member): Promise<Set<bigint>> =>
+      new Set((await inTurns(clock, state.lessor.list(1000))).map(({ id }) => id));
     assert.equal(keysText(this.copy.state.store), keysText(this.leader!.state.store));
     const [own, theirs] = await this.world.runUntil(Promise.all([leases(this.copy), leases(this.leader!)]));
     assert.deepEqual(own, theirs);

@@ -120,7 +120,7 @@ export class SimulatedLink implements SourceLink {
     return {
       send: (request) => send(request!, false),
       sendLast: (request) => void send(request!, true),
-      cancel: (message = "context canceled") => end(GrpcCode.Canceled, message),
+      cancel: (message?: string) => end(GrpcCode.Canceled, message ?? "context canceled"),
       pauseReceiving: () => undefined,
       resumeReceiving: () => undefined,
     };
