@@ -50,6 +50,24 @@ test("cpuWaitReader() reads both kinds of control group, and nothing where there
     "/proc/self/mountinfo": "1 1 0:1 / /c rw - cgroup2 cgroup2 rw\n",
     "/c/pod/cpu.stat": "nr_throttled 4\nthrottled_usec 3000\n",
   };
-  for (const group of [v1, v2]) assert.deepEqual(waitOf({ ...schedstat, ...group }), { queuedMs: 7, throttledMs: 3 });
+  for (const group of [v1, v2]) {
+    const files: Record<string, string> = { ...schedstat, ...group };
+    const wait = cpuWaitReader((path) => files[path]);
+    assert.deepEqual(wait(), { queuedMs: 7, throttledMs: 0 }, "what came before this process does not count");
+    files["/c/pod/cpu.stat"] = files["/c/pod/cpu.stat"]!.replace(" 3000", " 5000");
+    assert.deepEqual(wait(), { queuedMs: 7, throttledMs: 2 });
+  }
   assert.equal(waitOf({}), undefined);
+});
+
+test("cpuWaitReader() sees the CPU limit of an ancestor", () => {
+  const files: Record<string, string> = {
+    "/proc/self/cgroup": "0::/slice/unit\n",
+    "/proc/self/mountinfo": "1 1 0:1 / /c rw - cgroup2 cgroup2 rw\n",
+    "/c/slice/unit/cpu.stat": "throttled_usec 0\n",
+    "/c/slice/cpu.stat": "throttled_usec 1000\n",
+  };
+  const wait = cpuWaitReader((path) => files[path]);
+  files["/c/slice/cpu.stat"] = "throttled_usec 9000\n";
+  assert.equal(wait()?.throttledMs, 8);
 });

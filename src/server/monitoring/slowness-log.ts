@@ -98,7 +98,7 @@ export class SlownessLog implements Job {
     );
     f.counter(
       "etcd_ts_cpu_throttled_seconds_total",
-      "Time for which the CPU limit of its control group has stopped the member, summed over cores.",
+      "Time for which the CPU limit of its control group or an ancestor has stopped the member, summed over cores.",
       () => known(this.#last && this.#last.throttledMs / 1000),
     );
     f.gauge(
