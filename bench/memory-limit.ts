@@ -35,7 +35,9 @@ for (const name of chosen)
 
 console.log("| request | keys | outcome | s | peak, MiB | peak after a kill, MiB |");
 for (const isLeased of [false, true]) {
-  const steps = STEPS.filter((step) => chosen.includes(step) && (step === "revocation") === isLeased);
+  const steps = STEPS.filter(
+    (step) => chosen.includes(step) && (step !== "snapshot" && OPERATIONS[step].isLeased === true) === isLeased,
+  );
   if (steps.length === 0) continue;
   const drill = await LimitDrill.start({
     megabytes: wholeNumber("megabytes"),

@@ -15,10 +15,15 @@ import {
   HashKVResponse,
   LeaseRevokeRequest,
   LeaseRevokeResponse,
+  LeaseTimeToLiveRequest,
+  LeaseTimeToLiveResponse,
   MemberAddRequest,
   MemberAddResponse,
   PutRequest,
+  RangeRequest,
   RequestOp,
+  SortOrder,
+  SortTarget,
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
@@ -59,6 +64,10 @@ export interface DrillResult {
 }
 
 interface Operation {
+  /** It needs a drill whose keys belong to a lease. */
+  readonly isLeased?: boolean;
+  /** The start that replays it is killed too. */
+  readonly killsStart?: boolean;
   /** Not measured. */
   before?(drill: LimitDrill): Promise<unknown>;
   /** Resolves to what has happened. */
@@ -89,7 +98,57 @@ async function watchAll({ member, keys }: LimitDrill, prevKv: boolean): Promise<
   return { seen };
 }
 
-export type OperationName = "deletion" | "transaction" | "prev_kv" | "watchers" | "revocation" | "compaction";
+/** A read may be refused, but only for the member's memory. */
+async function servedOrRefused(read: Promise<unknown>): Promise<string> {
+  try {
+    await read;
+    return "served";
+  } catch (error) {
+    const { message } = error as Error;
+    // grpc-js's text for ENHANCE_YOUR_CALM. With much free memory, the budget for clients is exceeded first (ADR 0053).
+    if (message.includes("Bandwidth exhausted or memory limit exceeded")) return "connection closed";
+    assert.match(message, /the list does not fit into the member's free memory/);
+    return "refused";
+  }
+}
+
+async function listAll({ member, keys }: LimitDrill, order: Partial<RangeRequest> = {}): Promise<void> {
+  const { kvs } = await member.admin.range({ ...ALL, ...order }, WAIT_MS);
+  assert.equal(kvs.length, keys);
+  if (order.sortTarget === SortTarget.MOD)
+    assert.ok(kvs.every(({ modRevision }, i) => i === 0 || modRevision <= kvs[i - 1]!.modRevision));
+}
+
+/** Resolves once a watch from the first revision has seen so many events. */
+function watchHistory({ member }: LimitDrill, events: number): Promise<void> {
+  const stream = member.admin.watch();
+  stream.write(WatchRequest.create({ createRequest: WatchCreateRequest.create({ ...ALL, startRevision: 1 }) }));
+  let seen = 0;
+  return new Promise<void>((resolve, reject) => {
+    stream.on("error", reject);
+    stream.on("data", (response: WatchResponse) => {
+      seen += response.events.length;
+      if (response.canceled || seen > events) reject(new Error(`${seen} events: ${response.cancelReason}`));
+      else if (seen === events) resolve();
+    });
+  }).finally(() => stream.cancel());
+}
+
+export type OperationName =
+  | "deletion"
+  | "transaction"
+  | "prev_kv"
+  | "watchers"
+  | "revocation"
+  | "compaction"
+  | "commit"
+  | "replay"
+  | "list"
+  | "sorted"
+  | "lists"
+  | "history"
+  | "election"
+  | "lease_keys";
 
 export const OPERATIONS: Readonly<Record<OperationName, Operation>> = {
   deletion: { run: (drill) => deleteAll(drill) },
@@ -121,7 +180,54 @@ export const OPERATIONS: Readonly<Record<OperationName, Operation>> = {
       return `deleted; watch ${plain}, with prev_kv ${withPrev}`;
     },
   },
+  commit: {
+    before: (drill) => deleteAll(drill),
+    // A hash waits for the commit.
+    run: ({ member }) => member.admin.hashKv(1).then(() => "committed"),
+  },
+  replay: { run: (drill) => deleteAll(drill), killsStart: true },
+  list: { run: (drill) => listAll(drill).then(() => "served") },
+  sorted: {
+    async run(drill) {
+      const sortedBy = (sortTarget: SortTarget): Promise<string> =>
+        servedOrRefused(listAll(drill, { sortTarget, sortOrder: SortOrder.DESCEND }));
+      return `by revision ${await sortedBy(SortTarget.MOD)}, by value ${await sortedBy(SortTarget.VALUE)}`;
+    },
+  },
+  lists: {
+    async run(drill) {
+      const list = RequestOp.create({ requestRange: RangeRequest.create({ ...ALL, keysOnly: true }) });
+      const outcome = await servedOrRefused(drill.member.admin.txn({ success: Array(128).fill(list) }, WAIT_MS));
+      // The memory of the lists must be free again.
+      return `${outcome}; then ${await deleteAll(drill)}`;
+    },
+  },
+  history: { run: (drill) => watchHistory(drill, drill.keys).then(() => "served") },
+  election: {
+    async run({ member }) {
+      const body = JSON.stringify({ name: btoa("/k") });
+      const response = await fetch(`${member.url}/v3/election/leader`, { method: "POST", body });
+      assert.match(await response.text(), /"create_revision":"2"/);
+      return "served";
+    },
+  },
+  lease_keys: {
+    isLeased: true,
+    run: ({ member, keys }) =>
+      servedOrRefused(
+        member.admin
+          .unary(
+            "/etcdserverpb.Lease/LeaseTimeToLive",
+            LeaseTimeToLiveRequest,
+            LeaseTimeToLiveResponse,
+            { id: LEASE, keys: true },
+            WAIT_MS,
+          )
+          .then((time) => assert.equal(time.keys.length, keys)),
+      ),
+  },
   revocation: {
+    isLeased: true,
     async run({ member }) {
       const request = LeaseRevokeRequest.create({ id: LEASE });
       await member.admin.unary(
@@ -262,18 +368,21 @@ export class LimitDrill {
     this.#takePeakMiB();
     const startMs = performance.now();
     const outcome = await operation.run(this);
+    const runMs = performance.now() - startMs;
     // A hash waits for the commit.
     await this.member.admin.hashKv(1).catch(() => undefined);
     const tookMs = performance.now() - startMs;
     const expected = await this.#fingerprint();
     const peakMiB = this.#takePeakMiB();
 
-    for (let delayMs = tookMs / 2; !(await this.#killDuring(operation, delayMs)); ) delayMs /= 4;
+    for (let delayMs = runMs / 2; !(await this.#killDuring(operation, delayMs)); ) delayMs /= 4;
     this.#takePeakMiB();
+    if (operation.killsStart) await this.#killReplay(runMs / 4);
     const seenByEtcd = this.#options.withEtcd ? await this.#takeOver() : undefined;
     await this.#spawn();
     const state = await this.state();
     if (seenByEtcd !== undefined) assert.deepEqual(seenByEtcd, state);
+    if (operation.killsStart) assert.ok(state.revision > before.revision, "the start has replayed the request");
     // The kill may have come before the request was in the log.
     if (operation.resume !== undefined) await operation.resume(this);
     else if (state.revision === before.revision) await operation.run(this);
@@ -281,14 +390,30 @@ export class LimitDrill {
     return { outcome, seconds: Math.round(tookMs / 100) / 10, peakMiB, restartPeakMiB: this.#takePeakMiB() };
   }
 
-  /** False if work that was to be resumed had ended before: the second run may be much quicker than the first. */
+  /** False if the work had ended before: the second run may be much quicker than the first. */
   async #killDuring(operation: Operation, delayMs: number): Promise<boolean> {
     await this.#startFrom("filled");
     await operation.before?.(this);
     const ended = operation.run(this).catch(() => undefined);
     const hasEnded = await Promise.race([pause(delayMs, false), ended.then(() => true)]);
     await this.#cluster.stop(this.member, "SIGKILL");
-    return !hasEnded || operation.resume === undefined;
+    return !hasEnded;
+  }
+
+  /** Starts the member, and kills it while it applies its log. */
+  async #killReplay(delayMs: number): Promise<void> {
+    const starts = (): number => this.#cluster.log(this.member).split('"now serving peer/client/metrics"').length;
+    const before = starts();
+    this.#cluster.spawn(this.member, "existing");
+    await this.until(async () => starts() > before);
+    await pause(delayMs);
+    const isReady = this.#cluster
+      .log(this.member)
+      .split('"now serving peer/client/metrics"')
+      .at(-1)!
+      .includes("ready to serve");
+    await this.#cluster.stop(this.member, "SIGKILL");
+    assert.ok(!isReady, "the kill comes before the end of the replay");
   }
 
   /** What real etcd, without a limit, makes of a copy of the stopped member's directory. */
