@@ -3,6 +3,7 @@
  * are computed from the sizes of the index and the leases, since `malloc` and V8 keep memory that is not in use.
  */
 import { FEW_VALUES } from "../core/kv/response-estimate.ts";
+import { NOTES_BYTES_MIN } from "../core/kv/response-limit.ts";
 import type { Lessor } from "../core/lease/lessor.ts";
 import type { Steps } from "../core/mvcc/staged-write.ts";
 import type { Store } from "../core/mvcc/store.ts";
@@ -71,6 +72,12 @@ export class MemoryGauge {
   /** For the response of one write, and as much again for the watch events of one revision. A few values always fit. */
   get responseBytesMax(): number {
     return Math.max(Math.floor(this.#freeBytes / 2), (FEW_VALUES + 1) * this.#config.maxRequestBytes);
+  }
+
+  /** For one read. It deletes nothing, so it also has what is kept for tombstones: a plain list of all keys always fits. */
+  get readBytesMax(): number {
+    const tombstoneBytes = TOMBSTONE_BYTES * this.#store.index.liveKeys;
+    return Math.max(Math.max(0, this.#freeBytes) + tombstoneBytes, NOTES_BYTES_MIN);
   }
 
   /**

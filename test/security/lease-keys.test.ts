@@ -24,7 +24,7 @@ test("keys that only the leader has seen yet are not told to who may not read th
     await client.auth.enable();
     const follower = cluster.members.map(({ server }) => server!.running.member).find(({ isLeader }) => !isLeader)!;
     await until(() => follower.state.auth.enabled, "authentication is on");
-    const keys = encodeLeaseKeys(["secret"]).next().value!;
+    const keys = encodeLeaseKeys(["secret"], 8).next().value!;
     const time = { id: 7n, ttl: 60, grantedTTL: 60, keys };
     const leases = new MemberLeaseServer(follower, { ...NO_PEER_REQUESTS, leaseTimeToLive: async () => time });
     const ask = (username: string) =>

@@ -64,6 +64,42 @@ test("a write whose response does not fit never enters the log, and one that fit
   assert.equal(follower.running!.member.state.store.index.liveKeys, 0);
 });
 
+test("a read whose lists do not fit is refused, and a list of all keys is served", async () => {
+  const { cluster, leader } = await clusterOf(1, 1, TIGHT);
+  await fill(cluster, leader);
+  const lists = (count: number): Promise<string> =>
+    call(cluster, leader, KVService.txn.path, TxnRequest.encode({ success: Array(count).fill({ requestRange: ALL }) }));
+  assert.equal(await lists(8), "ok");
+  assert.match(await lists(100), /larger than max \(\d+ vs\. 8388608\): the list does not fit/);
+  assert.equal(await lists(8), "ok");
+});
+
+test("the keys of a lease are refused by the member that lacks the memory, be it the leader or the follower", async (t) => {
+  const { cluster, leader } = await clusterOf(3, 1, TIGHT);
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  const { member, leases } = leader.running!;
+  await cluster.await(leases.leaseGrant({ id: 7n, ttl: 1000 }, undefined, { span: undefined }), 5000, "the grant");
+  const txn = TxnRequest.encode({ success: [{ requestPut: { key: utf8("/leased"), lease: 7n } }] });
+  await cluster.await(member.proposer.request(RequestField.Txn, txn), 5000, "the put");
+  await settled(cluster);
+  const ask = (node: SimulatedNode, keys: boolean): Promise<number | string> => {
+    const time = node.running!.leases.leaseTimeToLive({ id: 7n, keys }, undefined);
+    const outcome = time.then(({ keys }) => keys.length).catch((error: Error) => error.message);
+    return cluster.await(outcome, 1000, "the time to live");
+  };
+  const refusal =
+    "grpc: trying to send message larger than max (9 vs. 8): the list does not fit into the member's free memory";
+  for (const short of [leader, follower]) {
+    const limit = t.mock.getter(short.running!.member.state.memory, "readBytesMax", () => 26).mock;
+    assert.deepEqual(
+      [await ask(follower, true), await ask(follower, false), await ask(leader, true)],
+      [refusal, 0, short === leader ? refusal : 9],
+    );
+    limit.restore();
+    assert.equal(await ask(follower, true), 9);
+  }
+});
+
 test("a follower that lags refuses no response for keys that are deleted already", async () => {
   const { cluster, leader } = await clusterOf(3, 1, TIGHT);
   await fill(cluster, leader);

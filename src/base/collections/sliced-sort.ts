@@ -25,6 +25,10 @@ export class SlicedSort {
     this.#to = new Uint32Array(n);
   }
 
+  get heldBytes(): number {
+    return this.#from.byteLength + this.#to.byteLength;
+  }
+
   /** Makes about so many comparisons, with a move each; true when sorted. */
   step(moves: number): boolean {
     const n = this.#from.length;

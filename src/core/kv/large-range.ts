@@ -94,7 +94,8 @@ export class LargeRange implements LargeAnswer {
   }
 
   get heldBytes(): number {
-    return RANGE_BYTES + this.#hits.heldBytes + (this.#valueSort?.heldBytes ?? 0) + (this.#order?.byteLength ?? 0);
+    const sortBytes = this.#valueSort?.heldBytes ?? this.#sort?.heldBytes ?? this.#order?.byteLength ?? 0;
+    return RANGE_BYTES + this.#hits.heldBytes + sortBytes;
   }
 
   /** One slice of preparation, always with the same reader; true when the response can be written. */

@@ -10,8 +10,9 @@ import { Store } from "../mvcc/store.ts";
 import { adjustedChunkKeys, HELD_KV_BYTES, RangeStream } from "./range-stream.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 
-function streamed(store: Store, init: Partial<RangeRequest>): string[][] {
+function streamed(store: Store, init: Partial<RangeRequest>, heldBytesMax = Number.POSITIVE_INFINITY): string[][] {
   const stream = new RangeStream(store, RangeRequest.create(init), 1_000_000);
+  stream.heldBytesMax = heldBytesMax;
   const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });
   const chunks: string[][] = [];
   while (!stream.isDone) {
@@ -157,4 +158,15 @@ test("a stream that is closed twice lets go of its revision once", () => {
   stream.step(new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }));
   stream.close();
   assert.deepEqual([stream.isDone, store.isHeldBelow(Number.POSITIVE_INFINITY)], [true, true]);
+});
+
+test("a chunk ends early once it holds too much, and no key is lost", () => {
+  const entries = Array.from({ length: 300 }, (_, i) => [`k${1000 + i}`, i < 150 ? "" : "v".repeat(50_000)] as const);
+  const store = storeWith(entries);
+  for (const request of [{ limit: -1 }, {}, { limit: 290 }, { limit: -1, sortTarget: SortTarget.MOD }]) {
+    const chunks = streamed(store, { key: utf8("k"), rangeEnd: utf8("l"), ...request }, 500_000);
+    const keys = entries.map(([key]) => key).slice(0, request.limit === 290 ? 290 : 300);
+    assert.deepEqual(chunks.flat(), keys);
+    for (const chunk of chunks) assert.ok(chunk.filter((key) => key >= "k1150").length <= 11);
+  }
 });

@@ -25,6 +25,11 @@ const SLICE: RangeSlice = { keys: 100, bytes: 256 * 1024, entries: 500 };
 export class RangeStream {
   /** May be replaced between two steps by a store of the same history, after a snapshot: the rest is read there. */
   store: Store;
+  /**
+   * A chunk ends early once it holds more. DIVERGES: etcd's has all keys if the limit is negative, and thousands of large
+   * values if they follow small ones (ADR 0063).
+   */
+  heldBytesMax: number;
   readonly #request: RangeRequest;
   readonly #slice: RangeSlice;
   readonly #targetBytes: number;
@@ -52,6 +57,7 @@ export class RangeStream {
     // One range for each chunk; this is the first.
     store.counts.ranges++;
     this.store = store;
+    this.heldBytesMax = Number.POSITIVE_INFINITY;
     this.#request = request;
     this.#slice = slice;
     this.#targetBytes = targetBytes;
@@ -124,7 +130,7 @@ export class RangeStream {
     const { waitedMs } = store.backend;
     let bytes = 0;
     for (const hit of found.hits) {
-      const isFull = this.#gathered === this.#chunkKeys;
+      const isFull = this.#gathered === this.#chunkKeys || (this.#gathered > 0 && this.heldBytes > this.heldBytesMax);
       if (isFull || bytes > this.#slice.bytes || store.backend.waitedMs - waitedMs > WAIT_MS_MAX) {
         this.#next = hit.key;
         return isFull;
@@ -162,7 +168,7 @@ export class RangeStream {
   #innerChunk(header: ResponseHeaderEncoder, lender: Lender | undefined): Uint8Array {
     const { count, bytes } = this.#chunk;
     const size = revisionHeaderSize(this.store.revision) + bytes + rangeTailSize(true, count + 1);
-    this.#chunkKeys = adjustedChunkKeys(this.#chunkKeys, size, this.#targetBytes);
+    this.#chunkKeys = adjustedChunkKeys(count, size, this.#targetBytes);
     this.#chunkKeys = Math.min(this.#chunkKeys, this.#keysMax - this.#sent);
     this.store.counts.ranges++;
     const response = responseMemory(1 + sizeOfDelimited(bytes), header, lender);

@@ -9,6 +9,7 @@ import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/wr
 import { encodeKeyValue, KeyValueReader } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { EncodedPieces } from "./encoded-pieces.ts";
+import { FirstHit } from "./first-hit.ts";
 import { type RangeHit, RangeHits } from "./range-hits.ts";
 import { comparisonOf, hasRevisionFilters, isSorted, needsWholeRange, passesFilters } from "./range-order.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
@@ -59,6 +60,11 @@ export function executeRange(store: Store, request: RangeRequest): RangeResult {
   }
   const end = request.rangeEnd.length === 0 ? "" : latin1(request.rangeEnd);
   if (request.countOnly) return new RangeResult(revision, store.index.count(key, end, atRevision), false, NO_KVS);
+  if (request.limit === 1 && needsWholeRange(request) && request.sortTarget !== SortTarget.VALUE) {
+    const first = new FirstHit(request);
+    store.index.collect(key, end, atRevision, 0, first);
+    return finishRange(store, request, revision, first.found, first);
+  }
   const found = new RangeHits();
   const rest = store.index.collect(key, end, atRevision, fetchLimit(request), found);
   const count = found.hits.length + (rest === undefined ? 0 : store.index.count(rest, end, atRevision));

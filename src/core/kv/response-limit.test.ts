@@ -15,7 +15,7 @@ import { EncodedPieces } from "./encoded-pieces.ts";
 import { LargeRange } from "./large-range.ts";
 import { planRange } from "./range-plan.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { ResponseRoom, refuseWriteResponse } from "./response-limit.ts";
+import { NOTES_BYTES_MIN, ResponseRoom, refuseWriteResponse } from "./response-limit.ts";
 import { applyTxn, TxnInSteps } from "./txn.ts";
 
 const KEYS = 2500;
@@ -130,6 +130,22 @@ test("values that an order by them only passes over do not count for the respons
   while (!write.step());
   const { response, error } = write.finish(header);
   assert.deepEqual([error, Math.round(response!.length / 10_000)], [undefined, 2]);
+});
+
+test("a write gives up a list whose keys cannot be sorted in memory, and is made all the same", (t) => {
+  const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c, responseBytesMax: 100_000 });
+  store.beginWrite();
+  for (let i = 0; i < 1000; i++) store.put(`k${i}`, utf8(`k${i}`), utf8("v"), 0n);
+  store.endWrite();
+  t.mock.getter(LargeRange.prototype, "heldBytes", () => NOTES_BYTES_MIN + 1);
+  const { mock: prepared } = t.mock.method(LargeRange.prototype, "prepare");
+  const requestRange = { ...ALL, limit: 2, sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND };
+  const success = [{ requestRange }, { requestPut: { key: utf8("x") } }];
+  const write = new TxnInSteps(store, TxnRequest.decode(TxnRequest.encode({ success })), true, 20);
+  while (!write.step());
+  const { response, events, error } = write.finish(header);
+  assert.deepEqual([response, events.length, prepared.callCount()], [undefined, 1, 1]);
+  assert.match(String(error?.message), /larger than max \(\d+ vs\. 100000\)/);
 });
 
 test("a response may be exactly as long as the store allows, and that of a deletion is no longer", () => {

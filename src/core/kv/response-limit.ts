@@ -7,6 +7,25 @@ import type { UnreadList } from "./unread-list.ts";
 /** The longest message that etcd sends. */
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 
+/** So much memory is always granted for finding and sorting the keys of a list. */
+export const NOTES_BYTES_MIN: number = 8 << 20;
+
+const UNFIT_READ_TEXT = "the list does not fit into the member's free memory";
+
+/**
+ * Why a read that needs so much memory is given up; undefined when it may go on. Begins as gRPC's refusal of a long
+ * response does, which clients know. DIVERGES: etcd builds every response, also where that gets it killed (ADR 0063).
+ */
+export function refuseRead(bytes: number, bytesMax: number): EtcdError | undefined {
+  const refusal = refuseResponse(bytes, bytesMax);
+  return refusal && textError(GrpcCode.ResourceExhausted, `${refusal.message}: ${UNFIT_READ_TEXT}`);
+}
+
+/** The error of {@link refuseRead}, from the text that another member has sent; undefined for any other text. */
+export function parseReadRefusal(text: string): EtcdError | undefined {
+  return text.endsWith(UNFIT_READ_TEXT) ? textError(GrpcCode.ResourceExhausted, text) : undefined;
+}
+
 /** Why a response of so many bytes cannot be sent; undefined when it can. A few ranges in one transaction may be more than can even be allocated. */
 export function refuseResponse(bytes: number, bytesMax: number = MESSAGE_BYTES_MAX): EtcdError | undefined {
   if (bytes <= bytesMax) return undefined;
@@ -42,6 +61,11 @@ export class ResponseRoom {
   constructor(store: Store) {
     this.#bytesMax = writeResponseBytesMax(store);
     this.#bytes = 0;
+  }
+
+  /** For finding and sorting the keys of the next list: what is left, and the equal share of the watch events, which come later. */
+  get notesBytesMax(): number {
+    return Math.max(2 * this.#bytesMax - Math.min(this.#bytes, this.#bytesMax), NOTES_BYTES_MIN);
   }
 
   /** Counts so many more; true when they are to be kept. */

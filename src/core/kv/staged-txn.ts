@@ -80,8 +80,14 @@ export class StagedTxn {
     const { store, reader, counts, readRevision } = this.#write;
     counts.ranges++;
     const range = new LargeRange(store, request, request.revision > 0 ? request.revision : readRevision, this.#slice);
-    while (!range.prepare(reader)) yield;
-    const { bodyBytes, heldBytes } = range;
+    let fits = true;
+    while (fits && !range.prepare(reader)) {
+      fits = range.heldBytes <= room.notesBytesMax;
+      yield;
+    }
+    const { heldBytes } = range;
+    // The length of a list that is given up is unknown. Its notes alone exceed the limit.
+    const bodyBytes = fits ? range.bodyBytes : heldBytes;
     const encoded = new EncodedPieces();
     // Of its bytes and the notes by which these can be read later, the response keeps the smaller.
     if (!room.take(Math.min(bodyBytes, heldBytes))) {

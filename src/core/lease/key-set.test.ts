@@ -5,7 +5,7 @@ import { SeededRandom } from "../../../test/sim/random.ts";
 import fc from "../../../test/support/fast-check.ts";
 import { KEY_SHAPES } from "../../../test/support/key-shapes.ts";
 import { KeyLeases } from "./key-leases.ts";
-import { KeySet } from "./key-set.ts";
+import { KeySet, mergedKeys } from "./key-set.ts";
 
 function compare(random: SeededRandom, keyOf: (i: number) => string, keys: number): void {
   const [set, leases, twin] = [new KeySet(), new KeyLeases(), new Map<string, bigint>()];
@@ -52,3 +52,11 @@ for (const [shape, keyOf] of Object.entries(KEY_SHAPES)) {
     fc.assert(property, { numRuns: 1 });
   });
 }
+
+test("mergedKeys() gives the keys of both sets in order", () => {
+  const keys = [..."abcde"];
+  for (let mask = 0; mask < 32; mask++) {
+    const part = (bit: number): string[] => keys.filter((_, i) => ((mask >> i) & 1) === bit);
+    assert.deepEqual([...mergedKeys(part(0), part(1))], keys);
+  }
+});

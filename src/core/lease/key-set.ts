@@ -47,3 +47,14 @@ export class KeySet implements Iterable<string> {
     return this.#keys instanceof KeyTable ? this.#keys.snapshot() : this.#keys;
   }
 }
+
+/** The keys of two ordered sets, in order. */
+export function* mergedKeys(some: Iterable<string>, others: Iterable<string>): Generator<string, void, void> {
+  const rest = others[Symbol.iterator]();
+  let other = rest.next();
+  for (const key of some) {
+    for (; other.done !== true && other.value < key; other = rest.next()) yield other.value;
+    yield key;
+  }
+  for (; other.done !== true; other = rest.next()) yield other.value;
+}

@@ -1,12 +1,11 @@
 /**
  * The answer to LeaseTimeToLive. A lease may have 100,000 keys, and an object for each would take a third of a second: so they are kept encoded, as the
- * end of the message, and are sorted and encoded in slices.
+ * end of the message, and are measured and encoded in slices.
  *
  *   LeaseTimeToLiveResponse := header ID TTL grantedTTL (0x2a length key)*
  */
+import { assert } from "../../base/assert.ts";
 import { concatBytes, latin1 } from "../../base/bytes.ts";
-import { SlicedSort } from "../../base/collections/sliced-sort.ts";
-import { commonLength } from "../../base/collections/sorted-keys.ts";
 import { LeaseTimeToLiveResponse, ResponseHeader } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
 import { Reader } from "../../proto/reader.ts";
@@ -63,36 +62,28 @@ function decodeLeaseTime(bytes: Uint8Array): LeaseTime {
   return { id, ttl, grantedTTL, keys: bytes.subarray(keysAt) };
 }
 
-/**
- * Keys of a lease (a character a byte) as {@link LeaseTime} has them, in byte order. Gives way after each slice of about a millisecond.
- * `attached` must not change meanwhile.
- *
- * Most are told apart by the six bytes behind what all begin with: comparing these as numbers halves the time of the whole (100,000 keys: 400 ms to 200).
- */
-export function* encodeLeaseKeys(attached: Iterable<string>): Generator<void, Uint8Array, void> {
-  const keys: string[] = [];
-  for (const key of attached) if (keys.push(key) % KEYS_PER_SLICE === 0) yield;
-  let prefix = keys[0] ?? "";
+/** The length that {@link encodeLeaseKeys} gives. Stops once `bytesMax` is exceeded. */
+export function* measureLeaseKeys(keys: Iterable<string>, bytesMax: number): Generator<void, number, void> {
   let size = 0;
-  for (let i = 0; i < keys.length; i++) {
-    const key = keys[i]!;
-    if (!key.startsWith(prefix)) prefix = prefix.slice(0, commonLength(prefix, key));
+  let count = 0;
+  for (const key of keys) {
     size += 1 + sizeOfDelimited(key.length);
-    if (i % KEYS_PER_SLICE === KEYS_PER_SLICE - 1) yield;
+    if (size > bytesMax) break;
+    if (++count % KEYS_PER_SLICE === 0) yield;
   }
-  const fronts = new Float64Array(keys.length);
-  for (let i = 0; i < keys.length; i++) {
-    fronts[i] = numberAt(keys[i]!, prefix.length);
-    if (i % KEYS_PER_SLICE === KEYS_PER_SLICE - 1) yield;
-  }
-  const sort = new SlicedSort(keys.length, (a, b) => fronts[a]! - fronts[b]! || (keys[a]! < keys[b]! ? -1 : 1));
-  while (!sort.step(KEYS_PER_SLICE)) yield;
+  return size;
+}
+
+/** Keys of a lease (a character a byte) as {@link LeaseTime} has them. They must not have changed since `size` was measured. */
+export function* encodeLeaseKeys(keys: Iterable<string>, size: number): Generator<void, Uint8Array, void> {
   const bytes = new Uint8Array(size);
   let at = 0;
-  for (let i = 0; i < keys.length; i++) {
-    at = putKey(keys[sort.order[i]!]!, bytes, at);
-    if (i % KEYS_PER_SLICE === KEYS_PER_SLICE - 1) yield;
+  let count = 0;
+  for (const key of keys) {
+    at = putKey(key, bytes, at);
+    if (++count % KEYS_PER_SLICE === 0) yield;
   }
+  assert(at === size, "the keys have the size that was measured");
   return bytes;
 }
 
@@ -103,13 +94,6 @@ export function* decodeLeaseKeys(encoded: Uint8Array): Generator<string, void, v
     reader.tag();
     yield latin1(reader.bytesView());
   }
-}
-
-/** Six bytes from there on, with zeros behind the end. */
-function numberAt(key: string, start: number): number {
-  let number = 0;
-  for (let at = start; at < start + 6; at++) number = number * 256 + (at < key.length ? key.charCodeAt(at) : 0);
-  return number;
 }
 
 /** Returns where it ends. */

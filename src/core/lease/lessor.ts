@@ -20,7 +20,7 @@ import { DueHeap } from "./due-heap.ts";
 import { inOrderOfExpiry } from "./expiry-order.ts";
 import { ExpirySpread } from "./expiry-spread.ts";
 import { KeyLeases } from "./key-leases.ts";
-import { KeySet } from "./key-set.ts";
+import { KeySet, mergedKeys } from "./key-set.ts";
 import { Lease, PrimaryTerm, type RevocationOutcome, type RevocationWaiter } from "./lease.ts";
 import { LeaseCheckpoints } from "./lease-checkpoints.ts";
 import { LeaseKeys } from "./lease-keys.ts";
@@ -248,17 +248,12 @@ export class Lessor implements LeaseHooks {
     this.#detachedAhead.clear();
   }
 
-  /** The keys of a lease as readers see them now, unaffected by later changes. */
+  /** The keys of a lease as readers see them now, in byte order, unaffected by later changes. */
   visibleKeys({ id, keys }: Lease): Iterable<string> {
     const attached = keys?.snapshot() ?? NO_KEYS;
     const detached = this.#detachedAhead.get(id)?.snapshot();
     if (detached === undefined) return attached;
-    return {
-      *[Symbol.iterator](): Iterator<string> {
-        yield* detached;
-        yield* attached;
-      },
-    };
+    return { [Symbol.iterator]: () => mergedKeys(detached, attached) };
   }
 
   /** Its memory in bytes, about, in steps. A key is held twice: with the ID of its lease, and by that lease. */

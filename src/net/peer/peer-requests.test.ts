@@ -7,6 +7,7 @@ import { CLUSTER_ID, startPeerNode } from "../../../test/support/peer-node.ts";
 import { until } from "../../../test/support/until.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { encodeLeaseBatch } from "../../codec/lease-batch.ts";
+import { refuseRead } from "../../core/kv/response-limit.ts";
 import { encodeInternalLeaseTime } from "../../core/lease/lease-time.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
@@ -149,6 +150,12 @@ test("that a lease is gone is final, and another refusal is told rather than a l
   const lost = await stranger(t, ({ socket }) => socket.destroy());
   await assert.rejects(requests.renewLease([...gone, ...refusing], 9n), { kind: "LeaseNotFound" });
   await assert.rejects(requests.renewLease([...refusing, lost], 9n), { status: 400 });
+});
+
+test("the leader's refusal of a list of keys that does not fit arrives as it was made", async (t) => {
+  const { code, message } = refuseRead(2, 1)!;
+  const [requests, urls] = await behindProxy(t, 500, `${message}\n`);
+  await assert.rejects(requests.leaseTimeToLive(urls, 9n, true), { code, message });
 });
 
 test("a hash at another revision, as a cache between members gives it, is no answer", async (t) => {

@@ -8,6 +8,7 @@ import { idHex, utf8, utf8Text } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
 import { decodeLeaseBatch, encodeLeaseBatch, LEASE_BATCH_PATH } from "../../codec/lease-batch.ts";
+import { parseReadRefusal } from "../../core/kv/response-limit.ts";
 import { decodeInternalLeaseTime, type LeaseTime } from "../../core/lease/lease-time.ts";
 import { LEASE_TTL_SECONDS_MAX } from "../../core/lease/lessor.ts";
 import { type Member, parseIdHex, parseMembers } from "../../core/membership/member.ts";
@@ -228,7 +229,7 @@ export class PeerRequests {
       const text = utf8Text(answer.body).trimEnd();
       // DIVERGES: etcd believes every 404, also that of a proxy that has no route for a moment.
       if (answer.status === 404 && text === LEASE_NOT_FOUND_TEXT) throw etcdError("LeaseNotFound");
-      throw new PeerResponseError(answer.status, `lease: unknown error(${text})`);
+      throw parseReadRefusal(text) ?? new PeerResponseError(answer.status, `lease: unknown error(${text})`);
     });
   }
 

@@ -23,6 +23,8 @@ import type { Member } from "../member.ts";
 import { MemberMetrics } from "../monitoring/member-metrics.ts";
 import { MemberKvServer } from "./kv-server.ts";
 
+const memory = { readBytesMax: Number.POSITIVE_INFINITY, responseBytesMax: Number.POSITIVE_INFINITY };
+
 test("near the quota a put counts by its key and value alone, and one that has no room raises the alarm once and logs it", async () => {
   const put = PutRequest.encode({ key: utf8("k"), value: new Uint8Array(100), lease: 5n, prevKv: true });
   const costBytes = 256 + 101;
@@ -95,7 +97,7 @@ test("a long list is as long as its message says, also when a term with a longer
     clock,
     header,
     config: { maxTxnOps: 128 },
-    state: { store, backend: { pinWithBuffers: () => backend.pin() } },
+    state: { store, memory, backend: { pinWithBuffers: () => backend.pin() } },
   };
   const request = RangeRequest.create({ key: utf8("a"), rangeEnd: utf8("z") });
   const { large } = planRange(store, request, { keys: 1, bytes: 1, entries: 1 });
@@ -136,7 +138,7 @@ test("the pieces of a long list take a few milliseconds each on a slow disk, and
     clock,
     header: new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1),
     config: { maxTxnOps: 128 },
-    state: { store, backend: { pinWithBuffers: () => Promise.resolve({ get, release: () => undefined }) } },
+    state: { store, memory, backend: { pinWithBuffers: () => Promise.resolve({ get, release: () => undefined }) } },
   };
   const { large } = planRange(store, RangeRequest.create({ key: utf8("a"), rangeEnd: utf8("z") }));
   await new MemberKvServer(member as unknown as Member).streamLarge(large!, new ListCall());
@@ -194,7 +196,7 @@ test("reads of a few keys overtake the lists that wait, within a budget of their
 test("a long list of keys alone needs nothing of the database, and so waits for no commit", async () => {
   const store = filledStore();
   const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1);
-  const member = { clock: new NodeClock(), header, config: {}, state: { store, backend: {} } };
+  const member = { clock: new NodeClock(), header, config: {}, state: { store, memory, backend: {} } };
   const { large } = planRange(store, RangeRequest.create({ ...ALL, keysOnly: true }));
   const call = new FakeCall();
   await new MemberKvServer(member as unknown as Member).streamLarge(large!, call);
@@ -204,7 +206,7 @@ test("a long list of keys alone needs nothing of the database, and so waits for 
 test("the read of a free lock and a RangeStream of one key do not wait behind long reads", async () => {
   const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1);
   const { clock, nextTurn, pass } = steppedClock();
-  const member = { clock, header, config: { maxRequestBytes: 1 << 20 }, state: { store: filledStore() } };
+  const member = { clock, header, config: { maxRequestBytes: 1 << 20 }, state: { store: filledStore(), memory } };
   const server = new MemberKvServer(member as unknown as Member);
   for (let i = 0; i < 100; i++) void server.readInTurn(RangeRequest.create(ALL), () => pass(4));
   const served: string[] = [];

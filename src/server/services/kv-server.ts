@@ -16,6 +16,7 @@ import { PIECE_BYTES } from "../../core/kv/large-range.ts";
 import { PiecePace } from "../../core/kv/piece-pace.ts";
 import { RangeStream } from "../../core/kv/range-stream.ts";
 import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
+import { refuseRead } from "../../core/kv/response-limit.ts";
 import type { BackendReader, PinnedReader } from "../../core/mvcc/backend.ts";
 import type { Store } from "../../core/mvcc/store.ts";
 import { txnOf } from "../../core/space/admission.ts";
@@ -233,7 +234,10 @@ export class MemberKvServer implements KvServer {
       const pages = reader ?? state.backend;
       const prepare = (): boolean => {
         const isPrepared = large.prepare(pages);
-        charge.set("list", large.heldBytes);
+        const { heldBytes } = large;
+        const refusal = isPrepared ? undefined : refuseRead(heldBytes, state.memory.readBytesMax);
+        if (refusal !== undefined) throw refusal;
+        charge.set("list", heldBytes);
         return isPrepared;
       };
       await this.#longReads.repeat(() => call.cancelled || prepare());
@@ -292,6 +296,8 @@ export class MemberKvServer implements KvServer {
       if (call.finished) return true;
       // A snapshot of the leader may have replaced the database.
       stream.store = this.store;
+      // A chunk is copied once more to be sent.
+      stream.heldBytesMax = this.#member.state.memory.responseBytesMax / 2;
       const chunk = stream.step(header, call);
       call.charge.set("list", stream.heldBytes);
       if (chunk !== undefined) drain.sent(call.send(chunk));

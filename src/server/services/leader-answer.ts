@@ -1,5 +1,6 @@
 /** Questions that only the leader of the cluster can answer, asked of whoever that is. */
 import { EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Member as ClusterMember } from "../../core/membership/member.ts";
 import { sleep } from "../../io/clock.ts";
 import { requestTimeoutMs } from "../member-config.ts";
@@ -53,7 +54,7 @@ async function waitForLeader(member: MemberHost, endMs: number): Promise<Cluster
 }
 
 /**
- * The leader's answer; undefined when it could not be asked. LeaseNotFound is an answer. DIVERGES: etcd waits for one that stands still until the request
+ * The leader's answer; undefined when it could not be asked. LeaseNotFound is an answer, and so is a list that does not fit. DIVERGES: etcd waits for one that stands still until the request
  * has timed out, and leases of a few seconds end meanwhile; here the next leader is asked as soon as there is one.
  */
 async function unlessReplaced<T>({ onLeaderChange }: MemberHost, ask: () => Promise<T>): Promise<T | undefined> {
@@ -65,7 +66,8 @@ async function unlessReplaced<T>({ onLeaderChange }: MemberHost, ask: () => Prom
   try {
     return await Promise.race([ask(), isReplaced]);
   } catch (error) {
-    if (error instanceof EtcdError && error.kind === "LeaseNotFound") throw error;
+    if (error instanceof EtcdError && (error.kind === "LeaseNotFound" || error.code === GrpcCode.ResourceExhausted))
+      throw error;
     return undefined;
   } finally {
     onLeaderChange.delete(giveUp);

@@ -1,9 +1,10 @@
 /** What clients ask about leases: the time to live, with the keys, and the list of all. Long answers are made in slices, a few at a time. */
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
-import { etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
+import { type EtcdError, etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { type AttachedKeys, refuseLeaseRead } from "../../core/auth/request-permission.ts";
-import { decodeLeaseKeys, encodeLeaseKeys, type LeaseTime } from "../../core/lease/lease-time.ts";
+import { refuseRead } from "../../core/kv/response-limit.ts";
+import { decodeLeaseKeys, encodeLeaseKeys, type LeaseTime, measureLeaseKeys } from "../../core/lease/lease-time.ts";
 import { inTurns, yieldTurn } from "../../io/clock.ts";
 import { Semaphore } from "../../io/semaphore.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
@@ -18,6 +19,8 @@ const LEASES_PER_SLICE = 5000;
 /** Lists of more leases or keys wait in line. */
 const SHORT_LIST_MAX = 32;
 const LISTS_AT_ONCE = 2;
+/** A list of keys is copied into its message, and on the way between two members once more. */
+const KEY_LIST_COPIES = 3;
 /** Permission checks in one turn, for each key that a write handles in one: a check costs a tenth as much. */
 const CHECKS_PER_KEY = 10;
 
@@ -54,7 +57,7 @@ export class LeaseReads {
     return response;
   }
 
-  /** Rejects with LeaseNotFound. Permissions were checked. */
+  /** Rejects with LeaseNotFound, or because the keys do not fit into memory. Permissions were checked. */
   timeToLive(request: LeaseTimeToLiveRequest, call?: ServerCall): Promise<LeaseTime> {
     return answerOfLeader(this.#member, {
       here: async () => {
@@ -65,8 +68,37 @@ export class LeaseReads {
       },
       check: () => undefined,
       call,
-      ask: (peerUrls, isWanted) => this.#timesOf(peerUrls).ask(request, isWanted),
+      ask: async (peerUrls, isWanted) => {
+        if (request.keys) await this.#checkOwnMemory(request, call);
+        return this.#timesOf(peerUrls).ask(request, isWanted);
+      },
     });
+  }
+
+  /** The leader may have more memory, or be etcd. This member may lag, so only a linearizable read confirms a refusal. */
+  async #checkOwnMemory(request: LeaseTimeToLiveRequest, call: ServerCall | undefined): Promise<void> {
+    const measure = async (): Promise<EtcdError | undefined> => {
+      const { lessor } = this.#member.state;
+      const lease = lessor.lookup(request.id);
+      return lease && (await this.#measure(lessor.visibleKeys(lease))).refusal;
+    };
+    if ((await this.#inLine(this.#listedKeys(request), call, measure)) === undefined) return;
+    await this.#member.linearizableRead(call);
+    const refusal = await this.#inLine(this.#listedKeys(request), call, measure);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  async #measure(keys: Iterable<string>): Promise<{ size: number; refusal: EtcdError | undefined }> {
+    const { clock, state } = this.#member;
+    const bytesMax = Math.floor(state.memory.readBytesMax / KEY_LIST_COPIES);
+    const size = await inTurns(clock, measureLeaseKeys(keys, bytesMax));
+    return { size, refusal: refuseRead(size, bytesMax) };
+  }
+
+  async #encode(keys: Iterable<string>): Promise<Uint8Array> {
+    const { size, refusal } = await this.#measure(keys);
+    if (refusal !== undefined) throw refusal;
+    return inTurns(this.#member.clock, encodeLeaseKeys(keys, size));
   }
 
   /** Undefined: not the primary, or not yet. */
@@ -82,7 +114,7 @@ export class LeaseReads {
       grantedTTL: lease.ttlSeconds,
       keys:
         request.keys && lease.keys !== undefined
-          ? await inTurns(member.clock, encodeLeaseKeys(member.state.lessor.visibleKeys(lease)))
+          ? await this.#encode(member.state.lessor.visibleKeys(lease))
           : EMPTY_BYTES,
     };
   }

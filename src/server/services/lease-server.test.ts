@@ -19,6 +19,8 @@ import type { Member } from "../member.ts";
 import { NO_PEER_REQUESTS } from "../peer-transport.ts";
 import { MemberLeaseServer } from "./lease-server.ts";
 
+const memory = { readBytesMax: Number.POSITIVE_INFINITY };
+
 test("a list of very many leases takes several turns", async () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 1 });
   const ids = Array.from({ length: 12_000 }, (_, i) => BigInt(i + 1));
@@ -59,7 +61,7 @@ for (const kind of ["leases", "keys"] as const) {
       isLeader: true,
       appliedIndex: 0,
       node: { basicStatus: () => ({ hardState: { commit: 0 } }) },
-      state: { lessor, auth: { enabled: false, access: { enabled: false } } },
+      state: { lessor, memory, auth: { enabled: false, access: { enabled: false } } },
     };
     const server = new MemberLeaseServer(member as unknown as Member, NO_PEER_REQUESTS);
     const made = t.mock.method(lessor, kind === "leases" ? "list" : "visibleKeys").mock;
@@ -98,7 +100,7 @@ test("a long deletion detaches its keys step by step, and their lease names them
     isLeader: true,
     appliedIndex: 0,
     node: { basicStatus: () => ({ hardState: { commit: 0 } }) },
-    state: { lessor },
+    state: { lessor, memory },
   };
   const server = new MemberLeaseServer(member as unknown as Member, NO_PEER_REQUESTS);
   const named = async (): Promise<string[]> => [
@@ -182,7 +184,7 @@ function guardedFollower(requests: Partial<typeof NO_PEER_REQUESTS>) {
     config: { electionTicks: 10, heartbeatIntervalMs: 100, keysPerStep: 500 },
     leader: 2n,
     onLeaderChange: new Set(),
-    state: { auth, lessor, cluster: { member: (id: bigint) => ({ id, peerURLs: ["http://leader:2380"] }) } },
+    state: { auth, lessor, memory, cluster: { member: (id: bigint) => ({ id, peerURLs: ["http://leader:2380"] }) } },
   };
   const server = new MemberLeaseServer(member as unknown as Member, { ...NO_PEER_REQUESTS, ...requests });
   return { auth, lessor, server, user: (username: string) => ({ username, revision: auth.revision }) };

@@ -28,6 +28,8 @@ export function limitHint(reason: string, { sendBytesMax, receiveBytesMax }: Cli
           "A grpc-proxy in between limits responses with its --max-recv-bytes.";
   if (reason.includes("nothing was written"))
     return "the member refused the write, since its response exceeds the free memory. Delete a smaller range, write without --prev-kv, or read the keys in a request of their own.";
+  if (reason.includes("the list does not fit"))
+    return "the member refused the read, since it exceeds the free memory. Read a smaller range, unsorted, or one range at a time; ask for a lease without --keys. Or raise the members' memory limit.";
   if (prefix !== undefined)
     return (
       `the member did not send the response, which exceeds ${limit === MESSAGE_BYTES_MAX ? "gRPC's 2 GiB" : "what its memory limit allows"}. ` +
