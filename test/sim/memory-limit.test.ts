@@ -90,7 +90,7 @@ test("the keys of a lease are refused by the member that lacks the memory, be it
   const refusal =
     "grpc: trying to send message larger than max (9 vs. 8): the list does not fit into the member's free memory";
   for (const short of [leader, follower]) {
-    const limit = t.mock.getter(short.running!.member.state.memory, "readBytesMax", () => 26).mock;
+    const limit = t.mock.getter(short.running!.member.state.memory, "readBytesMax", () => 53).mock;
     assert.deepEqual(
       [await ask(follower, true), await ask(follower, false), await ask(leader, true)],
       [refusal, 0, short === leader ? refusal : 9],

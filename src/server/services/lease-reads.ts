@@ -19,8 +19,8 @@ const LEASES_PER_SLICE = 5000;
 /** Lists of more leases or keys wait in line. */
 const SHORT_LIST_MAX = 32;
 const LISTS_AT_ONCE = 2;
-/** A list of keys is copied into its message, and on the way between two members once more. */
-const KEY_LIST_COPIES = 3;
+/** With their garbage: a follower grew by 81 MiB for lists of 14 MB that it passed on over TLS, and checked for a user. */
+const KEY_LIST_COPIES = 6;
 /** Permission checks in one turn, for each key that a write handles in one: a check costs a tenth as much. */
 const CHECKS_PER_KEY = 10;
 
