@@ -54,7 +54,7 @@ for (const [shape, keyOf] of Object.entries(KEY_SHAPES)) {
 }
 
 test("mergedKeys() gives the keys of both sets in order", () => {
-  const keys = [..."abcde"];
+  const keys = ["a", "b", "c", "d", "e"];
   for (let mask = 0; mask < 32; mask++) {
     const part = (bit: number): string[] => keys.filter((_, i) => ((mask >> i) & 1) === bit);
     assert.deepEqual([...mergedKeys(part(0), part(1))], keys);
