@@ -13,6 +13,8 @@ import type { Init, MethodInfo } from "../../proto/message-codec.ts";
 import { SnapshotNeeded, SourceRefusal } from "./follow-errors.ts";
 import { responseBody, type SourceDialer, type SourceLink } from "./source-link.ts";
 
+/** A chunk holds 20,000 deletions. Decoded at once, they would outlive the young generation (`bench/follow.ts`). */
+const GROUP_EVENTS_MAX = 1024;
 const READ_TIMEOUT_MS = 5000;
 const LIST_TIMEOUT_MS = 60_000;
 /** It reads the whole database. */
@@ -152,6 +154,7 @@ export class Source {
         else if (field.number === WATCH_FIELDS.cancelReason) end.reason ||= utf8Text(field.bytes);
         else if (field === MESSAGE_END && end.isCanceled) end.isComplete = true;
         else if (field === MESSAGE_END) events.push(undefined);
+        if (events.length >= GROUP_EVENTS_MAX) yield events.splice(0);
       }
       yield events;
       if (end.isComplete) break;
