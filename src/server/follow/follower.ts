@@ -11,7 +11,7 @@ import { shellCommand } from "../../base/text/shell-quote.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { FollowRecord } from "../../core/start/markers.ts";
 import { Pauses } from "../../io/pauses.ts";
-import type { FollowStatus } from "../../proto/follow-methods.ts";
+import { type FollowStatus, READ_ONLY_PREFIX } from "../../proto/follow-methods.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { ownEtcdctlWords } from "../join/printed-commands.ts";
 import type { Member } from "../member.ts";
@@ -59,7 +59,7 @@ export class Follower implements Job, Following {
   constructor(environment: RepairEnvironment, member: Member, record: FollowRecord) {
     const { clock, config } = member;
     const { fileSystem, sourceDialer: dialer } = environment;
-    const text = `etcdserver: this member is a read-only follower of ${config.follow.join(",")}; write there, or promote it`;
+    const text = `${READ_ONLY_PREFIX}${config.follow.join(",")}; write there, or promote it`;
     this.parts = { member, fileSystem, log: new CopyLog(member), copy: new CopyState(member, environment, record) };
     this.refusal = textError(GrpcCode.FailedPrecondition, text);
     this.#sourceParts = { clock, dialer, user: config.joinUser };

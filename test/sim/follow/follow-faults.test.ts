@@ -7,6 +7,17 @@ import { randomRequests } from "./source-load.ts";
 
 const STEPS = 60;
 
+/** Mostly the new source passes the old revision before the follower sees it again. */
+async function replaceUnseen(world: FollowWorld, backup: SourceBackup): Promise<void> {
+  const { random } = world;
+  const ways = [{}, { backup }, { backup }, { backup, revisionBump: 1000 }, { backup, token: "other" }];
+  const revision = random.chance(0.8) ? world.leader!.state.store.revision : 0;
+  world.isCut = true;
+  await world.replaceSource(ways[random.integer(ways.length)]);
+  while (world.leader!.state.store.revision < revision)
+    await world.world.runUntil(Promise.allSettled(randomRequests(world).map((request) => world.propose(...request))));
+}
+
 /** Resolves to whether the source was wiped or restored. */
 async function disturb(world: FollowWorld, mayRestore: boolean): Promise<boolean> {
   const { random, follower, sources } = world;
@@ -33,12 +44,11 @@ async function disturb(world: FollowWorld, mayRestore: boolean): Promise<boolean
       node.kill({ powerLoss: random.chance(0.5) });
       world.startSource(node);
     }
-    if (!mayRestore || !random.chance(0.05)) continue;
+    if (!mayRestore || (step % 20 !== 5 && step % 20 !== 15)) continue;
     await world.until(() => world.leader !== undefined, "the source has a leader");
-    if (backup === undefined) backup = await world.backUpSource();
-    else {
-      const ways = [{}, { backup }, { backup, revisionBump: 1000 }, { backup, token: "other" }];
-      await world.replaceSource(ways[random.integer(ways.length)]);
+    if (step % 20 === 5) backup = await world.backUpSource();
+    else if (random.chance(0.6)) {
+      await replaceUnseen(world, backup!);
       isReplaced = true;
     }
   }
