@@ -233,7 +233,7 @@ describe("a follower of stock etcd", { concurrency: true, skip: missing("etcd", 
     );
 
     const output = await mustPaste(await printedChoice(copyMember, "promote"));
-    assert.match(output, /^Promoted without verification.*from 4 to 1001000000/s);
+    assert.match(output, /^Promoted without verification.*from 4 to \d{11}/s);
     assert.deepEqual(await contents(copy), kept);
     await opensInStockEtcd({ ...stopped, copyMember });
   });

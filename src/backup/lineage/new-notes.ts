@@ -79,8 +79,9 @@ function claimOn(lineage: Lineage, target: Outline, beginning: Beginning, known?
   const isHead = withTwins(lineage, target.id).some((id) => lineage.heads.includes(id));
   // The old volume of a cluster that was restored since proves only that it continues its own history.
   if (comparison === "same") return ancestor(target, true);
-  // Nobody has chosen a follower's copy: if it is behind the archive, its source has lost data.
-  if (origin?.kind === "empty" || (origin?.kind === "copy" && point.revision < target.end.revision)) return undefined;
+  // Nobody has chosen a follower's new copy over the archive's, which may be of another source, or have been promoted.
+  if (origin?.kind === "empty" || (origin?.kind === "copy" && target.clusterId !== beginning.clusterId))
+    return undefined;
   const mayContinue = isForced === true || (comparison === "unknown" && isAhead(point, target.end));
   if (origin?.kind === "history") return target === known && mayContinue ? ancestor(target, false) : undefined;
   if (!isHead) return undefined;

@@ -1,6 +1,11 @@
 /** How old a follower's copy is: the time since the source last had a revision that the copy has too. */
 
+/** Within this lag, the backup takes the time of an entry for the time of the source's write. */
+export const CURRENT_MS = 3000;
+
 export class CopyLag {
+  /** The copy has reached this revision after a longer lag, as after a pause of the process. */
+  lateUntilRevision = 0;
   /** The source's revision, as last seen. */
   sourceRevision = 0;
   #currentMs: number;
@@ -20,8 +25,11 @@ export class CopyLag {
   }
 
   ms(copyRevision: number, nowMs: number): number {
-    while (this.#ahead.length > 0 && this.#ahead[0]!.revision <= copyRevision)
-      this.#currentMs = this.#ahead.shift()!.askedMs;
+    while (this.#ahead.length > 0 && this.#ahead[0]!.revision <= copyRevision) {
+      const { revision, askedMs } = this.#ahead.shift()!;
+      if (nowMs - this.#currentMs >= CURRENT_MS) this.lateUntilRevision = revision;
+      this.#currentMs = askedMs;
+    }
     return nowMs - this.#currentMs;
   }
 }

@@ -2,7 +2,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { promotionStep, type SourceFinding } from "./promotion-step.ts";
 
-const CANDIDATE = { isForced: false, revision: 10, sourceRevision: 12, lagSeconds: 3.2 };
+const CANDIDATE = {
+  isForced: false,
+  revision: 10,
+  sourceRevision: 12,
+  lagSeconds: 3.2,
+  source: ["a", "b"],
+  voters: 3,
+  stopReason: undefined,
+};
 
 test("promotionStep() keeps the revision only for an equal source, and needs force for one that may take writes", () => {
   const cases: [SourceFinding, plain: string, forced: string][] = [
@@ -22,6 +30,12 @@ test("promotionStep() keeps the revision only for an equal source, and needs for
 test("promotionStep() bumps above a source that was bumped itself, and names the loss", () => {
   const step = promotionStep({ kind: "conflict", reason: "restored", revision: 1_001_000_007 }, CANDIDATE);
   assert.ok(step.kind === "bump");
-  assert.equal(step.revision, 2_002_000_000);
-  assert.match(step.loss, /after revision 10, at most those of the last 4 s. It was seen at revision 12/);
+  assert.equal(step.revision, 11_002_000_000);
+  assert.match(step.loss, /has revision 10, and was current 4 s ago.* seen at revision 12/);
+});
+
+test("promotionStep() needs force if the members that --follow does not list could have a quorum", () => {
+  const step = promotionStep({ kind: "unreachable", reason: "r" }, { ...CANDIDATE, source: ["a"] });
+  assert.ok(step.kind === "refuse");
+  assert.match(step.reason, /lacks 2 of its 3 members/);
 });

@@ -1,4 +1,5 @@
 /** Decides a follower's promotion from what it has found at its source. */
+import { quorumOf } from "../membership/reconfig-check.ts";
 
 export type SourceFinding =
   /** It is quiet, and has the copy's revision, hash, leases and users. */
@@ -15,6 +16,11 @@ export interface Candidate {
   /** As last seen, so long ago. */
   readonly sourceRevision: number;
   readonly lagSeconds: number;
+  /** The URLs of --follow, and how many voters the source has. */
+  readonly source: readonly string[];
+  readonly voters: number;
+  /** Why it has stopped; undefined if it has not. */
+  readonly stopReason: string | undefined;
 }
 
 export type PromotionStep =
@@ -22,27 +28,35 @@ export type PromotionStep =
   | { readonly kind: "bump"; readonly revision: number; readonly loss: string }
   | { readonly kind: "refuse"; readonly reason: string };
 
-/** As in a restore: far above any revision that a client of the source may have seen. */
-const BUMP = 1e9;
+/** Above any revision that a client may have seen, even if restores have bumped the source by a billion each meanwhile. */
+const BUMP = 1e10;
 const ROUNDING = 1e6;
 
 export function promotionStep(finding: SourceFinding, candidate: Candidate): PromotionStep {
   if (finding.kind === "equal") return { kind: "keep" };
-  const { isForced, revision, sourceRevision, lagSeconds } = candidate;
+  const { isForced, revision, sourceRevision, lagSeconds, source, voters, stopReason } = candidate;
   const reason = reasonFor(finding);
   if (!isForced && finding.kind === "unknown") return { kind: "refuse", reason };
+  const unlisted = voters - source.length;
+  if (!isForced && finding.kind === "unreachable" && unlisted >= quorumOf(voters))
+    return {
+      kind: "refuse",
+      reason: `${reason}, but --follow lacks ${unlisted} of its ${voters} members, which may still take writes`,
+    };
   if (!isForced && finding.kind === "writing")
     return {
       kind: "refuse",
       reason: `${reason}. Stop its clients, and repeat this command. An expiring lease writes too`,
     };
   const highest = Math.max(revision, sourceRevision, "revision" in finding ? finding.revision : 0);
-  const known = sourceRevision > revision ? `. It was seen at revision ${sourceRevision}` : "";
-  const loss = `Lost are any writes that the source took after revision ${revision}, at most those of the last ${Math.ceil(lagSeconds)} s`;
+  const stopped =
+    stopReason === undefined || finding.kind === "conflict" ? "" : `. The follower had stopped: ${stopReason}`;
+  const known = sourceRevision > revision ? `. The source was seen at revision ${sourceRevision}` : "";
+  const loss = `The copy has revision ${revision}, and was current ${Math.ceil(lagSeconds)} s ago: all later writes to the source are lost`;
   return {
     kind: "bump",
     revision: Math.ceil(highest / ROUNDING) * ROUNDING + BUMP,
-    loss: `${reason}. ${loss}${known}`,
+    loss: `${reason}${stopped}. ${loss}${known}`,
   };
 }
 

@@ -60,6 +60,10 @@ export class RevisionRequest {
     this.#limits = limits;
   }
 
+  get events(): number {
+    return this.#events;
+  }
+
   /** Before a further event is added, the store must be at the previous revision. */
   get needsStore(): boolean {
     return this.#events >= this.#limits.smallEventsMax && this.#state.store.revision !== this.revision - 1;

@@ -66,11 +66,15 @@ export interface FollowRecord {
   /** `stopped`: the source conflicts with the copy. `discarded`: the operator has then given the copy up. */
   readonly phase: (typeof FOLLOW_PHASES)[number];
   readonly reason: string;
+  /** The follower's own cluster token. A first start that was cut short is repeated with it. */
+  readonly token: string;
   /** The source's cluster ID; 0 if unknown. */
   readonly sourceId: bigint;
   /** Lower bounds for as long as the source keeps its log: see `core/follow/source-evidence.ts`. */
   readonly term: number;
   readonly surplus: number;
+  /** How many the source has. */
+  readonly voters: number;
   /** Of the source's users, when they were last copied. */
   readonly authRevision: number;
   /** For the status after a restart: the source's last revision, and the Unix time at which the copy was last current. */
@@ -83,9 +87,11 @@ const FOLLOW_PHASES = ["following", "stopped", "discarded", "promoted"] as const
 export const NO_SOURCE: FollowRecord = {
   phase: "following",
   reason: "",
+  token: "",
   sourceId: 0n,
   term: 0,
   surplus: 0,
+  voters: 0,
   authRevision: 0,
   sourceRevision: 0,
   currentMs: 0,
@@ -153,9 +159,10 @@ export const MARKERS: { readonly [Name in keyof MarkerValues]: Format<MarkerValu
   follow: json("member/follow.json", (fields): FollowRecord | undefined => {
     const [phase, sourceId] = [FOLLOW_PHASES.find((each) => each === fields.phase), idOf(fields.sourceId)];
     if (phase === undefined || sourceId === undefined || typeof fields.reason !== "string") return undefined;
-    const names = ["term", "surplus", "authRevision", "sourceRevision", "currentMs"] as const;
+    const names = ["term", "surplus", "voters", "authRevision", "sourceRevision", "currentMs"] as const;
     const numbers = Object.fromEntries(names.map((name) => [name, Number(fields[name] ?? 0)]));
-    return { ...NO_SOURCE, ...numbers, phase, sourceId, reason: fields.reason };
+    const token = typeof fields.token === "string" ? fields.token : "";
+    return { ...NO_SOURCE, ...numbers, phase, sourceId, token, reason: fields.reason };
   }),
   repairs: json(`${SET_ASIDE_FOLDER}/repairs.json`, (fields): MarkerValues["repairs"] => ({
     repairs: itemsOf(fields.repairs).flatMap((item) =>

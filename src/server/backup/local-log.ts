@@ -69,7 +69,8 @@ export class LocalLog {
     if (index <= this.lastIndex) return;
     const { isPublished, isLeader, committedIndex, clock, follower } = this.#member;
     const hasNewLeader = !isLeader && clock.now() - this.#leaderChangeMs < CATCH_UP_MS;
-    const isBehind = committedIndex - index > CATCH_UP_ENTRIES || follower?.isCurrent === false;
+    const isBehind =
+      committedIndex - index > CATCH_UP_ENTRIES || follower?.isLateAfter(this.marks.last!.revision) === true;
     this.#mark(index, !isPublished || hasNewLeader || isBehind);
   }
 

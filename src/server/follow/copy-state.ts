@@ -62,7 +62,8 @@ export class CopyState {
       endpoint: this.endpoint ?? "",
       sourceClusterId: idHex(sourceId),
       revision: state.store.revision,
-      sourceRevision: this.lag.sourceRevision,
+      // The watch may be ahead of the last read.
+      sourceRevision: Math.max(this.lag.sourceRevision, phase === "following" ? state.store.revision : 0),
       lagSeconds: Math.round(this.lagMs) / 1000,
       revisionsCopied: this.revisionsCopied,
       snapshotsCopied: this.snapshotsCopied,

@@ -2,6 +2,7 @@
  * Replaces a follower's database while it runs, as a snapshot from a Raft leader would. So a crash leaves the old
  * database or the new one, and the backup goes on in the same history, with a gap.
  */
+
 import { AlarmStore } from "../../core/alarm/alarm-store.ts";
 import { saveConfState, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
 import {
@@ -15,14 +16,19 @@ import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
 import { writeScheduledCompact } from "../../core/mvcc/compaction-marks.ts";
 import { revisionKey } from "../../core/mvcc/revision-key.ts";
 import { MessageType, newMessage } from "../../core/raft/types.ts";
+import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { sleep } from "../../io/clock.ts";
 import { withClosing } from "../../io/closing.ts";
+import { passFileError } from "../../io/discard.ts";
 import type { FileSystem } from "../../io/file-system.ts";
+import { IncrementalSync } from "../../io/incremental-sync.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
+import { makeDurableDirectory } from "../../storage/data-dir.ts";
 import { entryCheck } from "../entry-check.ts";
 import type { Member } from "../member.ts";
+import { openDatabaseCopy } from "../snapshot/database-copy.ts";
 import type { CopyLog } from "./copy-log.ts";
 
 /** The new database stands so far after the log's end, which logins may move while it is written. */
@@ -109,4 +115,42 @@ export async function* ownDatabase({ state: { backend } }: Member): AsyncGenerat
   } finally {
     snapshot.close();
   }
+}
+
+/**
+ * Saves the member's own database as a snapshot file, over the one saved before, and resolves to its path. A wiped
+ * source that has been filled again can look like one that has only compacted.
+ */
+export async function keepDatabase({ member, fileSystem }: SwapParts): Promise<string> {
+  const folder = `${member.config.dataDir}/${SET_ASIDE_FOLDER}`;
+  const path = `${folder}/previous-copy.db`;
+  await makeDurableDirectory(fileSystem, folder);
+  const copy = await openDatabaseCopy(member);
+  try {
+    await writeChunks(fileSystem, `${path}.tmp`, copy.chunks);
+    await fileSystem.rename(`${path}.tmp`, path);
+    await fileSystem.syncDirectory(folder);
+    return path;
+  } catch (error) {
+    await fileSystem.remove(`${path}.tmp`).catch(passFileError);
+    throw error;
+  } finally {
+    copy.close();
+  }
+}
+
+async function writeChunks(fileSystem: FileSystem, path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  const file = await fileSystem.open(path, "truncate");
+  await withClosing(file, async () => {
+    const syncs = new IncrementalSync(() => file.datasync());
+    await withClosing(syncs, async () => {
+      let at = 0;
+      for await (const chunk of chunks) {
+        await file.writev([chunk], at);
+        at += chunk.length;
+        await syncs.wrote(chunk.length);
+      }
+    });
+    await file.datasync();
+  });
 }

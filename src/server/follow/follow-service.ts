@@ -38,10 +38,10 @@ export function followMethods(gate: CallGate, member: Member): [path: string, me
       if (member.follower !== undefined) gate.requireUser(identity);
       return json(member.follower?.status() ?? null);
     }),
-    unaryMethod(gate, FOLLOW_PROMOTE, ({ blob }, identity) => {
+    unaryMethod(gate, FOLLOW_PROMOTE, ({ blob }, identity, call) => {
       const parsed = parseBigJson(utf8Text(blob));
       const isForced = parsed.ok && isJsonObject(parsed.value) && parsed.value.force === true;
-      return command(identity, (follower) => promote(follower, isForced));
+      return command(identity, (follower) => promote(follower, { isForced, call }));
     }),
     unaryMethod(gate, FOLLOW_RESET, (_request, identity) => command(identity, reset)),
   ];

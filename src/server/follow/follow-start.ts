@@ -21,8 +21,10 @@ export async function prepareFollowing(
   if (isFirstStart) {
     await makeDurableDirectory(fileSystem, dirs.root, true);
     await makeDurableDirectory(fileSystem, dirs.member);
-    await writeMarker(environment, "follow", NO_SOURCE);
-    return NO_SOURCE;
+    // With default flags it would have the cluster ID of its source, or of the copy that it has given up.
+    const record = { ...NO_SOURCE, token: `follower-${environment.random.integer(2 ** 32)}` };
+    await writeMarker(environment, "follow", record);
+    return record;
   }
   if (marker.value?.phase !== "promoted")
     return (

@@ -9,6 +9,7 @@ import { settlement } from "../../base/settlement.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
+import { CURRENT_MS } from "../../core/follow/copy-lag.ts";
 import type { FollowRecord } from "../../core/start/markers.ts";
 import { Pauses } from "../../io/pauses.ts";
 import { type FollowStatus, READ_ONLY_PREFIX } from "../../proto/follow-methods.ts";
@@ -30,11 +31,9 @@ const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 2000;
 const SESSION_RETRY_MS_MAX = 60_000;
 const LOG_REPEAT_MS = 60_000;
-/** Within this lag, the backup takes the time of an entry for the time of the source's write. */
-const CURRENT_MS = 3000;
 
 /** The reason in the record while the revision is bumped. */
-export const PROMOTING = "a promotion was interrupted: repeat it";
+export const PROMOTING = "a promotion is under way, or was interrupted and must be repeated";
 
 const F = RequestField;
 /** They read, or concern only this member. */
@@ -73,6 +72,10 @@ export class Follower implements Job, Following {
   get isCurrent(): boolean {
     const { copy } = this.parts;
     return copy.endpoint !== undefined && copy.lagMs < CURRENT_MS;
+  }
+
+  isLateAfter(revision: number): boolean {
+    return !this.isCurrent || revision < this.parts.copy.lag.lateUntilRevision;
   }
 
   refuse(field: number): EtcdError | undefined {

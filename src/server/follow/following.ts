@@ -9,6 +9,8 @@ export interface Following {
   readonly copied: Promise<void>;
   /** It is connected, and the copy is at most a few seconds old. */
   readonly isCurrent: boolean;
+  /** Whether the revisions after this one may be more than a few seconds older than their entries here. */
+  isLateAfter(revision: number): boolean;
   /** For a request of this `RequestField`, or 0 for a change of the membership. */
   refuse(field: number): EtcdError | undefined;
   status(): FollowStatus;

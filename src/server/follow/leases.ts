@@ -1,38 +1,73 @@
-/** A watch carries no leases. A follower grants those that the source has, and drops those that it has dropped. */
+/**
+ * A watch carries no leases, so a follower asks for them. An ID may be granted again with another TTL, but only after
+ * the lease has lost its keys. So its TTL is asked for whenever it gets a first key, and replaced while it has none.
+ */
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { LogRequest } from "../../core/follow/revision-request.ts";
 import { inTurns } from "../../io/clock.ts";
 import { LeaseGrantRequest, LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member.ts";
+import { minLeaseTtlSeconds } from "../member-config.ts";
 import type { CopyLog } from "./copy-log.ts";
 import type { Source } from "./source.ts";
 
 const CALLS_AT_ONCE = 64;
 const LEASES_PER_BATCH = 1000;
 
-/** For those that the copy lacks. One that has ended already gets the shortest TTL: the deletion of its keys will follow. */
-export async function leaseGrants(member: Member, source: Source, ids: Iterable<bigint>): Promise<LogRequest[]> {
-  const missing = [...ids].filter((id) => !member.state.lessor.has(id));
-  const grants: LogRequest[] = [];
-  const grant = async (id: bigint): Promise<LogRequest> => ({
-    field: RequestField.LeaseGrant,
-    bytes: LeaseGrantRequest.encode({ id, ttl: await source.leaseTtl(id) }),
-  });
-  while (missing.length > 0) grants.push(...(await Promise.all(missing.splice(0, CALLS_AT_ONCE).map(grant))));
-  return grants;
+/** As the source has granted them; 0 for a lease that has ended there. */
+export type LeaseTtls = ReadonlyMap<bigint, number>;
+
+export async function leaseTtls(source: Source, ids: readonly bigint[]): Promise<LeaseTtls> {
+  const ttls = new Map<bigint, number>();
+  for (let at = 0; at < ids.length; at += CALLS_AT_ONCE)
+    await Promise.all(ids.slice(at, at + CALLS_AT_ONCE).map(async (id) => ttls.set(id, await source.leaseTtl(id))));
+  return ttls;
 }
 
-/** A lease that still has keys here stays: their deletion is a revision, which the watch will bring. */
-export async function copyLeases(member: Member, source: Source, log: CopyLog): Promise<void> {
+export function keyCount({ state }: Member, id: bigint): number {
+  return state.lessor.lookup(id)?.keys?.size ?? 0;
+}
+
+/** Whether the copy has this lease with another TTL. */
+export function isOutdated({ state, config }: Member, [id, ttl]: readonly [bigint, number]): boolean {
+  const own = state.lessor.lookup(id)?.ttlSeconds;
+  return own !== undefined && ttl > 0 && own !== ttl && own !== Math.max(ttl, minLeaseTtlSeconds(config));
+}
+
+/** Grants those that are missing, or outdated and without keys. One that has ended gets the shortest TTL. */
+export function leaseGrants(member: Member, ttls: Iterable<readonly [bigint, number]>): LogRequest[] {
+  return [...ttls].flatMap(([id, ttl]) => {
+    const grant = { field: RequestField.LeaseGrant, bytes: LeaseGrantRequest.encode({ id, ttl }) };
+    if (!member.state.lessor.has(id)) return [grant];
+    return isOutdated(member, [id, ttl]) && keyCount(member, id) === 0 ? [revocation(id), grant] : [];
+  });
+}
+
+function revocation(id: bigint): LogRequest {
+  return { field: RequestField.LeaseRevoke, bytes: LeaseRevokeRequest.encode({ id }) };
+}
+
+/**
+ * `checks`: whose TTL is asked for. Resolves to whether none of them stays outdated. A lease that has keys here is not
+ * touched: their deletion is a revision, which the watch will bring.
+ */
+export async function copyLeases(
+  { member, log }: { readonly member: Member; readonly log: CopyLog },
+  source: Source,
+  checks: "missing" | "all",
+): Promise<boolean> {
   const { lessor } = member.state;
   const own = await inTurns(member.clock, lessor.list(LEASES_PER_BATCH));
   const wanted = new Set(await source.leases());
-  const missing = [...wanted].filter((id) => !lessor.has(id));
+  const asked = [...wanted].filter((id) => checks === "all" || !lessor.has(id));
   const ended = own.flatMap(({ id }) => (wanted.has(id) ? [] : id));
-  const revocation = (id: bigint): LogRequest[] =>
-    lessor.has(id) && (lessor.lookup(id)!.keys?.size ?? 0) === 0
-      ? [{ field: RequestField.LeaseRevoke, bytes: LeaseRevokeRequest.encode({ id }) }]
-      : [];
-  while (missing.length > 0) await log.write(() => leaseGrants(member, source, missing.splice(0, LEASES_PER_BATCH)));
-  while (ended.length > 0) await log.write(() => ended.splice(0, LEASES_PER_BATCH).flatMap(revocation));
+  let isEqual = true;
+  while (asked.length > 0) {
+    const ttls = [...(await leaseTtls(source, asked.splice(0, LEASES_PER_BATCH)))].filter(([, ttl]) => ttl > 0);
+    await log.write(() => leaseGrants(member, ttls));
+    isEqual &&= !ttls.some((lease) => isOutdated(member, lease));
+  }
+  const isUnused = (id: bigint): boolean => lessor.has(id) && keyCount(member, id) === 0;
+  while (ended.length > 0) await log.write(() => ended.splice(0, LEASES_PER_BATCH).filter(isUnused).map(revocation));
+  return isEqual;
 }

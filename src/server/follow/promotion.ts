@@ -1,12 +1,14 @@
 /** The two commands that end following: a promotion, and giving up a copy that conflicts with its source. */
+
 import { textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import { promotionStep, type SourceFinding } from "../../core/follow/promotion-step.ts";
+import { type PromotionStep, promotionStep, type SourceFinding } from "../../core/follow/promotion-step.ts";
 import { sleep } from "../../io/clock.ts";
+import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { Promotion, PromotionRefusal } from "../../proto/follow-methods.ts";
 import { SnapshotRestart } from "../snapshot/snapshot-restart.ts";
 import { ownDatabase, swapDatabase } from "./database-swap.ts";
-import { SourceConflict, SourceUnreachable } from "./follow-errors.ts";
+import { SnapshotNeeded, SourceConflict, SourceUnreachable } from "./follow-errors.ts";
 import { type Follower, PROMOTING } from "./follower.ts";
 import { type FoundSource, failureText } from "./source-search.ts";
 
@@ -17,10 +19,22 @@ const CATCH_UP_MS = 10_000;
 const POLL_MS = 50;
 const RESET_DELAY_MS = 200;
 
-export async function promote(follower: Follower, isForced: boolean): Promise<Promotion | PromotionRefusal> {
+/** A caller that leaves before the decision cancels it. */
+export async function promote(
+  follower: Follower,
+  { isForced, call }: { readonly isForced: boolean; readonly call: Pick<ServerCall, "cancelled"> },
+): Promise<Promotion | PromotionRefusal> {
   const { member, copy, log } = follower.parts;
-  const stepAfter = (finding: SourceFinding): ReturnType<typeof promotionStep> =>
-    promotionStep(finding, { ...copy.status(), isForced });
+  const stepAfter = (finding: SourceFinding): PromotionStep => {
+    const { phase, reason, voters } = copy.record;
+    if (call.cancelled) return { kind: "refuse", reason: "the command was cancelled" };
+    return promotionStep(finding, {
+      ...copy.status(),
+      voters,
+      stopReason: phase === "stopped" ? reason : undefined,
+      isForced,
+    });
+  };
   const watched = await watchSource(follower);
   const early = watched === undefined ? undefined : stepAfter(watched);
   if (early?.kind === "refuse") return { refusal: early.reason };
@@ -82,7 +96,7 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
 }
 
 async function verify(follower: Follower): Promise<SourceFinding> {
-  const { member } = follower.parts;
+  const { member, copy } = follower.parts;
   try {
     return await follower.withSession(async (session, { source }) => {
       await session.open();
@@ -92,6 +106,7 @@ async function verify(follower: Follower): Promise<SourceFinding> {
     });
   } catch (error) {
     const reason = failureText(error);
+    if (error instanceof SnapshotNeeded) copy.snapshotReason = reason;
     if (error instanceof SourceConflict) await follower.halt(reason);
     // Also after a conflict, which the operator has not seen yet.
     return { kind: "unknown", reason };

@@ -5,7 +5,7 @@ import { Slices } from "../../io/slices.ts";
 import type { Member } from "../member.ts";
 import type { CopyLog } from "./copy-log.ts";
 import { SnapshotNeeded, SourceConflict } from "./follow-errors.ts";
-import { leaseGrants } from "./leases.ts";
+import { isOutdated, keyCount, leaseGrants, leaseTtls } from "./leases.ts";
 import type { Source } from "./source.ts";
 
 /** Far below the 5000 unapplied entries at which the member refuses logins. */
@@ -20,13 +20,16 @@ export interface ReplayParts {
   onCopied(revisions: number): void;
 }
 
+interface Finished extends Pick<RevisionRequest, "leases" | "events"> {
+  readonly request: LogRequest;
+}
+
 export class Replay {
   readonly #parts: ReplayParts;
   /** The last revision whose events have begun. */
   #revision: number;
   #open: RevisionRequest | undefined = undefined;
-  #batch: LogRequest[] = [];
-  #leases: Set<bigint> = new Set();
+  #batch: Finished[] = [];
 
   /** All earlier entries must be applied. */
   constructor(parts: ReplayParts) {
@@ -68,22 +71,31 @@ export class Replay {
     const request = open.finish();
     if (request === undefined) throw new SnapshotNeeded(`revision ${open.revision} does not fit into a log entry`);
     this.#open = undefined;
-    this.#batch.push(request);
-    for (const lease of open.leases) this.#leases.add(lease);
+    this.#batch.push({ request, leases: open.leases, events: open.events });
     // A later revision may name the revoked lease again.
     return request.field === RequestField.LeaseRevoke || this.#batch.length >= BATCH_REVISIONS_MAX;
   }
 
   async #flush(): Promise<void> {
     const { member, log, source, onCopied } = this.#parts;
-    const [batch, leases] = [this.#batch, this.#leases];
+    const batch = this.#batch.splice(0);
     if (batch.length === 0) return;
-    this.#batch = [];
-    this.#leases = new Set();
-    const before = member.state.store.revision;
-    await log.write(async () => [...(await leaseGrants(member, source, leases)), ...batch]);
-    if (member.state.store.revision !== before + batch.length)
-      throw new SourceConflict(`a revision after ${before} deletes keys that the copy lacks: one side is damaged`);
-    onCopied(batch.length);
+    const leasesOf = (part: readonly Finished[]): bigint[] => [...new Set(part.flatMap(({ leases }) => [...leases]))];
+    // Each event takes at most one key from a lease.
+    const earlierEvents = batch.slice(0, -1).reduce((sum, { events }) => sum + events, 0);
+    const ttls = await leaseTtls(
+      source,
+      leasesOf(batch).filter((id) => keyCount(member, id) <= earlierEvents),
+    );
+    // An outdated lease is replaced between the two revisions at which it has no keys.
+    const parts = [...ttls].some((lease) => isOutdated(member, lease)) ? batch.map((each) => [each]) : [batch];
+    for (const part of parts) {
+      const before = member.state.store.revision;
+      const named = leasesOf(part).flatMap((id) => (ttls.has(id) ? [[id, ttls.get(id)!] as const] : []));
+      await log.write(() => [...leaseGrants(member, named), ...part.map(({ request }) => request)]);
+      if (member.state.store.revision !== before + part.length)
+        throw new SourceConflict(`a revision after ${before} deletes keys that the copy lacks: one side is damaged`);
+      onCopied(part.length);
+    }
   }
 }

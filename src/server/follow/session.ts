@@ -12,8 +12,8 @@ import { ClusterVersionSetRequest } from "../../proto/generated/membership.ts";
 import { CompactionRequest } from "../../proto/generated/rpc.ts";
 import { compareCopy, compareSurvivors } from "./comparison.ts";
 import type { CopyState } from "./copy-state.ts";
-import { readDatabase, type SwapParts, swapDatabase } from "./database-swap.ts";
-import { SnapshotNeeded, SourceConflict } from "./follow-errors.ts";
+import { keepDatabase, readDatabase, type SwapParts, swapDatabase } from "./database-swap.ts";
+import { SnapshotNeeded, SourceConflict, SourceRefusal } from "./follow-errors.ts";
 import { copyLeases } from "./leases.ts";
 import { Replay } from "./replay.ts";
 import { type Source, unlessCompacted } from "./source.ts";
@@ -24,8 +24,10 @@ const POLL_MS = 500;
 const POLL_PATIENCE_MS = 10_000;
 /** For what a watch does not carry: leases, users, compactions and the version. */
 const SURVEY_MS = 10_000;
-/** Between two snapshots for the sake of users, and between two writes of the record. */
-const PAUSE_MS = 60_000;
+/** Between two snapshots for the sake of users. */
+const USERS_PAUSE_MS = 60_000;
+/** Of a store that never had a user or a role. */
+const UNUSED_AUTH_REVISION = 1;
 /** A watch is stuck if it stays silent although the copy is so old. */
 const STUCK_MS = 20_000;
 
@@ -59,10 +61,14 @@ export class Session {
   async open(): Promise<void> {
     const { member, copy } = this.#parts;
     const { clusterId: sourceId, term, surplusMin: surplus } = this.#seen;
+    copy.lag.sourceRevision = this.#seen.revision;
+    // A restore may have changed users alone, and left their revision as it was.
+    const authRevision = logConflict(copy.record, this.#seen) === undefined ? copy.record.authRevision : 0;
     const snapshotReason = copy.hasCopy ? ((await this.#checkSource()) ?? copy.snapshotReason) : "it has no copy yet";
     if (copy.hasCopy && copy.record.phase === "stopped")
       member.logger.warn("the source equals the copy again, so following continues");
-    await copy.save({ phase: "following", reason: "", sourceId, term, surplus });
+    const voters = await this.#source.voters();
+    await copy.save({ phase: "following", reason: "", sourceId, term, surplus, authRevision, voters });
     if (snapshotReason === undefined) return;
     await this.#takeSnapshot(snapshotReason);
     await this.#compare();
@@ -98,6 +104,7 @@ export class Session {
     const { endpoint } = this.#source;
     const before = member.state.store.revision;
     member.logger.info("taking a snapshot of the source", { endpoint, reason });
+    const keptPath = copy.hasCopy ? await keepDatabase(this.#parts) : undefined;
     await swapDatabase(this.#parts, this.#source.snapshot());
     const { store, auth } = member.state;
     if (copy.hasCopy && store.revision > before)
@@ -105,6 +112,7 @@ export class Session {
         reason,
         "after-revision": before,
         "until-revision": store.revision,
+        "previous-copy": keptPath,
       });
     copy.hasCopy = true;
     copy.snapshotReason = undefined;
@@ -138,7 +146,7 @@ export class Session {
     for (let answeredMs = member.clock.now(); !this.#isClosed; await this.#pause(POLL_MS)) {
       const askedMs = member.clock.now();
       const header = await this.#source.header().catch((error: unknown) => {
-        if (member.clock.now() - answeredMs > POLL_PATIENCE_MS) throw error;
+        if (error instanceof SourceRefusal || member.clock.now() - answeredMs > POLL_PATIENCE_MS) throw error;
       });
       if (header === undefined) continue;
       // A proxy may keep the connection when the cluster behind it changes.
@@ -152,19 +160,20 @@ export class Session {
   async #keepUp(): Promise<void> {
     const { member, copy } = this.#parts;
     const { clock, config } = member;
-    let [savedMs, comparedMs] = [clock.now(), clock.now()];
+    let comparedMs = clock.now();
+    let checks: "missing" | "all" = "all";
     for (; !this.#isClosed; await this.#pause(Math.min(SURVEY_MS, config.followCheckIntervalMs))) {
       if (clock.now() - comparedMs >= config.followCheckIntervalMs) {
         await unlessCompacted(this.#compare());
-        comparedMs = clock.now();
+        [comparedMs, checks] = [clock.now(), "all"];
       }
-      await this.copyLeasesAndUsers();
+      await copyLeases(this.#parts, this.#source, checks);
+      checks = "missing";
+      if ((await this.#hasOtherUsers()) && clock.now() - this.#usersMs >= USERS_PAUSE_MS) await this.#copyUsers();
       await this.#copyCompaction();
-      if (clock.now() - savedMs < PAUSE_MS) continue;
       const { clusterId, term, surplusMin: surplus, status } = await this.#source.sighting();
-      if (clusterId === this.#seen.clusterId) await copy.save({ term, surplus });
+      if (clusterId === this.#seen.clusterId) await copy.save({ term, surplus, voters: await this.#source.voters() });
       await this.#copyVersion(status.storageVersion);
-      savedMs = clock.now();
     }
   }
 
@@ -172,13 +181,22 @@ export class Session {
     return this.#isClosed ? undefined : this.#pauses.wait(ms);
   }
 
-  /** Only a snapshot has password hashes. Their changes become entries, so the copy keeps its history. */
+  /** For a promotion: makes leases and users equal to those of a quiet source, and relies on no earlier comparison. */
   async copyLeasesAndUsers(): Promise<void> {
-    const { member, log, copy } = this.#parts;
-    await copyLeases(member, this.#source, log);
+    if (!(await copyLeases(this.#parts, this.#source, "all"))) throw new SnapshotNeeded("a lease has another TTL");
+    if ((await this.#hasOtherUsers()) || this.#parts.copy.record.authRevision > UNUSED_AUTH_REVISION)
+      await this.#copyUsers();
+  }
+
+  async #hasOtherUsers(): Promise<boolean> {
+    const { member, copy } = this.#parts;
     const { enabled, authRevision } = await this.#source.authStatus();
-    const isEqual = enabled === member.state.auth.enabled && authRevision === copy.record.authRevision;
-    if (isEqual || member.clock.now() - this.#usersMs < PAUSE_MS) return;
+    return enabled !== member.state.auth.enabled || authRevision !== copy.record.authRevision;
+  }
+
+  /** Only a snapshot has password hashes. Their changes become entries, so the copy keeps its history. */
+  async #copyUsers(): Promise<void> {
+    const { member, log, copy } = this.#parts;
     this.#usersMs = member.clock.now();
     const wanted = await readDatabase(this.#parts, this.#source.snapshot(), loadAccounts);
     const changes = (): ReturnType<typeof userChanges> => userChanges(loadAccounts(member.state.backend), wanted);

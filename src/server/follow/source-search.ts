@@ -72,6 +72,9 @@ async function probe(parts: SourceParts, endpoint: string): Promise<FoundSource>
       throw new SourceRefusal(
         `${endpoint} has version ${JSON.stringify(text)}, and sources must have 3.5 to ${minorVersionText(SERVER_MINOR_VERSION)}`,
       );
+    // Its copy may be stale, which neither the lag nor a promotion would show.
+    if (await source.isFollower())
+      throw new SourceRefusal(`${endpoint} is a follower itself: give --follow the URLs of its source`);
     if (errors.some((alarm) => alarm.includes("alarm:CORRUPT"))) throw new Error("its cluster has a CORRUPT alarm");
     return { source, seen };
   } catch (error) {

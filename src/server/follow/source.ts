@@ -1,4 +1,5 @@
 /** All requests that a follower sends to a member of its source. None changes a key, a lease or a user. */
+
 import { createHash } from "node:crypto";
 import { concatBytes, EMPTY_BYTES, equalBytes, utf8Text } from "../../base/bytes.ts";
 import { ETCD_ERRORS, type EtcdErrorName } from "../../base/errors/etcd-error.ts";
@@ -7,6 +8,7 @@ import { FieldStream, MESSAGE_END } from "../../codec/grpc/field-stream.ts";
 import type { Sighting } from "../../core/follow/source-evidence.ts";
 import type { Clock } from "../../io/clock.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { FOLLOW_STATUS } from "../../proto/follow-methods.ts";
 import { Event } from "../../proto/generated/kv.ts";
 import * as rpc from "../../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../proto/message-codec.ts";
@@ -113,6 +115,18 @@ export class Source {
 
   async leases(): Promise<bigint[]> {
     return (await this.#call(rpc.LeaseService.leaseLeases, {}, LIST_TIMEOUT_MS)).leases.map(({ id }) => id);
+  }
+
+  async voters(): Promise<number> {
+    return (await this.#call(rpc.ClusterService.memberList, {})).members.filter(({ isLearner }) => !isLearner).length;
+  }
+
+  /** Whether it is a member with --follow itself. etcd does not know the call. */
+  async isFollower(): Promise<boolean> {
+    const response = await this.#send(FOLLOW_STATUS, {}).catch((error: unknown) => {
+      if (!(error instanceof GrpcError && error.code === GrpcCode.Unimplemented)) throw this.#explained(error);
+    });
+    return response !== undefined && utf8Text(response.blob) !== "null";
   }
 
   authStatus(): Promise<rpc.AuthStatusResponse> {

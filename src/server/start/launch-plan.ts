@@ -70,8 +70,7 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry): Promise<Laun
   const joined = search?.kind === "joined" ? search.cluster : undefined;
   const hasMark = markers.walMark.state !== "absent";
   const follow = await prepareFollowing(inquiry.round, stored === undefined);
-  // With default flags it would have the cluster ID of its source, or of the copy that it has given up.
-  const identity = follow && { initialClusterToken: `follower-${environment.random.integer(2 ** 32)}` };
+  const identity = follow && { initialClusterToken: follow.token };
   return {
     config: searches(config) ? { ...config, ...state } : { ...config, ...identity },
     network: (usual) => ({

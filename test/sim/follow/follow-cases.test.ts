@@ -1,10 +1,13 @@
 /** What a follower does in the situations of docs/guide/follow.md, one at a time. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listArchive } from "../../../src/backup/archive/catalog.ts";
+import { verifySnapshot } from "../../../src/backup/snapshot/snapshot-copy.ts";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";
+import { FakeCall } from "../../support/fake-call.ts";
 import { FollowWorld, keysText } from "./follow-world.ts";
 import { ENABLE_USERS, hashOf } from "./source-load.ts";
 
@@ -43,7 +46,17 @@ test("a follower refuses every write, sends the source none, and reads from a me
     await assert.rejects(write(world, field), refusal);
   await assert.rejects(world.copy.proposer.changeMembership({ type: 0, nodeId: 1n, context: utf8("") }), refusal);
   const methods = new Set(world.calls.map((path) => path.split("/").at(-1)));
-  const reads = ["AuthStatus", "Authenticate", "HashKV", "LeaseLeases", "Range", "Snapshot", "Status", "Watch"];
+  const reads = [
+    "AuthStatus",
+    "Authenticate",
+    "HashKV",
+    "LeaseLeases",
+    "MemberList",
+    "Range",
+    "Snapshot",
+    "Status",
+    "Watch",
+  ];
   assert.deepEqual(methods, new Set(reads));
   assert.ok(!world.status!.endpoint.includes(world.leader!.config.name));
   assert.notEqual(world.copy.clusterId, world.leader!.clusterId);
@@ -161,6 +174,9 @@ test("the backup stands still while the follower is cut off, and shows a gap aft
   );
   assert.equal((await listArchive(world.archive)).histories.length, 1);
   assert.equal(world.logged(/the copy has a gap/), 1);
+  const { disk } = world.follower;
+  assert.equal((await world.world.runUntil(disk.stat("data/set-aside/previous-copy.db")))!.size % 512, 32);
+  await world.world.runUntil(verifySnapshot(disk, "data/set-aside/previous-copy.db"));
 });
 
 test("a restored source that has passed the copy again is reported with the first differing revision", async () => {
@@ -206,13 +222,14 @@ for (const [name, revisionBump, reason] of [
     assert.match(keysText(world.copy.state.store), /only in the copy/);
   });
 
-test("after a reset the old copy is kept, and a wiped source does not supersede its backup", async () => {
+test("after a reset the old copy is kept, and another source does not supersede its backup, however far it is", async () => {
   const world = await FollowWorld.start(1, { ships: true });
   assert.match(String((await world.world.runUntil(world.command("reset"))).error), /has not stopped/);
   await world.world.run(3000);
   await world.replaceSource();
   await world.put("new", "v");
   assert.match(await stopReason(world), /it is at revision [12], and the copy at 4/);
+  await putMany(world, 10, "more");
   await world.world.runUntil(world.command("reset"));
   await world.untilEqual();
   await world.world.run(5000);
@@ -258,8 +275,8 @@ test("a promotion refuses while the source takes writes, and bumps the revision 
   await assert.rejects(write(world), /read-only/);
   const forced = await world.world.runUntil(world.command("promote", { force: true }));
   writer.cancel();
-  assert.deepEqual([forced.isVerified, forced.revision], [false, 1_001_000_000]);
-  assert.equal(world.copy.state.store.compactRevision, 1_001_000_000);
+  assert.deepEqual([forced.isVerified, forced.revision], [false, 10_001_000_000]);
+  assert.equal(world.copy.state.store.compactRevision, 10_001_000_000);
   await write(world);
 });
 
@@ -273,4 +290,77 @@ test("a verified promotion has the last lease and user of the source, which no w
   assert.deepEqual(promotion, { isVerified: true, copiedRevision: 4, revision: 4, loss: "" });
   assert.deepEqual(world.copy.state.auth.roleNames(), ["first", "last"]);
   assert.equal(world.copy.state.lessor.lookup(7n)?.ttlSeconds, 600);
+});
+
+for (const isDown of [false, true])
+  test(`a lease ID that is granted again gets its new TTL, ${isDown ? "within one batch" : "at once"}`, async () => {
+    const world = await FollowWorld.start(1);
+    for (const [i, ttl] of [5, 3600].entries()) {
+      await world.request(F.LeaseGrant, rpc.LeaseGrantRequest.encode({ id: 7n, ttl }));
+      await world.put("leased", "v", 7n);
+      if (i === 1) break;
+      await world.untilEqual();
+      if (isDown) world.follower.kill();
+      await world.request(F.LeaseRevoke, rpc.LeaseRevokeRequest.encode({ id: 7n }));
+    }
+    if (isDown) world.startFollower();
+    await world.until(() => world.status?.revision === 7, "the follower has the key");
+    assert.equal(world.copy.state.lessor.lookup(7n)!.ttlSeconds, 3600);
+  });
+
+test("users that a restore has changed are copied, although their revision is the same", async () => {
+  const world = await FollowWorld.start(1);
+  const backup = await world.backUpSource();
+  await world.request(F.AuthRoleAdd, rpc.AuthRoleAddRequest.encode({ name: "old" }));
+  await world.untilEqual();
+  await world.world.run(1000);
+  world.follower.kill();
+  await world.replaceSource({ backup });
+  await world.request(F.AuthRoleAdd, rpc.AuthRoleAddRequest.encode({ name: "fresh" }));
+  await restart(world);
+  assert.deepEqual(world.copy.state.auth.roleNames(), ["fresh"]);
+});
+
+test("a promotion lands above a source that was restored with a bump, and is down now", async () => {
+  const world = await FollowWorld.start(1);
+  await world.replaceSource({ backup: await world.backUpSource(), revisionBump: 30e9 });
+  await stopReason(world);
+  world.sources[0]!.kill();
+  await restart(world);
+  const { revision, loss } = await world.world.runUntil(world.command("promote"));
+  assert.equal(revision, 40_001_000_000);
+  assert.match(String(loss), /unreachable.*had stopped: the source was wiped or restored/);
+});
+
+test("a promotion whose caller has left changes nothing", async () => {
+  const world = await FollowWorld.start(1);
+  const call = new FakeCall();
+  world.world.setTimer(2000, () => call.cancel());
+  await world.world.runUntil(world.command("promote", { force: true }, call));
+  await world.put("later", "v");
+  await world.untilEqual();
+});
+
+test("a follower is no source", async () => {
+  const world = await FollowWorld.start(1);
+  const { member } = world.sources[0]!.running!;
+  member.follower = world.copy.follower;
+  await restart(world);
+  assert.match(world.status!.problem, /is a follower itself/);
+});
+
+test("revisions that a frozen follower has missed are not given the time at which it woke up", async () => {
+  const world = await FollowWorld.start(1);
+  await world.world.run(1000);
+  assert.equal(world.copy.follower!.isLateAfter(4), false);
+  world.follower.process.stop();
+  await world.put("missed", "v");
+  await world.world.run(8000);
+  world.follower.process.continue();
+  await world.untilEqual();
+  await world.world.run(2000);
+  assert.deepEqual(
+    [4, 5].map((revision) => world.copy.follower!.isLateAfter(revision)),
+    [true, false],
+  );
 });

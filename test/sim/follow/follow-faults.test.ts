@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { seedOr } from "../lone-member.ts";
-import { FollowWorld, type SourceBackup } from "./follow-world.ts";
+import { FollowWorld, leasesOf, type SourceBackup } from "./follow-world.ts";
 import { randomRequests } from "./source-load.ts";
 
 const STEPS = 60;
@@ -77,4 +77,5 @@ for (const seed of seeds)
     }
     await world.untilEqual();
     assert.equal((await world.world.runUntil(world.command("promote"))).isVerified, true);
+    assert.deepEqual(leasesOf(world.copy.state, "all"), leasesOf(world.leader!.state, "all"));
   });

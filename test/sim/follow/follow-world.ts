@@ -2,7 +2,9 @@
  * A simulated source, and a member that follows it. Each wipe or restore of the source begins a new line of history.
  * Whatever the follower serves must be a state of the source, and all its states must lie on one line.
  */
+
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import { Archive } from "../../../src/backup/archive/archive.ts";
 import { restoreSnapshot } from "../../../src/backup/snapshot/snapshot-restore.ts";
 import { StoreWriter } from "../../../src/backup/writer/archive-writer.ts";
@@ -11,7 +13,7 @@ import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import { loadAccounts, userChanges } from "../../../src/core/follow/user-changes.ts";
 import { executeRange } from "../../../src/core/kv/range.ts";
 import type { Store } from "../../../src/core/mvcc/store.ts";
-import { inTurns, sleep } from "../../../src/io/clock.ts";
+import { sleep } from "../../../src/io/clock.ts";
 import { FOLLOW_PROMOTE, FOLLOW_RESET, type FollowStatus } from "../../../src/proto/follow-methods.ts";
 import { PutRequest, RangeRequest, SnapshotResponse } from "../../../src/proto/generated/rpc.ts";
 import { ContinuousBackup } from "../../../src/server/backup/continuous-backup.ts";
@@ -21,6 +23,7 @@ import type { MemberConfig } from "../../../src/server/member-config.ts";
 import type { RepairEnvironment } from "../../../src/server/repair/repair-environment.ts";
 import { MemoryStore } from "../../backup/memory-store.ts";
 import { FakeCall } from "../../support/fake-call.ts";
+import { wholeJob } from "../../support/whole-job.ts";
 import { SimulatedClock } from "../clock.ts";
 import { CONFIG } from "../cluster.ts";
 import { memberNetwork } from "../member-network.ts";
@@ -204,15 +207,12 @@ export class FollowWorld implements LinkWorld {
       if (theirs === undefined || this.status?.state !== "following" || !this.copy.isPublished) return false;
       const own = this.copy.state;
       if (own.store.revision !== theirs.store.revision || own.lessor.size !== theirs.lessor.size) return false;
+      if (!isDeepStrictEqual(leasesOf(own, "with keys"), leasesOf(theirs, "with keys"))) return false;
       return userChanges(loadAccounts(own.backend), loadAccounts(theirs.backend)).length === 0;
     };
     for (let i = 0; i < 1500 && !isEqual(); i++) await this.world.run(100);
     await this.until(isEqual, "the follower reaches its source", 0);
-    const leases = async ({ state, clock }: Member): Promise<Set<bigint>> =>
-      new Set((await inTurns(clock, state.lessor.list(1000))).map(({ id }) => id));
     assert.equal(keysText(this.copy.state.store), keysText(this.leader!.state.store));
-    const [own, theirs] = await this.world.runUntil(Promise.all([leases(this.copy), leases(this.leader!)]));
-    assert.deepEqual(own, theirs);
     this.assertOneLine();
   }
 
@@ -274,16 +274,19 @@ export class FollowWorld implements LinkWorld {
   }
 
   /** `etcdctl follow promote` or `reset`, without running the clock. The call has the rights of root. */
-  async command(name: "promote" | "reset", request: object = {}): Promise<Record<string, unknown>> {
+  async command(
+    name: "promote" | "reset",
+    request: object = {},
+    call: FakeCall = new FakeCall(),
+  ): Promise<Record<string, unknown>> {
     const { methods, gate, member } = this.follower.running!;
     const { path } = name === "promote" ? FOLLOW_PROMOTE : FOLLOW_RESET;
     const method = methods.get(path)!;
-    const call = new FakeCall();
     const { identify } = gate;
     gate.identify = (_call, settle) => settle(member.state.auth.rootInfo(), undefined);
     if (method.kind === "unary") method.handle(call, SnapshotResponse.encode({ blob: utf8(JSON.stringify(request)) }));
     gate.identify = identify;
-    while (!call.finished) await sleep(member.clock, 10);
+    while (!call.ended) await sleep(member.clock, 10);
     return call.error === undefined
       ? JSON.parse(utf8Text(SnapshotResponse.decode(call.sent[0]!).blob))
       : { error: call.error.message };
@@ -293,4 +296,10 @@ export class FollowWorld implements LinkWorld {
 export function keysText(store: Store): string {
   const everything = RangeRequest.create({ key: new Uint8Array(1), rangeEnd: new Uint8Array(1) });
   return executeRange(store, everything).kvs.map(latin1).join("\n");
+}
+
+/** The ID of each lease, with its TTL if it is one of `ttls`. */
+export function leasesOf({ lessor }: Member["state"], ttls: "all" | "with keys"): Map<bigint, number> {
+  const leases = wholeJob(lessor.list(1000));
+  return new Map(leases.map(({ id, keys, ttlSeconds }) => [id, ttls === "all" || keys?.size ? ttlSeconds : 0]));
 }
