@@ -10,7 +10,10 @@ import { Leadership } from "./leadership.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 
 /** Member 1, which leads and has not ticked for a minute. `read` happens while it asks the others. */
-function stalledLeader(read: (member: { isLeader: boolean; clock: HandClock }) => void): {
+function stalledLeader(
+  read: (member: { isLeader: boolean; clock: HandClock }) => void,
+  raftLeader = 1n,
+): {
   leadership: Leadership;
   told: string[];
 } {
@@ -23,7 +26,7 @@ function stalledLeader(read: (member: { isLeader: boolean; clock: HandClock }) =
     logger: SILENT_LOGGER,
     metrics: {},
     slowness: { warn() {} },
-    node: { basicStatus: () => ({ hardState: { term: 1 } }) },
+    node: { leader: raftLeader, basicStatus: () => ({ hardState: { term: 1 } }) },
     state: { lessor: { demote: () => told.push("lessor") } },
     reads: { leaderChanged: () => told.push("reads") },
     onLeaderChange: [],
@@ -43,6 +46,13 @@ test("a leader that stood still is not confirmed by a read that failed, nor by o
   assert.equal(await unanswered.leadership.confirm(), false);
   const deposed = stalledLeader((member) => void (member.isLeader = false));
   assert.equal(await deposed.leadership.confirm(), false);
+});
+
+test("a leader that stood still waits for no read once Raft knows its successor", async () => {
+  let reads = 0;
+  const { leadership } = stalledLeader(() => void reads++, 2n);
+  assert.equal(await leadership.confirm(), false);
+  assert.equal(reads, 0);
 });
 
 test("a confirmation counts from when it was asked for: the leader may have stood still again before it heard the answer", async () => {

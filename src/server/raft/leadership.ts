@@ -124,6 +124,8 @@ export class Leadership {
   async confirm(): Promise<boolean> {
     const member = this.#member;
     if (this.hasTickedInTime) return member.isLeader;
+    // Raft may know of a successor before this member has been told.
+    if (member.node.leader !== member.memberId) return false;
     const askedMs = member.clock.now();
     try {
       await member.linearizableRead();
