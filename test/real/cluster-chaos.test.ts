@@ -33,6 +33,8 @@ import { temporaryFolder } from "./reference.ts";
 const rounds = Number(process.env["CHAOS_ROUNDS"] ?? 2);
 const seed = freshSeed("CHAOS_SEED");
 const ELECTION_TIMEOUT_MS = 1000;
+/** More split votes in a row are a fault, not bad luck. */
+const ELECTIONS_MAX = 3;
 const HAND_OVER_MS_MAX = 500;
 const kinds = (process.env["CHAOS_KIND"] ?? "ours").split(",") as Kind[];
 const THREE: readonly Kind[] = [0, 1, 2].map((at) => kinds[at % kinds.length]!);
@@ -50,7 +52,10 @@ const withoutPorcupine = buildPorcupine(folder.path);
 function leadsWithin(outcomes: readonly Outcome[], limitMs: number): void {
   for (const outcome of outcomes) {
     const tookMs = outcome[NEW_LEADER]! - outcome[STARVED]!;
-    assert.ok(tookMs < limitMs * outcome[ELECTIONS]!, `${limitMs} ms are over: ${JSON.stringify(outcome)}`);
+    assert.ok(
+      tookMs < limitMs * Math.min(outcome[ELECTIONS]!, ELECTIONS_MAX),
+      `${limitMs} ms are over: ${JSON.stringify(outcome)}`,
+    );
   }
 }
 
