@@ -118,6 +118,11 @@ test("a txn needs the rights of its compares and of both branches, nested ones i
     judge({ success: [nest(TxnRequest.create({ failure: [nest(TxnRequest.create({ success: [set("ro")] }))] }))] }),
     "PermissionDenied",
   );
+  for (const requestPut of [put("wo", 0n, true), put("wo", 2n)]) {
+    const success = [RequestOp.create({ requestPut })];
+    assert.equal(judge({ success }), "PermissionDenied");
+    assert.equal(judge({ success: [nest(TxnRequest.create({ success }))] }), "PermissionDenied");
+  }
   assert.equal(judge({ success: [RequestOp.create()] }), undefined, "an empty op needs nothing");
   assert.equal(judge({ success: [set("secret")] }, root()), undefined);
   assert.equal(judge({ success: [set("rw")] }, anonymous), "UserEmpty");
