@@ -4,8 +4,11 @@ package failpoint
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math/rand"
 	"os"
+	"os/exec"
 	"regexp"
 	"testing"
 	"time"
@@ -43,6 +46,14 @@ var (
 		time.Sleep(time.Second + upTo(2*time.Second))
 		return nil, leader.Resume()
 	}}
+	// The suite's own black hole drops only the connections to a member.
+	PartitionUntilSnapshot = outside{"partitionUntilSnapshot", func(s situation) ([]report.ClientReport, error) {
+		if err := dropDialled(s, "-A"); err != nil {
+			return nil, err
+		}
+		err := Blackhole(s.ctx, s.t, s.member, s.cluster, true)
+		return nil, errors.Join(err, dropDialled(s, "-D"))
+	}}
 	KillInDefragment = killDuring("killInDefragment", triggerDefrag{})
 	KillInCompaction = killDuring("killInCompaction", triggerCompact{multiBatchCompaction: true})
 )
@@ -76,6 +87,22 @@ func (f outside) Inject(ctx context.Context, t *testing.T, _ *zap.Logger, cluste
 		reports, _ := request.Trigger(ctx, t, member, cluster, base, ids) // It fails when the member dies under it.
 		return reports
 	}})
+}
+
+// dropDialled adds or deletes the rules that drop the member's own connections to its peers, in both directions.
+// run.sh gives each member its peer port as its group ID.
+func dropDialled(s situation, action string) error {
+	rules := [][]string{{"INPUT", "-m", "connmark", "--mark", "1", "-j", "DROP"}}
+	for _, peer := range s.cluster.Procs {
+		rules = append(rules, []string{"OUTPUT", "-m", "owner", "--gid-owner", s.member.Config().PeerURL.Port(),
+			"-p", "tcp", "--dport", peer.Config().PeerURL.Port(), "-j", "CONNMARK", "--set-mark", "1"})
+	}
+	for _, rule := range rules {
+		if output, err := exec.Command("iptables", append([]string{action}, rule...)...).CombinedOutput(); err != nil {
+			return fmt.Errorf("iptables: %w: %s", err, output)
+		}
+	}
+	return nil
 }
 
 // killDuring kills a member up to 30 ms after the request began.
