@@ -90,6 +90,7 @@ test("a member that waits for a core is short of CPU, and its disk and round tri
       `${slow}etcd_ts_cpu_wait_ratio ${ratio}\netcd_ts_cpu_wait_seconds_total 90\netcd_ts_cpu_throttled_seconds_total ${throttled}\n`,
     );
   assert.deepEqual(codes(waiting(0.1, 0)), ["slow-disk", "slow-peer"]);
+  assert.match(report(waiting(0, 80)).findings[0]!.remedy[0]!.text, /CPU limit.*restart it and check again/);
   assert.deepEqual(codes(waiting(0.4, 0)), ["short-of-cpu"]);
   assert.match(report(waiting(0.4, 0)).findings[0]!.remedy[0]!.text, /Reserve a core/);
   assert.match(report(waiting(0.4, 80)).findings[0]!.remedy[0]!.text, /its CPU limit/);

@@ -19,6 +19,7 @@ const WAL_LIMITS: readonly Limit[] = [
 ];
 const COMMIT_LIMITS: readonly Limit[] = [{ seconds: 0.25, share: 0.01, countMin: 20 }];
 const CPU_WAIT_RATIO_MAX = 0.25;
+const THROTTLED_SECONDS_MAX = 10;
 /** A member takes one sample every 30 s. */
 const PEER_LIMITS: readonly Limit[] = [{ seconds: 0.15, share: 0.1, countMin: 5 }];
 
@@ -34,6 +35,12 @@ export function* checkDisks(survey: Survey, etcdctl: Etcdctl): Results {
         command: reading`iostat -dx 1 5`,
       },
     ];
+    const waitedSeconds = cpuMetric(member, "wait_seconds_total");
+    // The disk's figures count from the start, and include that time.
+    if (cpuMetric(member, "throttled_seconds_total") >= THROTTLED_SECONDS_MAX)
+      remedy.unshift({
+        text: `It has also waited ${Math.round(waitedSeconds)} s for a core under a CPU limit, which looks the same. If that is over, restart it and check again first.`,
+      });
     if (member.state.isLeader && successor !== undefined)
       remedy.push({
         text: `Meanwhile let ${nameOf(successor)} lead:`,
