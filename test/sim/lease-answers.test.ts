@@ -13,7 +13,7 @@ import { FakeCall } from "../support/fake-call.ts";
 import { clusterOf, grant } from "./serving-cluster.ts";
 
 test("a leader that is cut off does not deny a lease that its successor has granted", async () => {
-  const { cluster, leader } = await clusterOf(3, 1, {}, { busy: false });
+  const { cluster, leader } = await clusterOf(3, 2, {}, { busy: false });
   const { member, leases } = leader.running!;
   await cluster.run(3000);
   cluster.network.isolate(leader);

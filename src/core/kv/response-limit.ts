@@ -10,6 +10,7 @@ const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 /** So much memory is always granted for finding and sorting the keys of a list. */
 export const NOTES_BYTES_MIN: number = 8 << 20;
 
+/** The end of the message of {@link refuseRead}. */
 const UNFIT_READ_TEXT = "the list does not fit into the member's free memory";
 
 /**
@@ -18,7 +19,10 @@ const UNFIT_READ_TEXT = "the list does not fit into the member's free memory";
  */
 export function refuseRead(bytes: number, bytesMax: number): EtcdError | undefined {
   const refusal = refuseResponse(bytes, bytesMax);
-  return refusal && textError(GrpcCode.ResourceExhausted, `${refusal.message}: ${UNFIT_READ_TEXT}`);
+  return (
+    refusal &&
+    textError(GrpcCode.ResourceExhausted, `${refusal.message}: the list does not fit into the member's free memory`)
+  );
 }
 
 /** The error of {@link refuseRead}, from the text that another member has sent; undefined for any other text. */
