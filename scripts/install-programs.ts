@@ -19,6 +19,7 @@ import {
   PROGRAMS,
   type ProgramGroup,
   REFERENCE_FOLDER,
+  RELEASE_GROUPS,
   type SystemPrograms,
 } from "../test/real/programs.ts";
 import { repository } from "../test/support/repository.ts";
@@ -112,7 +113,8 @@ async function installInTurn(names: readonly string[]): Promise<void> {
   }
 }
 
-const defaults = Object.keys(PROGRAMS).filter((name) => ![...CLUSTER_GROUPS, ...APPLICATION_GROUPS].includes(name));
+const onRequest = [...CLUSTER_GROUPS, ...APPLICATION_GROUPS, ...RELEASE_GROUPS];
+const defaults = Object.keys(PROGRAMS).filter((name) => !onRequest.includes(name));
 const wanted = process.argv.length > 2 ? process.argv.slice(2) : defaults;
 const unknown = wanted.find((name) => !Object.hasOwn(PROGRAMS, name));
 if (unknown !== undefined) {

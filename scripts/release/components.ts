@@ -1,5 +1,4 @@
 /** The third-party software in the executable, as a licence file and as a CycloneDX SBOM. */
-import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -45,7 +44,7 @@ function consolePackages(stage: string): string[] {
 }
 
 function nodeComponent(node: string): Component {
-  const version = execFileSync(node, ["--print", "process.versions.node"], { encoding: "utf8" }).trim();
+  const { version } = readManifest(join(node, "../.."));
   const licenseText = licenseFiles(join(node, "../.."));
   return { name: "node", version, license: "MIT", purl: `pkg:generic/node@${version}`, licenseText };
 }
@@ -53,7 +52,8 @@ function nodeComponent(node: string): Component {
 function npmComponent(directory: string): Component {
   const { name, version, license } = readManifest(directory);
   // The licence of a prebuilt add-on is in its parent package.
-  let licenseText = licenseFiles(directory.replace(/-linux-\w+-gnu$/, ""));
+  const parent = /^(.+)-linux-\w+-gnu$/.exec(name)?.[1];
+  let licenseText = licenseFiles(parent === undefined ? directory : join(repository, "node_modules", parent));
   if (licenseText === "" && license === "Apache-2.0") licenseText = "The text of this licence is in the file LICENSE.";
   if (licenseText === "") throw new Error(`${name} has no licence file`);
   return { name, version, license, purl: `pkg:npm/${name.replace("@", "%40")}@${version}`, licenseText };

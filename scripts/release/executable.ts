@@ -5,6 +5,7 @@ import { createRequire, isBuiltin } from "node:module";
 import { basename, join, resolve } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { repository } from "../../test/support/repository.ts";
+import { addonPackage, nativeTarget, type Target } from "./target.ts";
 
 export const PROGRAM_NAMES: readonly string[] = ["etcd", "etcdctl", "etcdutl"];
 
@@ -27,24 +28,27 @@ const AS_FUNCTION = {
   footer: { js: "})" },
 } satisfies BuildOptions;
 
-/** Builds in the empty directory `stage`, so that dist/ stays as it is. Returns the embedded libraries' sources. */
-export async function buildExecutable({
-  node,
-  stage,
-  output,
-}: Record<"node" | "stage" | "output", string>): Promise<string[]> {
+/**
+ * Builds in the empty directory `stage`, so that dist/ stays as it is. Returns the embedded libraries' sources.
+ * `node` runs the build, and has the same version as the target's.
+ */
+export async function buildExecutable(
+  { node, stage, output }: Record<"node" | "stage" | "output", string>,
+  target: Target = nativeTarget(node),
+): Promise<string[]> {
   const runNode = (...args: string[]): void => void execFileSync(node, args, { cwd: stage, stdio: ["ignore", 2, 2] });
   for (const name of readdirSync(repository).filter((each) => /^(src|scripts|.*\.json)$/.test(each)))
     cpSync(join(repository, name), join(stage, name), { recursive: true });
   symlinkSync(join(repository, "node_modules"), join(stage, "node_modules"));
-  // With the embedded Node, because V8 accepts only its own compiled code.
-  runNode("scripts/build.mjs", "--no-types");
+  // With the embedded Node, because V8 accepts only its own compiled code. Another processor gets none.
+  runNode("scripts/build.mjs", target.arch === process.arch ? "--no-types" : "--quick");
   await bundleEntryPoints(stage);
   const bundles = ["dist/backup-worker.cjs", ...filesIn(stage, "dist/cli")];
-  const sources = await Promise.all(libraryNames(stage, bundles).map((name) => bundleLibrary(stage, name)));
+  const sources = await Promise.all(libraryNames(stage, bundles).map((name) => bundleLibrary(stage, name, target)));
   const assets = ["package.json", ...bundles, ...filesIn(stage, "libraries")];
   const config = {
     main: "main.js",
+    executable: target.node,
     output,
     disableExperimentalSEAWarning: true,
     // For node:ffi.
@@ -84,10 +88,9 @@ function libraryNames(stage: string, bundles: readonly string[]): string[] {
   return [...new Set([...Object.keys(dependencies), ...required])].filter((name) => !isBuiltin(name));
 }
 
-async function bundleLibrary(stage: string, name: string): Promise<string[]> {
-  const addon = name.startsWith("@node-rs/")
-    ? createRequire(import.meta.url).resolve(`${name}-linux-${process.arch}-gnu`)
-    : undefined;
+async function bundleLibrary(stage: string, name: string, { arch, modules }: Target): Promise<string[]> {
+  const prebuilt = addonPackage(name, arch);
+  const addon = prebuilt === undefined ? undefined : createRequire(import.meta.url).resolve(join(modules, prebuilt));
   if (addon !== undefined) cpSync(addon, join(stage, "libraries", basename(addon)));
   const { metafile } = await build({
     ...AS_FUNCTION,

@@ -1,61 +1,69 @@
-/**
- * Builds the release tarball for this machine's processor, its SBOM and their checksums. Publishes nothing.
- *
- *     npm run release -- [--out DIRECTORY]
- */
+/** Sets the version and builds a release ("Releasing" in CONTRIBUTING.md). Publishes nothing. See USAGE. */
 import { execFileSync } from "node:child_process";
-import { createHash } from "node:crypto";
-import { linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { goPlatform } from "../../src/cli/flags/help.ts";
 import { repository } from "../../test/support/repository.ts";
-import { licensesText, listComponents, readManifest, sbomText } from "./components.ts";
-import { buildExecutable, PROGRAM_NAMES } from "./executable.ts";
-import { releaseNode } from "./release-node.ts";
+import { buildChart, buildPackage, buildTarball, writeChecksums } from "./archives.ts";
+import { ARCHITECTURES } from "./target.ts";
+import { isVersion, setVersion } from "./version.ts";
 
-const DOCUMENTS = ["README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "docs", "contrib"];
+const USAGE = `usage: npm run release -- [X.Y.Z | --all | --arch amd64|arm64] [--out DIRECTORY]
+  (nothing)    build the tarball for this machine's processor, its SBOM and SHA256SUMS
+  --arch NAME  the same for that processor
+  --all        build both tarballs and their SBOMs, the npm package, the chart and SHA256SUMS
+  X.Y.Z        set this version everywhere, then build as with --all
+  --out        where to write (default: release)`;
 
-const { values } = parseArgs({ options: { out: { type: "string", default: "release" } } });
+const OPTIONS = {
+  out: { type: "string", default: "release" },
+  all: { type: "boolean", default: false },
+  arch: { type: "string" },
+  help: { type: "boolean", default: false },
+} as const;
+
+const { version, isAll, goArchs, out } = readArguments();
 if (process.platform !== "linux") {
   console.error("The executable can be built only on Linux. On other systems, install with npm.");
   process.exit(1);
 }
-const product = readManifest(repository);
-const name = `${product.name}-v${product.version}-linux-${goPlatform(process).goArch}`;
-const out = resolve(values.out);
+if (version !== undefined) {
+  for (const file of setVersion(repository, version)) console.error(`set ${version} in ${file}`);
+}
 mkdirSync(out, { recursive: true });
+// Written last, so that a failed build does not look complete.
+rmSync(join(out, "SHA256SUMS"), { force: true });
 execFileSync(process.execPath, ["--import", "tsx", "scripts/install-programs.ts", "node-26"], {
   cwd: repository,
   stdio: ["ignore", 2, 2],
 });
-const stage = mkdtempSync(join(tmpdir(), "etcd-ts-release-"));
-try {
-  await assemble(join(stage, name));
-  const anonymous = ["--owner=0", "--group=0", "--numeric-owner", "--mode=u+w,go-w,a+rX", "--sort=name"];
-  execFileSync("tar", ["-czf", join(out, `${name}.tar.gz`), ...anonymous, name], { cwd: stage });
-  writeFileSync(join(out, "SHA256SUMS"), [`${name}.tar.gz`, `${name}.cdx.json`].map(checksumLine).join(""));
-  console.log(join(out, `${name}.tar.gz`));
-} finally {
-  rmSync(stage, { recursive: true, force: true });
-}
+const files = isAll ? [buildPackage(out), buildChart(out)] : [];
+for (const goArch of goArchs) files.push(...(await buildTarball({ out, goArch })));
+writeChecksums(out, files);
+for (const file of files.filter((each) => each.endsWith("gz"))) console.log(join(out, file));
+if (version !== undefined && !readFileSync(join(repository, "CHANGELOG.md"), "utf8").includes(`\n## ${version}`))
+  console.error(`warning: CHANGELOG.md has no section ${version}. Add it, and build again.`);
 
-async function assemble(directory: string): Promise<void> {
-  mkdirSync(directory);
-  const node = releaseNode()!;
-  const output = join(directory, "etcd");
-  const components = listComponents({ node, stage, sources: await buildExecutable({ node, stage, output }) });
-  // Hard links, so that each program still works after it is moved alone.
-  for (const program of PROGRAM_NAMES.slice(1)) linkSync(output, join(directory, program));
-  execFileSync("cp", ["-RL", ...DOCUMENTS, directory], { cwd: repository });
-  symlinkSync("docs", join(directory, "Documentation"));
-  writeFileSync(join(directory, "THIRD-PARTY-LICENSES.txt"), licensesText(components));
-  for (const path of [join(directory, "sbom.cdx.json"), join(out, `${name}.cdx.json`)])
-    writeFileSync(path, sbomText(product, components));
-}
-
-function checksumLine(file: string): string {
-  const digest = createHash("sha256").update(readFileSync(join(out, file)));
-  return `${digest.digest("hex")}  ${file}\n`;
+function readArguments(): { version: string | undefined; isAll: boolean; goArchs: string[]; out: string } {
+  try {
+    const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
+    if (values.help) {
+      console.log(USAGE);
+      process.exit(0);
+    }
+    const [version, extra] = positionals;
+    const isAll = values.all || version !== undefined;
+    if (extra !== undefined) throw new Error(`unexpected argument "${extra}"`);
+    if (version !== undefined && !isVersion(version))
+      throw new Error(`"${version}" is not a version such as 1.2.3 or 1.2.3-rc.1`);
+    if (values.arch !== undefined && isAll) throw new Error("--arch cannot be combined with a version or --all");
+    if (values.arch !== undefined && !Object.hasOwn(ARCHITECTURES, values.arch))
+      throw new Error(`unknown processor "${values.arch}"`);
+    const goArchs = isAll ? Object.keys(ARCHITECTURES) : [values.arch ?? goPlatform(process).goArch];
+    return { version, isAll, goArchs, out: resolve(values.out) };
+  } catch (error) {
+    console.error(`${(error as Error).message}\n${USAGE}`);
+    process.exit(1);
+  }
 }

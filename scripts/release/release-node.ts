@@ -1,5 +1,7 @@
 /** The Node.js that the executable embeds. test/real/programs.ts pins its version. */
-import { otherNodes } from "../../test/real/programs.ts";
+import { otherNodes, type Packages, PROGRAMS } from "../../test/real/programs.ts";
+
+export const RELEASE_NODE_VERSION: string = (PROGRAMS["node-26"] as Packages).packages[0]!.split("@")[1]!;
 
 /** Undefined if it is not installed. */
 export function releaseNode(): string | undefined {

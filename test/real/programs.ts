@@ -137,6 +137,12 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
     folder: cache("containerd"),
     packages: ["containerd", "containernetworking-plugins"],
   },
+  qemu: { from: "debian", programs: { "qemu-aarch64": "qemu-user" } },
+  "arm64-libraries": {
+    from: "debian-files",
+    folder: cache("arm64-libraries"),
+    packages: ["libc6-arm64-cross", "libstdc++6-arm64-cross", "libgcc-s1-arm64-cross", "libatomic1-arm64-cross"],
+  },
   "kubernetes-1.34.0": {
     from: "conda-forge",
     folder: cache("kubernetes-1.34.0"),
@@ -156,6 +162,8 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
 export const CLUSTER_GROUPS: readonly string[] = ["containers", "containerd", "coredns", "kubernetes-1.34.0"];
 /** Likewise for `npm run test:applications`. */
 export const APPLICATION_GROUPS: readonly string[] = ["applications", "patroni"];
+/** Likewise for `npm run test:release`. */
+export const RELEASE_GROUPS: readonly string[] = ["qemu", "arm64-libraries"];
 
 /** Sets the variables through which this process and its children find the programs. */
 export function exposePrograms(): void {
