@@ -105,6 +105,9 @@ export const CLUSTER = ["test/cluster/chart", "test/cluster/kubeadm", "test/clus
 /** Slow tests with real programs. `npm run test:file` or a command of their own runs them; CI does not. */
 export const DRILLS = ["test/applications/patroni.test.ts", "test/real/kubernetes/quota-drill.test.ts"];
 
+/** The tests of a built release. Only `npm run test:release` runs them. */
+const RELEASE = "test/release/";
+
 /** Files that run after the others, one at a time. */
 export const ALONE = [
   // Times elections.
@@ -114,7 +117,7 @@ export const ALONE = [
 ];
 
 export function tierOf(file) {
-  if (DRILLS.includes(file)) return "drill";
+  if (DRILLS.includes(file) || file.startsWith(RELEASE)) return "drill";
   if (file.startsWith("test/real/")) return "real";
   if (CLUSTER.some((prefix) => file.startsWith(prefix))) return "cluster";
   return LONG.some((prefix) => file.startsWith(prefix)) ? "long" : "quick";
