@@ -13,3 +13,12 @@ export function useTestCredentials(): void {
     AWS_SHARED_CREDENTIALS_FILE: "/dev/null",
   });
 }
+
+export const AZURE_KEY: string = btoa("test-account-key");
+
+/** Leaves only these of the variables that Azure's libraries read, for this process and its children. */
+export function useAzureVariables(variables: Readonly<Record<string, string>>): void {
+  for (const name of Object.keys(process.env))
+    if (/^(AZURE|MSAL|MSI|IDENTITY|IMDS)_|^(https?|no|all)_proxy$/i.test(name)) delete process.env[name];
+  Object.assign(process.env, variables);
+}

@@ -1,4 +1,4 @@
-/** The life of an archive on each real S3 store: check, shipping with merging and encryption, restore and prune. */
+/** The life of an archive on each real store: check, shipping with merging and encryption, restore and prune. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
@@ -7,6 +7,8 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { Archive } from "../../src/backup/archive/archive.ts";
 import { isMerged, ROOT } from "../../src/backup/archive/object-names.ts";
 import { parseArchiveUrl, type S3Location } from "../../src/backup/store/archive-url.ts";
+import { AzureStore } from "../../src/backup/store/azure-store.ts";
+import type { ObjectStore } from "../../src/backup/store/object-store.ts";
 import { s3Agents } from "../../src/backup/store/s3-agents.ts";
 import { S3Store } from "../../src/backup/store/s3-store.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
@@ -14,6 +16,7 @@ import { startEtcd } from "../../src/server/index.ts";
 import { scratchFolder } from "../backup/sample-archive.ts";
 import { ACCESS_KEY, SECRET_KEY } from "../backup/test-credentials.ts";
 import { archived, backup } from "./archived.ts";
+import { startAzurite } from "./azurite.ts";
 import { startMinio } from "./minio.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 import { absent, eventually, missing, OUR_ETCD } from "./reference.ts";
@@ -23,6 +26,14 @@ function locationOf(url: string): S3Location {
   const parsed = parseArchiveUrl(url);
   assert.ok(parsed.ok && parsed.location.kind === "s3");
   return parsed.location;
+}
+
+/** With small pages, a short archive needs continued listings. */
+function openWithSmallPages(url: string): Promise<ObjectStore> {
+  const parsed = parseArchiveUrl(url);
+  return parsed.ok && parsed.location.kind === "azure"
+    ? AzureStore.open(parsed.location, { pageKeysMax: 4 })
+    : S3Store.open(locationOf(url), { pageKeysMax: 4 });
 }
 
 /** Three members take new keys until segments have been merged, and stop. Returns the keys. */
@@ -51,13 +62,13 @@ for (const [name, program, start] of [
   ["MinIO", "minio", startMinio],
   ["SeaweedFS", "weed", startSeaweedFs],
   ["rclone", "rclone", startRclone],
+  ["Azurite", "azurite-blob", startAzurite],
 ] as const) {
   const options = { skip: absent(program) || missing("etcdctl"), timeout: 300_000 };
   test(`${name} passes the check, and its merged and encrypted archive is restored and pruned`, options, async (t) => {
     await using server = await start();
     const { url } = server;
-    // With small pages, a short archive needs continued listings.
-    const store = await S3Store.open(locationOf(url), { pageKeysMax: 4 });
+    const store = await openWithSmallPages(url);
     t.after(() => store.close());
     assert.doesNotMatch(await backup("check", url), /warning/);
     assert.deepEqual(await store.folders(""), []);

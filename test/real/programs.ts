@@ -152,6 +152,8 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
   "node-22": { from: "npm", folder: cache("nodes/22"), packages: [`${NODE_PACKAGE}@22.24.0`] },
   "node-24": { from: "npm", folder: cache("nodes/24"), packages: [`${NODE_PACKAGE}@24.24.0`] },
   "node-26": { from: "npm", folder: cache("nodes/26"), packages: [`${NODE_PACKAGE}@26.15.1`] },
+  // Later releases need a newer Node.js than 20.
+  azurite: { from: "npm", folder: cache("azurite"), packages: ["azurite@3.35.0"] },
   etcd3: { from: "npm", folder: cache("etcd3"), packages: ["etcd3@1.1.2"] },
   python: { from: "pypi", folder: cache("python"), packages: ["aetcd==1.0.0", "etcd3gw==2.8.0"] },
   applications: { from: "conda-forge", folder: cache("applications"), packages: ["postgresql=18.6", "nginx=1.30.0"] },
@@ -172,6 +174,7 @@ export function exposePrograms(): void {
     cache("python/bin"),
     cache("kubernetes/bin"),
     cache("stores/bin"),
+    cache("azurite/node_modules/.bin"),
     ...(env["PATH"] ?? "").split(delimiter),
   ];
   env["PATH"] = [...new Set(path)].join(delimiter);

@@ -48,10 +48,10 @@ auth:
   rootPasswordSecret: ""
 
 backup:
-  # s3://bucket/prefix, or /backup/NAME with existingClaim. Empty: no backups.
+  # s3://bucket/prefix, azblob://container/prefix?account=NAME, or /backup/NAME with existingClaim. Empty: no backups.
   url: ""
   retention: 7d
-  # A Secret with variables such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  # A Secret with variables such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AZURE_STORAGE_KEY.
   credentialsSecret: ""
   # A ReadWriteMany claim, which all members mount at /backup.
   existingClaim: ""

@@ -6,7 +6,9 @@ import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { NodeRandom } from "../../io/node/random.ts";
 import { randomHex } from "../archive/object-names.ts";
-import { parseArchiveUrl, type S3Location } from "../store/archive-url.ts";
+import { type AzureLocation, parseArchiveUrl, type S3Location } from "../store/archive-url.ts";
+import { AzureError } from "../store/azure-error.ts";
+import { AzureStore } from "../store/azure-store.ts";
 import { DirectoryStore } from "../store/directory-store.ts";
 import { S3Error } from "../store/s3-error.ts";
 import { type ObjectVersion, S3Store } from "../store/s3-store.ts";
@@ -39,6 +41,16 @@ const ADVICE_BY_CODE: ReadonlyMap<string, string> = new Map([
   ["AuthorizationHeaderMalformed", "check the URL's region option"],
 ]);
 
+const AZURE_DENIED = "AuthorizationPermissionMismatch";
+const AZURE_ADVICE_BY_CODE: ReadonlyMap<string | undefined, string> = new Map([
+  ["ContainerNotFound", "create the container, or correct its name"],
+  ["AuthenticationFailed", "check the account's name, the credentials and their expiry, and this machine's clock"],
+  ["InvalidAuthenticationInfo", "check the credentials, and that an identity is in the account's tenant"],
+  ["AuthorizationFailure", "check the credentials, and that the account's firewall admits this machine"],
+  ["KeyBasedAuthenticationNotPermitted", "use an identity, and unset AZURE_STORAGE_KEY and AZURE_STORAGE_SAS_TOKEN"],
+  [AZURE_DENIED, "assign the role Storage Blob Data Contributor, or use a SAS with the permissions rwdl"],
+]);
+
 const VERSIONING =
   "the bucket has versioning, so retention frees no space unless a lifecycle rule has NoncurrentVersionExpiration " +
   "and ExpiredObjectDeleteMarker";
@@ -48,6 +60,7 @@ export async function checkStore(url: string, signal?: AbortSignal): Promise<Che
   if (!parsed.ok) throw new ToolError(`invalid backup URL: ${parsed.reason}`);
   const { location } = parsed;
   const folder = `check-${randomHex(new NodeRandom())}/`;
+  if (location.kind === "azure") return await checkContainer(location, folder, signal);
   return await (location.kind === "s3"
     ? checkBucket(location, folder, signal)
     : checkDirectory(location, folder, signal));
@@ -87,17 +100,33 @@ async function checkBucket(location: S3Location, folder: string, signal?: AbortS
     const hasVersioning =
       versions.some(({ versionId }) => versionId !== "null") ||
       (trip.results.has("delete") && (await store.hasVersioning().catch(() => false)));
-    return reportOn(trip, hasVersioning ? [VERSIONING] : [], location);
+    return reportOn(trip, hasVersioning ? [VERSIONING] : [], (step, error) => adviceOn(step, error, location));
   } finally {
     store.close();
   }
 }
 
-function reportOn({ results, leftovers }: RoundTrip, warnings: readonly string[], bucket?: S3Location): CheckReport {
+async function checkContainer(location: AzureLocation, folder: string, signal?: AbortSignal): Promise<CheckReport> {
+  const store = await AzureStore.open(location, { pageKeysMax: 3 });
+  const codeOf = (error: Error): string | undefined => (error instanceof AzureError ? error.code : undefined);
+  try {
+    const trip = new RoundTrip(store, folder, signal);
+    await trip.run((error) => codeOf(error) !== AZURE_DENIED);
+    return reportOn(trip, [], (_step, error) => AZURE_ADVICE_BY_CODE.get(codeOf(error)));
+  } finally {
+    store.close();
+  }
+}
+
+function reportOn(
+  { results, leftovers }: RoundTrip,
+  warnings: readonly string[],
+  advise?: (step: Step, error: Error) => string | undefined,
+): CheckReport {
   const steps = (Object.keys(STEPS) as Step[]).map((name): StepReport => {
     const error = results.get(name);
     const result = error ? "failed" : results.has(name) ? "ok" : "not tried";
-    return { name, result, problem: error?.message, advice: error && bucket && adviceOn(name, error, bucket) };
+    return { name, result, problem: error?.message, advice: error && advise?.(name, error) };
   });
   return { ok: steps.every(({ result }) => result === "ok"), steps, warnings, leftovers };
 }

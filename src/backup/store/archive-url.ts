@@ -1,6 +1,6 @@
 /**
- * Archive URLs: `/dir`, `file:///dir` and `s3://bucket/prefix?options`. Errors never quote the URL, which may hold a
- * secret.
+ * Archive URLs: `/dir`, `file:///dir`, `s3://bucket/prefix?options` and `azblob://container/prefix?options`. Errors
+ * never quote the URL, which may hold a secret.
  */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
@@ -21,7 +21,18 @@ export interface S3Location {
   readonly sseKmsKeyId?: string | undefined;
 }
 
-export type ArchiveLocation = S3Location | { readonly kind: "file"; readonly path: string };
+export interface AzureLocation {
+  readonly kind: "azure";
+  readonly container: string;
+  /** Empty, or ends with a slash. */
+  readonly prefix: string;
+  readonly account: string | undefined;
+  readonly endpoint: string | undefined;
+  readonly caFile: string | undefined;
+  readonly instanceMetadata: boolean;
+}
+
+export type ArchiveLocation = S3Location | AzureLocation | { readonly kind: "file"; readonly path: string };
 
 export type ArchiveUrlResult =
   | { readonly ok: true; readonly location: ArchiveLocation }
@@ -29,8 +40,11 @@ export type ArchiveUrlResult =
 
 const S3_OPTIONS = ["endpoint", "region", "path-style", "ca-file", "instance-metadata", "sse", "sse-kms-key-id"];
 const SSE_KINDS = ["AES256", "aws:kms"] as const;
-const SCHEME = /^(s3|file):\/\//i;
+const AZURE_OPTIONS = ["account", "endpoint", "ca-file", "instance-metadata"];
+export const AZURE_ACCOUNT: RegExp = /^[a-z0-9]{3,24}$/;
+const SCHEME = /^(s3|azblob|file):\/\//i;
 const NO_CREDENTIALS = "credentials do not belong in the URL: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
+const NO_AZURE_CREDENTIALS = "credentials do not belong in the URL: set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN";
 
 /** For arguments that may also name a snapshot or a data directory: a plain path counts only if it holds an archive. */
 export function isArchiveUrl(text: string): boolean {
@@ -46,9 +60,10 @@ function locationOrReason(text: string): ArchiveLocation | string {
   if (text.startsWith("/"))
     return resolve(text) === "/" ? "expected a directory below /" : { kind: "file", path: resolve(text) };
   if (!SCHEME.test(text) || !URL.canParse(text))
-    return "expected s3://bucket/prefix or file:///absolute/path, or an absolute path";
+    return "expected s3://bucket/prefix, azblob://container/prefix or file:///absolute/path, or an absolute path";
   const url = new URL(text);
-  if (url.username !== "" || url.password !== "") return NO_CREDENTIALS;
+  const isAzure = url.protocol === "azblob:";
+  if (url.username !== "" || url.password !== "") return isAzure ? NO_AZURE_CREDENTIALS : NO_CREDENTIALS;
   if (url.hash !== "") return "write # as %23";
   let path: string;
   try {
@@ -57,24 +72,57 @@ function locationOrReason(text: string): ArchiveLocation | string {
     return "write % as %25";
   }
   if (url.protocol === "s3:") return s3Location(url, path);
+  if (isAzure) return azureLocation(url, path);
   if (url.host !== "" || path === "") return "a file URL needs three slashes and a directory: file:///absolute/path";
   return url.search === "" ? { kind: "file", path: `/${path}` } : "a file URL takes no options";
+}
+
+function optionProblem(
+  options: ReadonlyMap<string, string>,
+  known: readonly string[],
+  noCredentials: string,
+): string | undefined {
+  for (const [name, value] of options) {
+    if (!known.includes(name)) return `unknown option ${JSON.stringify(name)}; known are ${known.join(", ")}`;
+    if (value === "") return `option ${name} needs a value`;
+    if ((name === "path-style" || name === "instance-metadata") && value !== "true" && value !== "false")
+      return `option ${name} must be true or false`;
+  }
+  const endpoint = options.get("endpoint");
+  if (endpoint?.includes("@")) return noCredentials;
+  if (endpoint !== undefined && !(/^https?:\/\//.test(endpoint) && URL.canParse(endpoint)))
+    return "option endpoint must be an http:// or https:// URL";
+  return undefined;
+}
+
+function azureLocation({ host, searchParams }: URL, path: string): AzureLocation | string {
+  if (!/^(?=.{3,63}$)[a-z0-9]+(-[a-z0-9]+)*$/.test(host))
+    return "expected a container name after azblob://, of 3 to 63 lowercase letters, digits and hyphens; name the account with ?account=NAME";
+  const options = new Map(searchParams);
+  const [account, endpoint] = [options.get("account"), options.get("endpoint")];
+  if (options.has("sig") || /[?#]/.test(endpoint ?? "")) return NO_AZURE_CREDENTIALS;
+  const problem = optionProblem(options, AZURE_OPTIONS, NO_AZURE_CREDENTIALS);
+  if (problem !== undefined) return problem;
+  if (account !== undefined && !AZURE_ACCOUNT.test(account))
+    return "option account must be 3 to 24 lowercase letters and digits";
+  return {
+    kind: "azure",
+    container: host,
+    prefix: path === "" ? "" : `${path}/`,
+    account,
+    endpoint,
+    caFile: options.get("ca-file"),
+    instanceMetadata: options.get("instance-metadata") === "true",
+  };
 }
 
 function s3Location({ host, searchParams }: URL, path: string): S3Location | string {
   if (!/^[\w.-]+$/.test(host))
     return "expected a bucket name after s3://; name a server with ?endpoint=https://host:port";
   const options = new Map(searchParams);
-  for (const [name, value] of options) {
-    if (!S3_OPTIONS.includes(name)) return `unknown option ${JSON.stringify(name)}; known are ${S3_OPTIONS.join(", ")}`;
-    if (value === "") return `option ${name} needs a value`;
-    if ((name === "path-style" || name === "instance-metadata") && value !== "true" && value !== "false")
-      return `option ${name} must be true or false`;
-  }
+  const problem = optionProblem(options, S3_OPTIONS, NO_CREDENTIALS);
+  if (problem !== undefined) return problem;
   const endpoint = options.get("endpoint");
-  if (endpoint?.includes("@")) return NO_CREDENTIALS;
-  if (endpoint !== undefined && !(/^https?:\/\//.test(endpoint) && URL.canParse(endpoint)))
-    return "option endpoint must be an http:// or https:// URL";
   const sseKmsKeyId = options.get("sse-kms-key-id");
   const sseText = options.get("sse") ?? (sseKmsKeyId && "aws:kms");
   const sse = SSE_KINDS.find((kind) => kind.toLowerCase() === sseText?.toLowerCase());

@@ -9,6 +9,7 @@ import { ARCHIVE_FLAGS } from "./archive-flags.ts";
 
 const URL_HELP = `URL is /directory, file:///directory or s3://bucket/prefix. An S3 URL takes the options endpoint, region, path-style,
 ca-file, instance-metadata, sse and sse-kms-key-id, as in 's3://bucket/prefix?endpoint=https://minio.example:9000'.
+For Azure it is 'azblob://container/prefix?account=NAME', with the options endpoint, ca-file and instance-metadata.
 `;
 
 /** Where `backup restore` differs from `snapshot restore`. */

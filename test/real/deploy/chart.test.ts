@@ -103,6 +103,16 @@ test("numbers and texts reach the pods as they were given", { skip }, () => {
   assert.match(text, /"rack".*"kubernetes.io.hostname"/);
 });
 
+test("a backup in Azure can use a workload identity", { skip }, () => {
+  const text = mustHelm(["template"], {
+    backup: { url: "azblob://backups/etcd?account=mystorage" },
+    serviceAccount: { create: true, annotations: { "azure.workload.identity/client-id": "id" } },
+    podLabels: { "azure.workload.identity/use": "true" },
+  });
+  for (const part of ["azblob://backups/etcd?account=mystorage", "identity/client-id", 'identity/use":"true"'])
+    assert.ok(text.includes(part), part);
+});
+
 test("without client certificates, peers still need theirs", { skip }, () => {
   const text = mustHelm(["template"], { tls: { existingSecret: "tls", clientCertAuth: false } });
   assert.doesNotMatch(text, /--client-cert-auth|--trusted-ca-file/);

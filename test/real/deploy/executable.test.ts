@@ -5,8 +5,10 @@ import { basename, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { ACCESS_KEY, SECRET_KEY } from "../../backup/test-credentials.ts";
 import { CertificateAuthority } from "../../support/certificate-authority.ts";
+import { startAzurite } from "../azurite.ts";
 import { startMinio } from "../minio.ts";
 import { missing, mustRun, repository, run, temporaryFolder } from "../reference.ts";
+import { FEDERATED_TOKEN, startTokenService } from "../token-service.ts";
 import {
   Container,
   type ContainerOptions,
@@ -17,7 +19,7 @@ import {
 } from "./container.ts";
 import { enterSandbox, must } from "./sandbox.ts";
 
-const skip = missing("etcd") || enterSandbox("minio", "age-keygen", "systemd-analyze");
+const skip = missing("etcd") || enterSandbox("minio", "azurite-blob", "age-keygen", "systemd-analyze");
 const USER = 1000;
 const CLIENT_URL = "http://127.0.0.1:2379";
 const folder = temporaryFolder("executable");
@@ -127,6 +129,18 @@ describe("the release", { skip }, () => {
     assert.equal(second.exec("etcdctl", "get", "/greeting"), "/greeting\nhello\n");
     await using page = start(["etcdctl", "console"]);
     assert.equal(await keysInConsole(page), 1);
+  });
+
+  test("ships a backup to Azure with a workload identity", async (t) => {
+    await using azurite = await startAzurite();
+    const { variables } = await startTokenService(t, azurite.authority);
+    const mounts = [volume("/data", { token: FEDERATED_TOKEN, "ca.crt": azurite.authority.cert })];
+    const url = azurite.url.replace(/ca-file=.*/, "ca-file=/data/ca.crt");
+    const env = { ...variables, AZURE_FEDERATED_TOKEN_FILE: "/data/token" };
+    await using member = start(["etcd", "--data-dir=/data/etcd", `--backup-url=${url}`], { mounts, env });
+    await member.untilBackedUp(`${CLIENT_URL}/metrics`);
+    assert.equal(await member.stop(), 0);
+    assert.doesNotMatch(member.log(), /^[^{\n]|eyJ|"level":"error"/m);
   });
 
   test("loads the native add-ons and the JWT library without a temporary directory", async () => {

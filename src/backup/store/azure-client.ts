@@ -1,0 +1,98 @@
+/** Builds the SDK's client of a container. Its connections follow the same CA and proxy rules as those to S3. */
+import { Agent, type ClientRequest } from "node:http";
+import { Agent as HttpsAgent } from "node:https";
+import type { TokenCredential } from "@azure/identity";
+import type { ContainerClient } from "@azure/storage-blob";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { ToolError } from "../../base/errors/tool-error.ts";
+import type { AzureLocation } from "./archive-url.ts";
+import type { AzureAccess, AzureIdentity } from "./azure-access.ts";
+import { type Agents, IDLE_TIMEOUT_MS, s3Agents } from "./s3-agents.ts";
+
+const POOL = { keepAlive: true, timeout: IDLE_TIMEOUT_MS } as const;
+const RETRY_DELAYS = { retryDelayInMs: 200, maxRetryDelayInMs: 2000 } as const;
+/** Never connected to, because every request has an agent. It keeps the SDK from parsing the proxy variables itself. */
+const UNUSED_PROXY = { host: "http://127.0.0.1", port: 0 } as const;
+
+export interface AzureClient {
+  readonly container: ContainerClient;
+  close(): void;
+}
+
+/** Loads the SDK, and the identity library only for credentials that need it. Sends no request. */
+export async function azureClient(
+  location: AzureLocation,
+  { endpoint, credentials }: AzureAccess,
+): Promise<AzureClient> {
+  const sdk = await import("@azure/storage-blob");
+  const agents = await s3Agents(location.caFile, process.env);
+  const agent = agentOf(endpoint.startsWith("https:") ? agents.store : { httpAgent: agents.store.httpAgent });
+  // The metadata service speaks plain HTTP, and only to this machine: no proxy may be used.
+  const tokenAgent = agentOf(credentials.kind === "managed identity" ? {} : agents.credentials);
+  const url = `${endpoint}/${location.container}${credentials.kind === "sas" ? `?${credentials.secret}` : ""}`;
+  const credential =
+    credentials.kind === "sas"
+      ? new sdk.AnonymousCredential()
+      : credentials.kind === "key"
+        ? new sdk.StorageSharedKeyCredential(credentials.account, credentials.secret)
+        : await tokenCredential(credentials, tokenAgent);
+  const options = { agent, proxyOptions: UNUSED_PROXY, retryOptions: { maxTries: 3, ...RETRY_DELAYS } };
+  return {
+    container: new sdk.ContainerClient(url, credential, options),
+    close: () => {
+      agent.destroy();
+      tokenAgent.destroy();
+    },
+  };
+}
+
+/** For HTTPS if `httpsAgent` is given. The SDK would wait for ever on a silent connection. */
+function agentOf({
+  httpsAgent,
+  httpAgent,
+}: {
+  httpsAgent?: Agents["httpsAgent"];
+  httpAgent?: Agent | undefined;
+}): Agent {
+  const secure = httpsAgent && (httpsAgent instanceof Agent ? httpsAgent : new HttpsAgent({ ...POOL, ...httpsAgent }));
+  // node:http hands each request to this method of an agent, which its types omit.
+  const agent = (secure ?? httpAgent ?? new Agent(POOL)) as Agent & {
+    addRequest(request: ClientRequest, target: unknown): void;
+  };
+  const addRequest = agent.addRequest.bind(agent);
+  agent.addRequest = (request, target) => {
+    request.setTimeout(IDLE_TIMEOUT_MS, () =>
+      request.destroy(Object.assign(new Error("timed out"), { code: "ETIMEDOUT" })),
+    );
+    addRequest(request, target);
+  };
+  return agent;
+}
+
+async function tokenCredential(identity: AzureIdentity, agent: Agent): Promise<TokenCredential> {
+  const sdk = await import("@azure/identity");
+  const options = {
+    agent,
+    proxyOptions: UNUSED_PROXY,
+    retryOptions: { maxRetries: 2, ...RETRY_DELAYS },
+    // Discovery would ask the public cloud about the authority of AZURE_AUTHORITY_HOST.
+    disableInstanceDiscovery: true,
+  };
+  const create = (): TokenCredential => {
+    if (identity.kind === "workload identity") return new sdk.WorkloadIdentityCredential({ ...options, ...identity });
+    if (identity.kind === "client secret")
+      return new sdk.ClientSecretCredential(identity.tenantId, identity.clientId, identity.secret, options);
+    return new sdk.ManagedIdentityCredential({ ...options, ...(identity.clientId && { clientId: identity.clientId }) });
+  };
+  let credential: TokenCredential | undefined;
+  return {
+    getToken: async (scopes, tokenOptions) => {
+      try {
+        credential ??= create();
+        return await credential.getToken(scopes, tokenOptions);
+      } catch (error) {
+        throw new ToolError(`no token for the ${identity.kind}: ${reasonOf(error)}`);
+      }
+    },
+  };
+}

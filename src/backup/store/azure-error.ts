@@ -1,0 +1,42 @@
+/** Failures of Azure requests, with the service's own message and without credentials. */
+import { ToolError } from "../../base/errors/tool-error.ts";
+import { terminalText } from "../../base/text/terminal-text.ts";
+
+export const NOT_AZURE = "the response is not from Azure Blob Storage";
+const MESSAGE_LENGTH_MAX = 600;
+const REDACTED = "[redacted]";
+/** A SAS signature, a JSON web token, or anything as long as a token. */
+const TOKENS = /(?<=\bsig=)[^&\s"'<]+|\beyJ[\w.-]+|[\w+/=%]{100,}/g;
+
+interface SdkError extends Error {
+  readonly code?: string;
+  readonly statusCode?: number;
+  readonly details?: { readonly errorCode?: string };
+}
+
+/** Has no cause: the SDK's errors carry the signed request. */
+export class AzureError extends ToolError {
+  /** The service's, such as `ContainerNotFound`. Undefined if the service did not respond. */
+  readonly code: string | undefined;
+
+  /** `action` is such as "read azblob://container/key". */
+  constructor(action: string, error: unknown, context: { readonly host: string; readonly secrets: readonly string[] }) {
+    const { name, message, code, statusCode, details } = error as SdkError;
+    const serviceCode = statusCode === undefined || code === "PARSE_ERROR" ? undefined : (details?.errorCode ?? code);
+    let reason: string;
+    if (error instanceof ToolError) reason = message;
+    else if (serviceCode !== undefined)
+      reason = `${serviceCode} (HTTP ${statusCode}): ${message.replace(/\s*RequestId:.*/s, "")}`;
+    else if (statusCode !== undefined) reason = `request to ${context.host} failed: ${NOT_AZURE} (HTTP ${statusCode})`;
+    else reason = `request to ${context.host} failed: ${name === "AbortError" ? "timed out" : message || code || name}`;
+    super(`cannot ${action}: ${withoutSecrets(reason, context.secrets)}`);
+    this.code = serviceCode;
+  }
+}
+
+function withoutSecrets(message: string, secrets: readonly string[]): string {
+  let text = message;
+  for (const secret of secrets.toSorted((a, b) => b.length - a.length))
+    text = text.replaceAll(secret, REDACTED).replaceAll(encodeURIComponent(secret), REDACTED);
+  return terminalText(text.replace(TOKENS, REDACTED).replace(/\s+/g, " ").trim().slice(0, MESSAGE_LENGTH_MAX));
+}
