@@ -63,3 +63,21 @@ test("opening a store switches instance metadata off unless the URL asks for it"
   await mockedStore(t, () => assert.fail("no request is expected"));
   assert.equal(process.env.AWS_EC2_METADATA_DISABLED, "true");
 });
+
+test("no request has what Google Cloud Storage refuses", async (t) => {
+  const seen: string[] = [];
+  const store = await mockedStore(t, ({ url, headers }, response) => {
+    seen.push(`${url} ${/SignedHeaders=[^,]+/.exec(headers.authorization!)![0]} ${Object.keys(headers).join()}`);
+    response.end("<Result><UploadId>1</UploadId></Result>");
+  });
+  await store.put("key", utf8("abc"));
+  await store.read("key", 0, 1);
+  await store.folders("");
+  const upload = await store.upload("key");
+  await upload.addPart(utf8("abc"));
+  await upload.complete();
+  await upload.abort();
+  await store.remove("key");
+  assert.equal(seen.length, 8);
+  for (const request of seen) assert.doesNotMatch(request, /x-id|accept-encoding|checksum|trailer|encoding-type/);
+});

@@ -79,6 +79,15 @@ export class S3Store implements ObjectStore {
       expectContinueHeader: false,
       requestHandler: { ...timeouts, ...agents.store },
     });
+    // The SDK names the operation in the query. S3 does not need that, and some stores, such as Google's, can refuse it.
+    if (endpoint)
+      client.middlewareStack.add(
+        (next) => (args) => {
+          delete (args.request as { query: Record<string, unknown> }).query["x-id"];
+          return next(args);
+        },
+        { step: "build" },
+      );
     return new S3Store({ client, identity }, location, options);
   }
 
