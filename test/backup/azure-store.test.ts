@@ -8,6 +8,7 @@ import { type AzureLocation, isArchiveUrl, parseArchiveUrl } from "../../src/bac
 import { azureAccess } from "../../src/backup/store/azure-access.ts";
 import type { ObjectStore } from "../../src/backup/store/object-store.ts";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
+import { redactArguments } from "../../src/server/options/secrets.ts";
 import { freePort } from "../support/free-port.ts";
 import { listenOnLoopback } from "./mock-bucket.ts";
 import { useAzureVariables } from "./test-credentials.ts";
@@ -54,6 +55,8 @@ test("a bad URL is explained without its secrets", () => {
     const parsed = parseArchiveUrl(url);
     assert.match(parsed.ok ? "" : parsed.reason, reason);
     assert.doesNotMatch(inspect(parsed), /secret/);
+    // The server logs its arguments even if it refuses them.
+    assert.doesNotMatch(redactArguments([`--backup-url=${url}`, "--backup-url", url]).join(" "), /secret/);
   }
 });
 

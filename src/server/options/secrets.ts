@@ -9,8 +9,9 @@ function isSecret(name: string): boolean {
   return option === undefined ? /passw|secret/.test(name) : option.secret === true;
 }
 
+/** Hides passwords, and the signatures of Azure's shared access URLs. */
 export function redactUrls(text: string): string {
-  return text.replace(/(:\/\/[^\s:/@,]*):[^\s,]*@/g, `$1:${REDACTED}@`);
+  return text.replace(/(:\/\/[^\s:/@,]*):[^\s,]*@/g, `$1:${REDACTED}@`).replace(/([?&]sig=)[^\s&"]+/g, `$1${REDACTED}`);
 }
 
 /** The value of the flag `name`, safe to print. */
