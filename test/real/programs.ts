@@ -13,7 +13,7 @@ export const cache = (name: string): string => join(homedir(), ".cache", `etcd-t
 export const REFERENCE_FOLDER: string = process.env["ETCD_TS_REFERENCE"] ?? cache("reference");
 const NODE_PACKAGE = `node-${process.platform}-${process.arch}`;
 
-const KUBERNETES_VERSION = ["gitVersion=v1.37.2", "gitMajor=1", "gitMinor=37"];
+const KUBERNETES_VERSION = ["gitVersion=v1.38.0-rc.0", "gitMajor=1", "gitMinor=38"];
 /** Without inlining and debug information, the build is cheaper. The standard library is shared with other builds. */
 export const KUBERNETES_BUILD_FLAGS: readonly string[] = [
   "-gcflags=all=-l -dwarf=false",
@@ -70,10 +70,10 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
   "etcd-3.6": { from: "go", module: "tools/etcd-3.6", programs: { "etcd-3.6": "go.etcd.io/etcd/server/v3" } },
   "etcd-3.5": { from: "go", module: "tools/etcd-3.5", programs: { "etcd-3.5": "go.etcd.io/etcd/server/v3" } },
   kubeload: { from: "go", module: "tools/etcd", programs: { kubeload: "./bench/kubeload" } },
-  "kubernetes-1.37": {
+  "kubernetes-1.38": {
     from: "go",
     module: "tools/kubernetes",
-    programs: { "kubernetes-1.37": "./tools/kubernetes" },
+    programs: { "kubernetes-1.38": "./tools/kubernetes" },
     flags: KUBERNETES_BUILD_FLAGS,
   },
   "raft-source": { from: "go-source", module: "tools/etcd", paths: ["go.etcd.io/raft/v3"] },
@@ -82,6 +82,11 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
     from: "go-source",
     module: "tools/kubernetes",
     paths: ["k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiserver"],
+  },
+  "kubernetes-1.37-source": {
+    from: "go-source",
+    module: "tools/kubernetes-1.37",
+    paths: ["k8s.io/api", "k8s.io/apimachinery"],
   },
   "kubernetes-1.36-source": {
     from: "go-source",
@@ -182,6 +187,8 @@ export function exposePrograms(): void {
   env["ETCD_TS_NODES"] ??= otherNodes().join(delimiter);
   // All Go builds use the same settings, so that they share Go's build cache.
   env["CGO_ENABLED"] = "0";
+  // Kubernetes 1.38 needs Go 1.27. An older go command fetches this version from the module proxy.
+  env["GOTOOLCHAIN"] = "go1.27.3";
   if (!env["GOFLAGS"]?.includes("-trimpath")) env["GOFLAGS"] = `${env["GOFLAGS"] ?? ""} -trimpath -buildvcs=false`;
 }
 

@@ -23,7 +23,7 @@ export type ReferenceProgram =
   | "etcd-dump-logs"
   | "bbolt"
   | "h2spec"
-  | "kubernetes-1.37";
+  | "kubernetes-1.38";
 
 /** Path of a reference program, or undefined when it was not built here. */
 export function reference(program: ReferenceProgram): string | undefined {

@@ -12,14 +12,14 @@ import { absent, missing, type RunResult, reference, run } from "../reference.ts
 const TOKEN = "admin-token";
 const READY_MS = 120_000;
 
-/** 1.34 is in the PATH. 1.37 is one program that acts as the component it is started as. Both use kubectl 1.34. */
-export const KUBERNETES_VERSIONS = ["1.34", "1.37"] as const;
+/** 1.34 is in the PATH. 1.38 is one program that acts as the component it is started as. Both use kubectl 1.34. */
+export const KUBERNETES_VERSIONS = ["1.34", "1.38"] as const;
 export type KubernetesVersion = (typeof KUBERNETES_VERSIONS)[number];
 
 /** Value for a test's `skip` option: false when a control plane of that version can start, else the reason. */
 export function missingKubernetes(version: KubernetesVersion): false | string {
   if (version === "1.34") return absent("kube-apiserver", "kube-controller-manager", "kubectl");
-  return missing("kubernetes-1.37") || absent("kubectl");
+  return missing("kubernetes-1.38") || absent("kubectl");
 }
 
 /** Declares a test once for each version. */
@@ -82,7 +82,7 @@ export class ControlPlane {
       `--secure-port=${plane.#port}`,
       "--bind-address=127.0.0.1",
       "--advertise-address=127.0.0.1",
-      // 1.37 refuses to publish a loopback address as the endpoint of its service.
+      // 1.38 refuses to publish a loopback address as the endpoint of its service.
       ...(plane.#version === "1.34" ? [] : ["--endpoint-reconciler-type=none"]),
       `--cert-dir=${folder}`,
       "--service-cluster-ip-range=10.96.0.0/24",
@@ -123,8 +123,8 @@ export class ControlPlane {
 
   #start(program: string, args: readonly string[]): void {
     const log = openSync(join(this.#folder, `${program}.log`), "a");
-    const path = this.#version === "1.34" ? program : reference("kubernetes-1.37");
-    if (path === undefined) throw new Error("Kubernetes 1.37 is not built: npm run setup:real -- kubernetes-1.37");
+    const path = this.#version === "1.34" ? program : reference("kubernetes-1.38");
+    if (path === undefined) throw new Error("Kubernetes 1.38 is not built: npm run setup:real -- kubernetes-1.38");
     this.#children.push(spawn(path, args, { argv0: program, stdio: ["ignore", log, log] }));
   }
 

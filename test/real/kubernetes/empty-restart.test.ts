@@ -11,7 +11,7 @@ import { until } from "../../support/until.ts";
 import { OUR_ETCD, startMember, temporaryFolder } from "../reference.ts";
 import { ControlPlane, missingKubernetes } from "./control-plane.ts";
 
-const options = { skip: missingKubernetes("1.37"), timeout: 600_000 };
+const options = { skip: missingKubernetes("1.38"), timeout: 600_000 };
 
 test("after an empty restart the restore refuses, and its printed command brings the pod back", options, async (t) => {
   const folder = temporaryFolder("empty-restart");
@@ -28,7 +28,7 @@ test("after an empty restart the restore refuses, and its printed command brings
   });
   const etcdServers = [`http://${member.endpoint}`];
   plane = await ControlPlane.start({
-    version: "1.37",
+    version: "1.38",
     folder: join(folder.path, "plane"),
     etcdServers,
     withoutControllers: true,

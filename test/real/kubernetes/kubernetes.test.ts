@@ -1,5 +1,5 @@
 /**
- * What this project is for: the API server of Kubernetes keeps its state in our members. Each test runs on 1.34 and on 1.37,
+ * What this project is for: the API server of Kubernetes keeps its state in our members. Each test runs on 1.34 and on 1.38,
  * and is skipped where their programs are absent (docs/internals/testing.md says where they come from).
  */
 import assert from "node:assert/strict";
@@ -163,9 +163,9 @@ testEachKubernetes(
       });
       assert.equal(readSettings(plane).length, 400);
       assert.equal(JSON.parse(plane.must(["get", "--raw", "/version"])).minor, version.slice(2));
-      // 1.37 has filled its caches through RangeStream. It would silently read pages if that call were not implemented.
+      // 1.38 has filled its caches through RangeStream. It would silently read pages if that call were not implemented.
       const streams = await completedRangeStreams(member);
-      assert.ok(version === "1.37" ? streams >= 20 : streams === 0, `${streams} RangeStream calls`);
+      assert.ok(version === "1.38" ? streams >= 20 : streams === 0, `${streams} RangeStream calls`);
       plane.must(["create", "configmap", "after", "-n", "shop", "--from-literal=a=b"]);
       await hasPods(plane, 5);
     } finally {
