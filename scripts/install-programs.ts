@@ -14,6 +14,7 @@ import {
   exposePrograms,
   findProgram,
   type GoPrograms,
+  goEnvironment,
   goModuleDirectory,
   type Packages,
   PROGRAMS,
@@ -24,9 +25,11 @@ import {
 } from "../test/real/programs.ts";
 import { repository } from "../test/support/repository.ts";
 
-async function run(program: string, ...args: string[]): Promise<void> {
+const run = (program: string, ...args: string[]): Promise<void> => runWith(process.env, program, ...args);
+
+async function runWith(variables: NodeJS.ProcessEnv, program: string, ...args: string[]): Promise<void> {
   if (!program.includes("/") && findProgram(program) === undefined) throw new Error(`${program} is not in the PATH`);
-  const env = { ...process.env, DEBIAN_FRONTEND: "noninteractive" };
+  const env = { ...variables, DEBIAN_FRONTEND: "noninteractive" };
   await promisify(execFile)(program, args, { cwd: repository, env, maxBuffer: 2 ** 26 });
 }
 
@@ -52,7 +55,8 @@ async function buildGoPrograms({ module, programs, flags = [] }: GoPrograms): Pr
     const isUserSupplied = process.env["ETCD_TS_REFERENCE"] !== undefined && !existsSync(stamp);
     if (existsSync(path) && (isUserSupplied || isCurrent(stamp, inputs))) continue;
     console.error(`building ${name}`);
-    await run("go", "build", "-C", module, ...flags, "-o", path, ...(files.length > 0 ? files : [source]));
+    const targets = files.length > 0 ? files : [source];
+    await runWith(goEnvironment(module), "go", "build", "-C", module, ...flags, "-o", path, ...targets);
     writeFileSync(stamp, digest(inputs));
   }
 }

@@ -15,7 +15,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: follower
-      image: localhost/etcd-ts/etcd:3.7.1-0
+      image: localhost/etcd-ts/etcd:3.7.5-0
       command:
         - etcd
         # With several control-plane nodes, list https://ADDRESS:2379 of each, separated by commas.

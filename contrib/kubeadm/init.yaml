@@ -14,4 +14,4 @@ etcd:
     # kubeadm appends /etcd. Name your registry here, or import the image on each control-plane node.
     imageRepository: localhost/etcd-ts
     # kubeadm reads the tag as etcd's version. For a new build of etcd-ts, raise the number after the hyphen.
-    imageTag: 3.7.1-0
+    imageTag: 3.7.5-0

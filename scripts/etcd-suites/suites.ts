@@ -4,7 +4,12 @@ import { createHash } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { goModuleDirectory, KUBERNETES_BUILD_FLAGS, REFERENCE_FOLDER } from "../../test/real/programs.ts";
+import {
+  goEnvironment,
+  goModuleDirectory,
+  KUBERNETES_BUILD_FLAGS,
+  REFERENCE_FOLDER,
+} from "../../test/real/programs.ts";
 import { repository } from "../../test/support/repository.ts";
 
 export interface Suite {
@@ -68,7 +73,8 @@ export function testProgram(suite: Suite, goPackage: string): string {
 
 /** In a copy of the module, to which Go adds what only the tests import, in the versions that the pins imply. */
 function compile(suite: Suite, goPackage: string, { folder, output }: { folder: string; output: string }): void {
-  const go = (...args: string[]): void => void execFileSync("go", args, { cwd: folder, stdio: "inherit" });
+  const env = goEnvironment(suite.module);
+  const go = (...args: string[]): void => void execFileSync("go", args, { cwd: folder, env, stdio: "inherit" });
   for (const name of ["go.mod", "go.sum"]) cpSync(join(repository, suite.module, name), join(folder, name));
   if (suite.substitute !== undefined) {
     // Go's -overlay does not apply to its module cache.

@@ -1,4 +1,4 @@
-/** What the server says to flags, environment and files is what a real etcd 3.7.1 says (recorded by test/real/record-flags.ts). */
+/** What the server says to flags, environment and files is what a real etcd 3.7.5 says (recorded by test/real/record-flags.ts). */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -157,5 +157,5 @@ test("--help and --version go to the right streams and end with 0", () => {
   }
   const { command, stdout } = run({ args: ["--version"] });
   assert.deepEqual(command, { kind: "exit", status: 0 });
-  assert.match(stdout, /^etcd Version: 3\.7\.1\nGit SHA: -\nGo Version: .*\nGo OS\/Arch: linux\/amd64\netcd-ts: 0\n$/);
+  assert.match(stdout, /^etcd Version: 3\.7\.5\nGit SHA: -\nGo Version: .*\nGo OS\/Arch: linux\/amd64\netcd-ts: 0\n$/);
 });

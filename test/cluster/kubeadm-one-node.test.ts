@@ -58,7 +58,7 @@ step("kubeadm init gives a cluster that runs pods and backs up", [node], async (
 step("an upgrade of Kubernetes keeps the image and the backup", [node], async () => {
   await node.sh(printed("Upgrade", 0, { VERSION: "v1.34.3" }), { input: "y\n", timeoutMs: 1_200_000 });
   assert.match(await node.until("kubectl get --raw /version"), /"v1\.34\.3/);
-  await untilEtcdRuns("localhost/etcd-ts/etcd:3.7.1-0");
+  await untilEtcdRuns("localhost/etcd-ts/etcd:3.7.5-0");
   await untilArchived(node);
 });
 
@@ -88,9 +88,9 @@ step("a restore to an earlier moment undoes a deletion", [node], async () => {
 });
 
 step("a higher tag upgrades etcd-ts", [node], async () => {
-  await configureImage(node, "3.7.1-1");
-  await node.sh([printed(SWITCH, 0, { TAG: "3.7.1-1" }), printed(SWITCH, 1)]);
-  await untilEtcdRuns("localhost/etcd-ts/etcd:3.7.1-1");
+  await configureImage(node, "3.7.5-1");
+  await node.sh([printed(SWITCH, 0, { TAG: "3.7.5-1" }), printed(SWITCH, 1)]);
+  await untilEtcdRuns("localhost/etcd-ts/etcd:3.7.5-1");
   await untilArchived(node);
 });
 

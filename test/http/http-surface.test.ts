@@ -172,7 +172,7 @@ test("a request for another protocol is served as a plain one", async () => {
     headers: { connection: "Upgrade, HTTP2-Settings", upgrade: "h2c", "http2-settings": "AAMAAABkAARAAAAAAAIAAAAA" },
   });
   assert.equal(answer.status, 200);
-  assert.equal(JSON.parse(answer.body).etcdserver, "3.7.1");
+  assert.equal(JSON.parse(answer.body).etcdserver, "3.7.5");
 });
 
 test("a request for another protocol keeps its body, as curl --http2 sends it", { timeout: 20_000 }, async (t) => {

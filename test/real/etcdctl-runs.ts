@@ -141,8 +141,6 @@ function mask(text: string, dir: string, ports: Readonly<Record<string, string>>
     .replace(/\b\d{16,20}\b/g, "ID")
     .replace(/"(raftIndex|raftAppliedIndex|raft_term|raftTerm|hash|dbSize|dbSizeInUse|hash_revision)":\d+/g, '"$1":N')
     .replace(/"(RaftIndex|RaftAppliedIndex|RaftTerm|Hash|DBSize|DBSizeInUse)" : \d+/g, '"$1" : N')
-    // etcdctl 3.7.1 repeats the header's term here; later releases do not.
-    .replaceAll('"RaftIndex" : N\n"RaftTerm" : N\n', '"RaftIndex" : N\n')
     .replace(/, \d+(?:\.\d)? [kM]?B, \d+(?:\.\d)? [kM]?B, \d+%,/g, ", SIZE, SIZE, N%,")
     .replace(/(, (?:true|false), (?:true|false)), \d+, \d+, \d+, /g, "$1, N, N, N, ")
     .replace(/^(127\.0\.0\.1:PORT|http:\/\/127\.0\.0\.1:PORT), \d{5,}, /gm, "$1, HASH, ");

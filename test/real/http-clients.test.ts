@@ -109,7 +109,7 @@ async function inBrowser(t: TestContext, base: string): Promise<Record<string, u
 }
 
 const EXPECTED = {
-  version: "3.7.1",
+  version: "3.7.5",
   put: [200, {}],
   range: [200, "bar"],
   refused: [400, { code: 3, message: "etcdserver: key is not provided" }],

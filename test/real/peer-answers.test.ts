@@ -89,7 +89,7 @@ describe("a peer URL", { skip: missing("etcd", "etcdctl"), timeout: 120_000 }, (
       const { cluster, member } = ids.get(kind)!;
       const peer = {
         "X-Server-From": "5",
-        "X-Server-Version": "3.7.1",
+        "X-Server-Version": "3.7.5",
         "X-Min-Cluster-Version": "3.0.0",
         "X-Etcd-Cluster-ID": cluster,
       };
@@ -183,7 +183,7 @@ describe("a peer URL", { skip: missing("etcd", "etcdctl"), timeout: 120_000 }, (
         running!.members.map((m) => [m.name, m.peerURLs, m.clientURLs]),
         [["m0", urls, [url]]],
       );
-      assert.deepEqual(await requests.versions(urls), { server: "3.7.1", cluster: "3.7.0" });
+      assert.deepEqual(await requests.versions(urls), { server: "3.7.5", cluster: "3.7.0" });
       assert.equal(await requests.downgradeEnabled(urls), false);
       const hash = await requests.hashKv(urls, running!.clusterId, 6);
       assert.deepEqual([hash.revision, hash.hashRevision, hash.compactRevision], [6, 6, 3]);

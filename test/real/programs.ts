@@ -187,9 +187,15 @@ export function exposePrograms(): void {
   env["ETCD_TS_NODES"] ??= otherNodes().join(delimiter);
   // All Go builds use the same settings, so that they share Go's build cache.
   env["CGO_ENABLED"] = "0";
-  // Kubernetes 1.38 needs Go 1.27. An older go command fetches this version from the module proxy.
-  env["GOTOOLCHAIN"] = "go1.27.3";
   if (!env["GOFLAGS"]?.includes("-trimpath")) env["GOFLAGS"] = `${env["GOFLAGS"] ?? ""} -trimpath -buildvcs=false`;
+}
+
+/**
+ * The environment of the go command for a folder of tools/. Kubernetes needs Go 1.27, which an older go command fetches
+ * from the module proxy. etcd keeps the installed Go: its releases use 1.26, and some of its error texts are Go's.
+ */
+export function goEnvironment(module: string): NodeJS.ProcessEnv {
+  return module === "tools/kubernetes" ? { ...process.env, GOTOOLCHAIN: "go1.27.3" } : process.env;
 }
 
 /** The installed Node.js programs of the table, oldest first. */
@@ -216,7 +222,7 @@ export function goModuleDirectory(path: string, module?: string): string {
     .filter((each) => each.from === "go-source")
     .find((each) => each.paths.includes(path) && each.module === (module ?? each.module));
   if (group === undefined) throw new Error(`${path} is not listed in test/real/programs.ts`);
-  const options = { cwd: join(repository, group.module), encoding: "utf8" } as const;
+  const options = { cwd: join(repository, group.module), env: goEnvironment(group.module), encoding: "utf8" } as const;
   execFileSync("go", ["mod", "download", path], options);
   return execFileSync("go", ["list", "-m", "-f", "{{.Dir}}", path], options).trim();
 }

@@ -278,7 +278,7 @@ async function record(): Promise<void> {
   for (const name of ["meta", "alarm", "cluster", "members", "members_removed", "auth", "authUsers", "authRoles"])
     buckets[name] = dumpBucket(join(data, "snap", "db"), name);
   const golden = {
-    about: "Recorded from etcd 3.7.1 by test/real/record-membership-auth.ts; everything in hex.",
+    about: "Recorded from etcd 3.7.5 by test/real/record-membership-auth.ts; everything in hex.",
     token: "golden",
     initialCluster: `m1=${m1.peer}`,
     snapName: snap,

@@ -14,7 +14,7 @@ try {
   const matrix = await permissionMatrix(member.endpoint.replace("http://", ""));
   writeFileSync(
     join(repository, "test/golden/permission-matrix.golden.json"),
-    `${JSON.stringify({ etcd: "3.7.1", matrix }, undefined, 2)}\n`,
+    `${JSON.stringify({ etcd: "3.7.5", matrix }, undefined, 2)}\n`,
   );
 } finally {
   await member.stop();

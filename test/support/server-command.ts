@@ -42,7 +42,7 @@ export function runServerCommand(
     stderr: (text) => {
       stderr += text;
     },
-    versions: { etcd: "3.7.1", package: "0", node: "v20", platform: "linux", arch: "x64", gitSha: "-" },
+    versions: { etcd: "3.7.5", package: "0", node: "v20", platform: "linux", arch: "x64", gitSha: "-" },
   });
   return { command, lines: sink.lines, stderr, stdout };
 }

@@ -2,7 +2,7 @@
 import { minorVersion, parseVersion, type Version, version } from "../../base/text/semver.ts";
 
 /** The etcd version whose behaviour, files and protocols this program keeps, as peers and clients see it. */
-export const SERVER_VERSION_TEXT = "3.7.1";
+export const SERVER_VERSION_TEXT = "3.7.5";
 export const SERVER_VERSION: Version = parseVersion(SERVER_VERSION_TEXT)!;
 /** What a cluster version and a storage version of this program are. */
 export const SERVER_MINOR_VERSION: Version = minorVersion(SERVER_VERSION);

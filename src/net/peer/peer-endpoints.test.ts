@@ -61,7 +61,7 @@ function ask(
 
 const PEER = {
   "X-Server-From": "5",
-  "X-Server-Version": "3.7.1",
+  "X-Server-Version": "3.7.5",
   "X-Min-Cluster-Version": "3.0.0",
   "X-Etcd-Cluster-ID": "abc",
 };
@@ -214,7 +214,7 @@ test("a stream to another member than this one is refused", async () => {
   node.network.addPeer(5n, ["http://127.0.0.1:9"]);
   const reply = await ask("GET", "/raft/stream/message/5", { ...PEER, "X-Raft-To": "2" });
   assert.deepEqual([reply.status, reply.body], [412, "to field mismatch\n"]);
-  assert.equal(reply.headers["x-server-version"], "3.7.1");
+  assert.equal(reply.headers["x-server-version"], "3.7.5");
   node.network.removePeer(5n);
 });
 
@@ -234,7 +234,7 @@ test("peers are told members, versions and the time", async () => {
     ["abc", "application/json"],
   );
   assert.equal((await ask("POST", "/members")).status, 405);
-  assert.equal((await ask("GET", "/version")).body, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"unknown"}');
+  assert.equal((await ask("GET", "/version")).body, '{"etcdserver":"3.7.5","etcdcluster":"3.7.0","storage":"unknown"}');
   const { OK: ok, Now: now } = JSON.parse((await ask("GET", "/raft/probing")).body) as { OK: boolean; Now: string };
   assert.equal(ok, true);
   assert.ok(Math.abs(Date.parse(now) - Date.now()) < 60_000);
@@ -302,7 +302,7 @@ test("a batch of renewals is answered; a member that refuses it is told from one
 test("questions to a member are answered, from the first of its URLs that is reached", async () => {
   const urls = ["http://127.0.0.1:9", node.url];
   const asking = requests();
-  assert.deepEqual(await asking.versions(urls), { server: "3.7.1", cluster: "3.7.0" });
+  assert.deepEqual(await asking.versions(urls), { server: "3.7.5", cluster: "3.7.0" });
   assert.equal(await asking.downgradeEnabled(urls), true);
   assert.equal(await asking.renewLease(urls, 9n), 60);
   const told = await asking.leaseTimeToLive(urls, -3n, true);
@@ -386,7 +386,7 @@ test("a member that joins takes the IDs of the running cluster, and is refused w
 test("broken requests on the peer port are refused or cut off, and cost nothing afterwards (seeded)", async () => {
   const seed = freshSeed();
   const random = new Prng(seed);
-  const head = "Host: x\r\nX-Server-Version: 3.7.1\r\nX-Min-Cluster-Version: 3.0.0\r\nX-Etcd-Cluster-ID: abc\r\n";
+  const head = "Host: x\r\nX-Server-Version: 3.7.5\r\nX-Min-Cluster-Version: 3.0.0\r\nX-Etcd-Cluster-ID: abc\r\n";
   const paths = ["/raft", "/raft/snapshot", "/leases", "/leases/internal", "/members/hashkv", "/raft/stream/message/5"];
   let open = 0;
   for (let i = 0; i < 150; i++) {

@@ -146,7 +146,7 @@ test("of the streams that a peer asked for while this member stood still, only t
     "GET /raft/stream/message/5 HTTP/1.1",
     "Host: a",
     "X-Server-From: 5",
-    "X-Server-Version: 3.7.1",
+    "X-Server-Version: 3.7.5",
     "X-Min-Cluster-Version: 3.0.0",
     `X-Etcd-Cluster-ID: ${CLUSTER_ID.toString(16)}`,
     "X-Raft-To: 1",

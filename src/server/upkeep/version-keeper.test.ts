@@ -36,7 +36,7 @@ test("the leader says in etcd's words which members do not answer, run a newer r
   await turn();
   assert.deepEqual(told.splice(0), [
     ["failed to get version", "2"],
-    ["leader found higher-versioned member", "3.7.1", "3", "3.8.0"],
+    ["leader found higher-versioned member", "3.7.5", "3", "3.8.0"],
   ]);
   cluster.downgradeInfo = { enabled: true, targetVersion: "3.7.0" };
   keeper.checkDowngrade();
@@ -60,7 +60,7 @@ test("only a leader asks for versions, and it ends no downgrade that was cancell
     const versions = async () => {
       done.push("asked");
       Object.assign("enabled" in meanwhile ? cluster.downgradeInfo : member, meanwhile);
-      return { server: "3.7.1", cluster: "3.7.0" };
+      return { server: "3.7.5", cluster: "3.7.0" };
     };
     const keeper = new VersionKeeper(member as unknown as MemberHost, { versions }, { entriesSinceSnapshot: () => [] });
     t.mock.method(keeper, "updateStorageVersion", () => undefined);
@@ -89,7 +89,7 @@ test("the cluster version does not rise over a member that was added while the o
     const member = { isLeader: true, memberId: 1n, logger: SILENT_LOGGER, proposer, state: { cluster } };
     const versions = async () => {
       ids.push(...added);
-      return { server: "3.7.1", cluster: "3.6.0" };
+      return { server: "3.7.5", cluster: "3.6.0" };
     };
     const keeper = new VersionKeeper(member as unknown as MemberHost, { versions }, { entriesSinceSnapshot: () => [] });
     keeper.updateStorageVersion = () => undefined;

@@ -21,7 +21,8 @@ function fixtures(release = "HEAD", module = "tools/kubernetes"): string[] {
 }
 
 for (const [release, module] of [
-  ["1.37", "tools/kubernetes"],
+  ["1.38", "tools/kubernetes"],
+  ["1.37", "tools/kubernetes-1.37"],
   ["1.36", "tools/kubernetes-1.36"],
 ]) {
   test(`every built-in kind of ${release} decodes to its JSON`, { skip }, () => {
@@ -40,7 +41,7 @@ for (const [release, module] of [
 
 test("the stable kinds of 1.33 to 1.35 decode by name", { skip }, () => {
   for (const release of ["v1.33.0", "v1.34.0", "v1.35.0"]) {
-    const paths = fixtures(release).filter((path) => /\.v\d\.\w+\.pb$/.test(path));
+    const paths = fixtures(release, "tools/kubernetes-1.37").filter((path) => /\.v\d\.\w+\.pb$/.test(path));
     assert.ok(paths.length >= 80, `${paths.length} fixtures of ${release}`);
     const noted = paths.filter((path) => decodeValue(readFileSync(path)).notes.length > 0);
     assert.deepEqual(noted, []);

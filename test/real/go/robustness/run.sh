@@ -10,7 +10,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 server=$1; run=${2:-TestRobustness}; shift; shift || true
 work=${WORK:-$(mktemp -d)}; mkdir -p "$work/bin" "$work/reports"; work=$(cd "$work" && pwd)
 if [ ! -x "$work/suite" ]; then
-  source=$(cd "$work" && go mod download -json go.etcd.io/etcd/tests/v3@v3.7.1 | sed -n 's/.*"Dir": "\(.*\)".*/\1/p')
+  source=$(cd "$work" && go mod download -json go.etcd.io/etcd/tests/v3@v3.7.5 | sed -n 's/.*"Dir": "\(.*\)".*/\1/p')
   cp -r "$source" "$work/tests"; chmod -R u+w "$work/tests"; cd "$work/tests"
   sed -i '/^replace (/,/^)/d' go.mod
   cp "$here/outside.go" robustness/failpoint/
