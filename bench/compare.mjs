@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { REFERENCE_FOLDER as bin } from "../test/real/programs.ts";
+import { recordFigures } from "./figures.ts";
 
 const { values: opt } = parseArgs({
   options: {
@@ -263,6 +264,12 @@ try {
       for (const key of ["rps", "cpu", "p50", "p99", "rss"]) row[who][key] = of(who, key);
     row.failed = ["etcd", "ours"].filter((who) => runs[who].some((x) => x.errors));
     report.push(row);
+    for (const who of ["etcd", "ours"])
+      for (const { rps, cpu, errors } of runs[who])
+        recordFigures(who, {
+          [`${String(name)}: per s`]: errors ? NaN : rps,
+          [`${String(name)}: CPU us`]: errors ? NaN : cpu,
+        });
     console.log(
       [
         name.padEnd(44),
@@ -279,6 +286,7 @@ try {
     );
   }
   const memory = servers.map((s) => usage(s).rss);
+  for (const [i, s] of servers.entries()) recordFigures(s.name, { "resident MiB": memory[i] });
   console.log(`resident memory at the end: etcd ${fmt(memory[0])} MiB, ours ${fmt(memory[1])} MiB`);
   for (const s of servers) await stop(s);
   const commands = servers.splice(0, 2).map((s) => s.command);

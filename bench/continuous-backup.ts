@@ -12,7 +12,7 @@ import { parseArgs, promisify } from "node:util";
 import { listArchive } from "../src/backup/archive/catalog.ts";
 import type { Point } from "../src/backup/archive/object-names.ts";
 import { openArchive } from "../src/backup/open-archive.ts";
-import { median } from "./figures.ts";
+import { median, recordFigures } from "./figures.ts";
 import { killAll, REAL_ETCD, type Server, sleep, start, startLoad, work } from "./measured-server.ts";
 
 const { values: options } = parseArgs({
@@ -81,6 +81,7 @@ try {
     await sleep(1200);
     const without = await putsPerSecond(plain, 4 * PUTS);
     ratios.push((await putsPerSecond(shipping, 4 * PUTS)) / without);
+    recordFigures("ours", { "put rate with / without": ratios.at(-1)! });
   }
   console.log(`put rate with backup / without: ${median(ratios)} (target: at least 0.9)`);
 
@@ -89,6 +90,7 @@ try {
   let lagMs = 0;
   for (let sample = 0; sample < 40; sample++, await sleep(70))
     lagMs = Math.max(lagMs, Date.now() - (await archived(1)).timeMs);
+  recordFigures("ours", { "longest lag ms": lagMs });
   const killedMs = Date.now();
   await killAll();
   console.log(
@@ -99,6 +101,7 @@ try {
   console.log("| replayed puts | s | times etcd's rate (target: at least 5) | peak MiB |");
   for (const puts of [0, PUTS, 10 * PUTS]) {
     const { seconds, peakMiB } = await restore(puts);
+    if (puts > PUTS) recordFigures("ours", { "longest restore: s": seconds, "longest restore: peak MiB": peakMiB });
     console.log(
       `| ${puts} | ${seconds.toFixed(2)} | ${(puts / seconds / etcdRate).toFixed(1)} | ${peakMiB.toFixed(0)} |`,
     );

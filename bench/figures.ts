@@ -1,6 +1,6 @@
 /** Figures that benchmarks print, worked out alike in each. */
 import type { ChildProcess } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 
 /** Of /proc/PID/stat, counted from behind the name. The system time follows each. */
 const UTIME_FIELD = 11;
@@ -47,6 +47,15 @@ export function printBesideEtcd(
     const ours = results.slice(1).map((each) => each[name]!.toFixed(1) + ratio(each[name]!));
     console.log(`| ${name} | ${etcd.toFixed(1)} | ${ours.join(" | ")} |`);
   }
+}
+
+/**
+ * Hands one round's figures to `npm run bench -- report`, which names a file of JSON lines in BENCH_FIGURES. NaN stands
+ * for an operation that the server failed. Does nothing when a benchmark runs by itself.
+ */
+export function recordFigures(server: "etcd" | "ours", figures: Readonly<Record<string, number>>): void {
+  const file = process.env["BENCH_FIGURES"];
+  if (file !== undefined) appendFileSync(file, `${JSON.stringify({ server, figures })}\n`);
 }
 
 /** Resident memory of the process: now, and the most since its start or {@link forgetPeak}. Linux. */

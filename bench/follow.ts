@@ -1,7 +1,7 @@
 /**
  * A follower of stock etcd: its lag under the Kubernetes load, its cost to the source, and its memory in a mass deletion.
  *
- *     npm run bench -- follow [--pods 30000] [--rate 200] [--seconds 30] [--keys 1000000]
+ *     npm run bench -- follow [--pods 30000] [--rate 200] [--seconds 30] [--keys 1000000] [--start-seconds 60]
  *                             [--only load|range|lease|ordinary] [--port 24850] [--node PATH]
  *
  * The load is kubeload's, on three members with mutual TLS. Its steady phase has a window of --seconds without a
@@ -9,6 +9,8 @@
  * source's leader and the same event at a watcher on the follower, for the node leases, which are half of the updates.
  * The member that is read is also compared with the other one that does not lead, which cancels drift in the machine's
  * speed. The deletions use a source of one member. Takes about 8 minutes. Linux.
+ *
+ * --start-seconds is the time between the two steady windows, for the follower's start, snapshot and first hash.
  *
  * Programs: etcd kubeload
  */
@@ -24,7 +26,7 @@ import { metricValue } from "../src/doctor/metrics.ts";
 import { Surveyor } from "../src/doctor/surveyor.ts";
 import type { FollowStatus } from "../src/proto/follow-methods.ts";
 import { repository } from "../test/support/repository.ts";
-import { cpuSeconds, forgetPeak, memoryMiB, quantile } from "./figures.ts";
+import { cpuSeconds, forgetPeak, memoryMiB, quantile, recordFigures } from "./figures.ts";
 import { etcdctl, fill, killAll, REAL_ETCD, type Server, sleep, start, work } from "./measured-server.ts";
 
 const { values: options } = parseArgs({
@@ -33,15 +35,18 @@ const { values: options } = parseArgs({
     rate: { type: "string", default: "200" },
     seconds: { type: "string", default: "30" },
     keys: { type: "string", default: "1000000" },
+    "start-seconds": { type: "string", default: "60" },
     only: { type: "string" },
     port: { type: "string", default: "24850" },
     node: { type: "string", default: process.execPath },
   },
 });
-const [pods, rate, seconds, keys, port] = (["pods", "rate", "seconds", "keys", "port"] as const).map((name) => {
+const [pods, rate, seconds, keys, port, startSeconds] = (
+  ["pods", "rate", "seconds", "keys", "port", "start-seconds"] as const
+).map((name) => {
   if (!/^[1-9]\d*$/.test(options[name])) throw new Error(`--${name} must be a positive integer`);
   return Number(options[name]);
-}) as [number, number, number, number, number];
+}) as [number, number, number, number, number, number];
 
 const PARTS = {
   load: measureLoad,
@@ -52,8 +57,6 @@ const PARTS = {
 if (options.only !== undefined && !Object.hasOwn(PARTS, options.only))
   throw new Error(`--only must be one of ${Object.keys(PARTS).join(", ")}`);
 
-/** Of the steady phase, for the follower's start, snapshot and first hash. */
-const START_SECONDS = 60;
 const WAIT_MS_MAX = 600_000;
 const OURS = [options.node, join(repository, "dist/cli/etcd.js")];
 const EVENTS = "/registry/events/";
@@ -102,7 +105,7 @@ function arrivals(client: EtcdClient): Map<number, number> {
 }
 
 async function measureLoad(): Promise<void> {
-  const steadySeconds = 2 * seconds + START_SECONDS;
+  const steadySeconds = 2 * seconds + startSeconds;
   const flags = [`-port=${port}`, `-pods=${pods}`, `-rate=${rate}`, `-seconds=${steadySeconds}`, REAL_ETCD];
   const load = spawn(join(dirname(REAL_ETCD), "kubeload"), flags, {
     stdio: ["ignore", "ignore", "inherit"],
@@ -165,23 +168,29 @@ async function measureLoad(): Promise<void> {
   load.kill("SIGSTOP");
   const catchUpSeconds = await catchUp(follower, await revisionOf(source));
   await sleep(1000);
-  const lags = ({ from, to }: typeof steady): string => {
+  const lags = (phase: string, { from, to }: typeof steady): string => {
     const revisions = [...atSource.keys()].filter((revision) => revision > from && revision <= to);
     assert.ok(revisions.length > 0 && revisions.every((revision) => atFollower.has(revision)), "events are missing");
     const sorted = revisions.map((each) => atFollower.get(each)! - atSource.get(each)!).sort((a, b) => a - b);
+    recordFigures("ours", {
+      [`${phase}: updates per s`]: (to - from) / seconds,
+      [`${phase}: lag p50 ms`]: quantile(sorted, 0.5),
+      [`${phase}: lag p99 ms`]: quantile(sorted, 0.99),
+    });
     return `${[0.5, 0.99, 1].map((share) => quantile(sorted, share).toFixed(0)).join(", ")} ms`;
   };
   const rateOf = ({ from, to }: typeof steady): string => ((to - from) / seconds).toFixed(0);
   const change = (at: number): number => steady.cpu[at]! / without.cpu[at]!;
   const cpuText = (at: number): string =>
     `${without.cpu[at]!.toFixed(0)} and ${steady.cpu[at]!.toFixed(0)} µs, ${percent(change(at))}`;
-  print(`lag at ${rateOf(steady)} updates/s: p50, p99, most`, lags(steady));
-  print(`lag flat out, at ${rateOf(flatOut)} updates/s: p50, p99, most`, lags(flatOut));
+  print(`lag at ${rateOf(steady)} updates/s: p50, p99, most`, lags("steady", steady));
+  print(`lag flat out, at ${rateOf(flatOut)} updates/s: p50, p99, most`, lags("flat out", flatOut));
   print("time to catch up after that", `${catchUpSeconds.toFixed(1)} s`);
   print("CPU per update of the member that is read, without and with the follower", cpuText(read));
   print("the same of the other member that does not lead", cpuText(other));
   print("the same of the leader", cpuText(leader));
   print("extra CPU of the member that is read, relative to that other member", percent(change(read) / change(other)));
+  recordFigures("ours", { "CPU of the member that is read / other": change(read) / change(other) });
   print("CPU per update of the follower", `${ownCpu.toFixed(0)} µs`);
   print("load average", loadavg()[0]!.toFixed(1));
   await Promise.all([source.close(), follower.client.close(), surveyor.close()]);

@@ -5,6 +5,7 @@
  *   node --import tsx bench/hoarding.ts [--ours dist/cli/etcd.js]... [--megabytes 1024] [--only REGEX] [--no-etcd]
  *
  * Each client asks for twice the container's memory. Needs dist/, the reference programs, root and control groups of version 1.
+ * The variants were written against etcd-ts, and some do not apply to etcd.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

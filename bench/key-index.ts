@@ -11,6 +11,7 @@ import { FROM_KEY } from "../src/core/mvcc/ordered-keys.ts";
 import { cpuMs } from "../test/support/cpu-time.ts";
 import { liveBytes } from "../test/support/garbage.ts";
 import { MemoryBackend } from "../test/support/memory-backend.ts";
+import { recordFigures } from "./figures.ts";
 import { scattered } from "./scattered.ts";
 
 const KEYS = Number(process.argv[2] ?? 1_000_000);
@@ -51,6 +52,7 @@ function measure(shape: string, keyOf: (i: number) => string): void {
     const startMs = cpuMs();
     step();
     const totals = [(cpuMs() - startMs) * 1e6, liveBytes() - bytesBefore, process.memoryUsage().heapUsed - heapBefore];
+    recordFigures("ours", { [`${shape}: bytes after ${name}`]: totals[1]! / KEYS });
     console.log(`| ${shape}, ${length} B | ${name} | ${totals.map((total) => Math.round(total / KEYS)).join(" | ")} |`);
   }
 }

@@ -13,7 +13,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { RangeRequest, RangeResponse } from "../src/proto/generated/rpc.ts";
-import { cpuSeconds, printBesideEtcd, quantile } from "./figures.ts";
+import { cpuSeconds, printBesideEtcd, quantile, recordFigures } from "./figures.ts";
 import { etcdAndBuilds, fill, killAll, type Server, sleep, start, stop, work } from "./measured-server.ts";
 import { scatteredPodKey } from "./scattered.ts";
 
@@ -106,6 +106,7 @@ async function compare(title: string, run: (server: Server, command: string[]) =
   const results: Figures[] = [];
   for (const { command } of subjects) {
     results.push(await run(await start(DATA, command, PORT), command));
+    recordFigures(results.length === 1 ? "etcd" : "ours", results.at(-1)!);
     await killAll();
     rmSync(join(work, DATA), { recursive: true });
   }

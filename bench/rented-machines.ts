@@ -12,7 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { EtcdClient, op } from "../src/client/index.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "../test/real/process-cluster.ts";
-import { quantile } from "./figures.ts";
+import { quantile, recordFigures } from "./figures.ts";
 import { RentedNetwork } from "./rented/rented-network.ts";
 
 const { values: options } = parseArgs({
@@ -102,6 +102,8 @@ for (const name of options.machines.split(",")) {
   const machine = MACHINES[name as keyof typeof MACHINES];
   const etcd = await measure("real", new RentedNetwork(machine));
   const ours = await measure("ours", new RentedNetwork(machine));
+  recordFigures("etcd", etcd);
+  recordFigures("ours", ours);
   console.log(`\n| ${machine.title} | etcd | etcd-ts |`);
   for (const [figure, value] of Object.entries(etcd))
     console.log(

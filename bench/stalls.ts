@@ -2,7 +2,7 @@
  * How long the event loop is held, and what a steady writer feels, while 1,000,000 keys are listed, compacted, hashed, snapshotted,
  * defragmented and deleted; ours beside real etcd in one run.
  *
- *   node --import tsx bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcdctl] [--etcd PATH]
+ *   node --import tsx bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcdctl] [--etcd PATH] [--only REGEX]
  *
  * With --scattered the keys are not written in their order, and all end alike. With --etcdctl the lists and the snapshot are fetched by the
  * official etcdctl, not by this process, whose garbage collector has four threads that compete with the server for the cores.
@@ -25,7 +25,7 @@ import {
   TxnRequest,
 } from "../src/proto/generated/rpc.ts";
 import { SEGMENT_BYTES } from "../src/storage/wal/wal-options.ts";
-import { memoryMiB, quantile } from "./figures.ts";
+import { memoryMiB, quantile, recordFigures } from "./figures.ts";
 import {
   etcdctl,
   fill,
@@ -49,6 +49,7 @@ const { values: options } = parseArgs({
     scattered: { type: "boolean", default: false },
     etcdctl: { type: "boolean", default: false },
     etcd: { type: "string", default: REAL_ETCD },
+    only: { type: "string", default: "." },
   },
 });
 const keys = Number(options.keys);
@@ -150,9 +151,10 @@ try {
   console.log(
     `${"phase".padEnd(40)} ${"server".padEnd(6)} ${"took s".padStart(8)} ${"writer p50".padStart(11)} ${"p99".padStart(9)} ${"max".padStart(9)}   loop p99.9 / max (ms): delay, held, computing`,
   );
-  for (const [name, phase] of phases) {
+  for (const [name, phase] of phases.filter(([name]) => new RegExp(options.only).test(name))) {
     for (const server of servers) {
       let took = 0;
+      let hasFailed = false;
       // The probe sorts its samples in the server. Those of a long pause take up to 0.1 s, for which the writer is not to wait.
       if (server.name === "ours") await loopDelays(server);
       const stolen = stolenFromNow();
@@ -161,10 +163,15 @@ try {
         const began = performance.now();
         await phase(server).catch((error: unknown) => {
           if (server.name === "ours") throw error;
+          hasFailed = true;
           // etcd gives up on the deletion after 7 s.
           console.log(`${name}, ${server.name}: ${String(error)}`);
         });
         took = performance.now() - began;
+      });
+      recordFigures(server.name === "ours" ? "ours" : "etcd", {
+        [`${name}: s`]: hasFailed ? Number.NaN : took / 1000,
+        [`${name}: longest put ms`]: quantile(latencies, 1),
       });
       const loop = server.name === "ours" ? await loopDelays(server) : undefined;
       const loopText =

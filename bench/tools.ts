@@ -15,6 +15,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { EtcdClient } from "../src/client/index.ts";
 import { type Member, missing, OUR_ETCD, reference, repository, startMember } from "../test/real/reference.ts";
+import { recordFigures } from "./figures.ts";
 
 const VALUE_BYTES = 64 * 1024;
 const WRITERS = 16;
@@ -137,6 +138,8 @@ try {
     ours: () => [...ours("etcdctl"), at, "get", key, "--keys-only"],
     theirs: () => [theirs.etcdctl, at, "get", key, "--keys-only"],
   });
+  recordFigures("etcd", { "get: ms": 1000 * get.theirs.seconds });
+  recordFigures("ours", { "get: ms": 1000 * get.ours.seconds });
   rows.push({ name: "etcdctl get of one key", result: get, passed: get.ours.seconds <= WALL_SECONDS_MAX });
   const file = (who: string): string => join(folder, `${who}.db`);
   const save = await compare({

@@ -1,8 +1,8 @@
 /**
  * The traffic of Kubernetes API servers on three members with mutual TLS, beside etcd. main.go describes the load.
  *
- *     npm run bench -- kubeload [--pods 30000] [--rate 200] [--seconds 20] [--rounds 3] [--members 3]
- *                               [--node PATH]... [--skip-cold] [--chart FILE.svg] [--baseline DIST]
+ *     npm run bench -- kubeload [--pods 30000] [--rate 200] [--seconds 20] [--rounds 3] [--members 3] [--gets 50]
+ *                               [--idle-seconds 10] [--node PATH]... [--skip-cold] [--chart FILE.svg] [--baseline DIST]
  *
  * etcd-ts runs on Node 26 and on the Node that runs this script, unless --node names others. The "just started" rows
  * come from separate clusters with 600 pods, over 8 s. The chart shows the first Node. Takes about 15 minutes. Linux.
@@ -11,29 +11,14 @@
  * Programs: etcd kubeload node-26
  */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { otherNodes, REFERENCE_FOLDER } from "../../test/real/programs.ts";
 import { repository } from "../../test/support/repository.ts";
-import { quantile } from "../figures.ts";
-import { ratioChart } from "./ratio-chart.ts";
-
-/** Figures in the chart, with their labels. */
-const CHARTED: Readonly<Record<string, string>> = {
-  "steady: CPU us per update": "CPU per update",
-  "steady: p50 ms": "latency, p50",
-  "steady: p99 ms": "latency, p99",
-  "steady: disk kB per update and member": "bytes written to disk",
-  "flat out: updates per s": "flat out: time per update",
-  "idle: millicores per member": "CPU when idle",
-  "compaction: CPU us per old revision": "CPU of a compaction",
-  "end: peak resident MiB per member": "peak resident memory",
-  "end: anonymous MiB per member": "anonymous memory",
-  "just started: CPU us per update": "just started: CPU per update",
-  "just started: p99 ms": "just started: latency, p99",
-};
+import { quantile, recordFigures } from "../figures.ts";
+import { compileAhead } from "./compile-ahead.ts";
+import { kubeloadBars, ratioChart } from "./ratio-chart.ts";
 
 type Figures = Record<string, number>;
 
@@ -49,6 +34,8 @@ const { values: options } = parseArgs({
     pods: { type: "string", default: "30000" },
     rate: { type: "string", default: "200" },
     seconds: { type: "string", default: "20" },
+    gets: { type: "string", default: "50" },
+    "idle-seconds": { type: "string", default: "10" },
     rounds: { type: "string", default: "3" },
     node: { type: "string", multiple: true, default: [...otherNodes().slice(-1), process.execPath] },
     "skip-cold": { type: "boolean", default: false },
@@ -61,7 +48,8 @@ const { values: options } = parseArgs({
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_")));
 
 function runLoad({ command }: Server, ...flags: string[]): Figures {
-  const args = [`-members=${options.members}`, `-rate=${options.rate}`, ...flags, ...command];
+  const shared = (["members", "rate", "gets", "idle-seconds"] as const).map((name) => `-${name}=${options[name]}`);
+  const args = [...shared, ...flags, ...command];
   const output = execFileSync(join(REFERENCE_FOLDER, "kubeload"), args, { encoding: "utf8", env });
   return JSON.parse(output) as Figures;
 }
@@ -75,16 +63,6 @@ function runRound(server: Server): Figures {
     "just started: CPU us per update": cold["steady: CPU us per update"]!,
     "just started: p99 ms": cold["steady: p99 ms"]!,
   };
-}
-
-/** The image and the executable come with code that their Node has compiled (ADR 0041). */
-function compileAhead(node: string): void {
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-"));
-  try {
-    execFileSync(node, ["--import", "tsx", "scripts/compile-ahead.ts", "cli/etcd", folder], { cwd: repository, env });
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
 }
 
 function medianOf({ rounds }: Server, figure: string): number {
@@ -102,7 +80,7 @@ if (options.baseline !== undefined)
   ours.push({ name: "baseline", command: [options.node[0]!, resolve(options.baseline, "cli/etcd.js")], rounds: [] });
 const ratioOf = (server: Server, figure: string): number => medianOf(server, figure) / medianOf(etcd, figure);
 
-for (const node of options.node) compileAhead(node);
+for (const node of options.node) compileAhead(node, "cli/etcd");
 
 const order = [etcd, ...ours];
 for (let round = 1; round <= Number(options.rounds); round++) {
@@ -110,6 +88,7 @@ for (let round = 1; round <= Number(options.rounds); round++) {
     console.error(`round ${round}: ${server.name}`);
     server.rounds.push(runRound(server));
     console.error(JSON.stringify(server.rounds.at(-1)));
+    recordFigures(server === etcd ? "etcd" : "ours", server.rounds.at(-1)!);
   }
   // Rotated, so that a drift in the machine's speed favours nobody.
   order.push(order.shift()!);
@@ -126,10 +105,7 @@ for (const figure of figures) {
 
 if (options.chart !== undefined) {
   const server = ours[0]!;
-  const costOf = (figure: string): number => ratioOf(server, figure) ** (figure.endsWith(" per s") ? -1 : 1);
-  const bars = Object.entries(CHARTED)
-    .filter(([figure]) => figures.includes(figure))
-    .map(([figure, label]) => ({ label, ratio: costOf(figure) }));
+  const bars = kubeloadBars(Object.fromEntries(figures.map((figure) => [figure, ratioOf(server, figure)])));
   const title = `etcd-ts on ${server.name} / etcd: ${options.pods} pods, ${options.rate} updates/s. Lower is better.`;
   writeFileSync(options.chart, ratioChart(title, bars));
 }

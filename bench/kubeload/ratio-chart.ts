@@ -5,11 +5,37 @@ export interface Bar {
   readonly ratio: number;
 }
 
+/** Figures in the chart, with their labels. */
+const CHARTED: Readonly<Record<string, string>> = {
+  "steady: CPU us per update": "CPU per update",
+  "steady: p50 ms": "latency, p50",
+  "steady: p99 ms": "latency, p99",
+  "steady: progress request p50 ms": "progress request, p50",
+  "steady: disk kB per update and member": "bytes written to disk",
+  "flat out: updates per s": "flat out: time per update",
+  "idle: millicores per member": "CPU when idle",
+  "compaction: CPU us per old revision": "CPU of a compaction",
+  "end: peak resident MiB per member": "peak resident memory",
+  "end: anonymous MiB per member": "anonymous memory",
+  "just started: CPU us per update": "just started: CPU per update",
+  "just started: p99 ms": "just started: latency, p99",
+};
+
 const WIDTH = 720;
 const LEFT = 210;
 const RIGHT = 56;
 const TOP = 60;
 const ROW = 26;
+
+/** The bars for those of kubeload's figures that have a ratio to etcd's. A rate becomes a cost. */
+export function kubeloadBars(ratios: Readonly<Record<string, number>>): Bar[] {
+  return Object.entries(CHARTED)
+    .map(([figure, label]) => ({
+      label,
+      ratio: (ratios[figure] ?? Number.NaN) ** (figure.endsWith(" per s") ? -1 : 1),
+    }))
+    .filter(({ ratio }) => Number.isFinite(ratio));
+}
 
 export function ratioChart(title: string, bars: readonly Bar[]): string {
   const unit = Math.floor((WIDTH - LEFT - RIGHT) / Math.max(1, ...bars.map(({ ratio }) => ratio)));

@@ -1,0 +1,67 @@
+/** Runs one section's benchmark in a process group and a temporary folder of its own, and leaves neither behind. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { repository } from "../../test/support/repository.ts";
+import { missingFigures, type Sample } from "./render.ts";
+import type { Section } from "./sections.ts";
+
+export interface SectionOptions {
+  /** Runs the benchmark, and through it the servers. */
+  readonly node: string;
+  readonly logFile: string;
+  readonly limitSeconds: number;
+  readonly signal: AbortSignal;
+}
+
+/** A failure is worded to follow the section's name. */
+export async function runSection(
+  { name, file, args, ignoresExitCode }: Section,
+  { node, logFile, limitSeconds, signal }: SectionOptions,
+): Promise<{ samples: Sample[] } | { failure: string }> {
+  const folder = mkdtempSync(join(tmpdir(), "report-"));
+  const samplesFile = join(folder, "samples.jsonl");
+  writeFileSync(samplesFile, "");
+  const log = openSync(logFile, "w");
+  const path = `${dirname(node)}${delimiter}${process.env["PATH"]}`;
+  const child = spawn(node, ["--import", "tsx", join("bench", file), ...args], {
+    cwd: repository,
+    env: { ...process.env, PATH: path, TMPDIR: folder, BENCH_FIGURES: samplesFile },
+    stdio: ["ignore", log, log],
+    detached: true,
+  });
+  closeSync(log);
+  let isLate = false;
+  const killGroup = (): void => {
+    try {
+      if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+    }
+  };
+  const timer = setTimeout(() => {
+    isLate = true;
+    killGroup();
+  }, 1000 * limitSeconds);
+  signal.addEventListener("abort", killGroup);
+  try {
+    const [code, endedBy] = (await once(child, "exit")) as [number | null, string | null];
+    if (signal.aborted) return { failure: "was interrupted" };
+    if (isLate) return { failure: `did not finish in ${Math.round(limitSeconds)} s` };
+    if (code !== 0 && !(code === 1 && ignoresExitCode)) return { failure: `exited with ${endedBy ?? `code ${code}`}` };
+    const lines = readFileSync(samplesFile, "utf8").split("\n").slice(0, -1);
+    const samples = lines.map((line) => JSON.parse(line) as Sample);
+    const [missing] = missingFigures(name, samples);
+    return missing === undefined ? { samples } : { failure: `did not report "${missing}"` };
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener("abort", killGroup);
+    killGroup();
+    // Killed servers must release their ports and files before the next section starts.
+    await sleep(500);
+    rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
+  }
+}
