@@ -103,7 +103,11 @@ export const LONG = [
 export const CLUSTER = ["test/cluster/chart", "test/cluster/kubeadm", "test/cluster/node/"];
 
 /** Slow tests with real programs. `npm run test:file` or a command of their own runs them; CI does not. */
-export const DRILLS = ["test/applications/patroni.test.ts", "test/real/kubernetes/quota-drill.test.ts"];
+export const DRILLS = [
+  "test/applications/patroni.test.ts",
+  "test/real/kubernetes/quota-drill.test.ts",
+  "test/upgrade/upgrade.test.ts",
+];
 
 /** The tests of a built release. Only `npm run test:release` runs them. */
 const RELEASE = "test/release/";

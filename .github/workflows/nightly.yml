@@ -21,6 +21,8 @@ jobs:
             command: npm run test:etcd
           - name: applications
             command: npm run test:applications
+          - name: upgrades and rollbacks
+            command: npm run test:upgrade
           - name: release and arm64
             command: npm run release -- --all && npm run test:release
     runs-on: ubuntu-24.04

@@ -25,6 +25,7 @@ jobs:
       - name: The tagged commit has the tag's version
         run: git diff --exit-code
       - run: npm run test:release
+      - run: npm run test:upgrade
       - uses: actions/upload-artifact@v4
         with:
           name: etcd-ts-${{ github.ref_name }}
