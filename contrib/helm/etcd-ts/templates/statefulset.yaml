@@ -52,7 +52,7 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
-            # A variable, because an older image would refuse the flag.
+            # A variable, because an image of 0.2.0 would refuse the flag.
             - name: ETCD_JOIN_INCARNATION
               valueFrom:
                 fieldRef: { fieldPath: metadata.uid }
