@@ -19,6 +19,8 @@ jobs:
             command: npm run setup && npm run sim -- --hours 24 --seed "${GITHUB_RUN_NUMBER}00000"
           - name: etcd and Kubernetes storage
             command: npm run test:etcd
+          - name: Kubernetes conformance
+            command: npm run test:conformance
           - name: applications
             command: npm run test:applications
           - name: upgrades and rollbacks

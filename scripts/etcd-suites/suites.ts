@@ -1,7 +1,7 @@
 /** The test suites of etcd and Kubernetes that `npm run test:etcd` runs, and how their programs are compiled. */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import {
@@ -21,6 +21,8 @@ export interface Suite {
   readonly programs: readonly string[];
   /** A file of this repository that takes the place of one in a Go module. */
   readonly substitute?: { readonly module: string; readonly path: string; readonly by: string };
+  /** A folder of this repository that is copied into the module, where it is the package "./NAME". */
+  readonly ownPackage?: string;
   /** Tests that cannot run against a program that is not written in Go, with the reason. */
   readonly leftOut?: Readonly<Record<string, string>>;
   /** Tests that depend on global state, with an earlier test that sets it in the same process. */
@@ -55,6 +57,9 @@ export const SUITES: Readonly<Record<string, Suite>> = {
 /** The path of a package's test program. Compiles it unless its pins, flags and sources are unchanged. */
 export function testProgram(suite: Suite, goPackage: string): string {
   const files = [join(suite.module, "go.mod"), ...(suite.substitute === undefined ? [] : [suite.substitute.by])];
+  const { ownPackage } = suite;
+  if (ownPackage !== undefined)
+    files.push(...readdirSync(join(repository, ownPackage)).map((name) => join(ownPackage, name)));
   const inputs = [...files.map((file) => readFileSync(join(repository, file), "utf8")), ...suite.buildFlags];
   const digest = createHash("sha256").update(inputs.join("\n")).digest("hex").slice(0, 12);
   const path = join(REFERENCE_FOLDER, "suites", `${basename(goPackage)}-${digest}.test`);
@@ -76,6 +81,8 @@ function compile(suite: Suite, goPackage: string, { folder, output }: { folder: 
   const env = goEnvironment(suite.module);
   const go = (...args: string[]): void => void execFileSync("go", args, { cwd: folder, env, stdio: "inherit" });
   for (const name of ["go.mod", "go.sum"]) cpSync(join(repository, suite.module, name), join(folder, name));
+  if (suite.ownPackage !== undefined)
+    cpSync(join(repository, suite.ownPackage), join(folder, basename(suite.ownPackage)), { recursive: true });
   if (suite.substitute !== undefined) {
     // Go's -overlay does not apply to its module cache.
     const { module, path, by } = suite.substitute;

@@ -45,6 +45,8 @@ export interface ControlPlaneOptions {
   readonly port?: number;
   /** Further flags of the API server. */
   readonly args?: readonly string[];
+  /** Further flags of the controller manager. */
+  readonly controllerArgs?: readonly string[];
   /** The controller manager exits when it cannot write for a while. */
   readonly withoutControllers?: boolean;
   /** Without a lease to renew, the controller manager outlives a long outage. */
@@ -93,9 +95,14 @@ export class ControlPlane {
       "--authorization-mode=RBAC",
       ...(options.args ?? []),
     ]);
-    await plane.until("the API server is ready", ["get", "--raw", "/readyz"], (text) => text === "ok");
+    try {
+      await plane.until("the API server is ready", ["get", "--raw", "/readyz"], (text) => text === "ok");
+    } catch (error) {
+      await plane.close();
+      throw error;
+    }
     if (options.withoutControllers === true) return plane;
-    const config = join(folder, "controllers.yaml");
+    const config = plane.kubeconfig;
     writeFileSync(
       config,
       JSON.stringify({
@@ -117,8 +124,14 @@ export class ControlPlane {
       `--secure-port=${await freePort()}`,
       "--bind-address=127.0.0.1",
       `--cert-dir=${join(folder, "controllers")}`,
+      ...(options.controllerArgs ?? []),
     ]);
     return plane;
+  }
+
+  /** The path of an administrator's kubeconfig. It exists only if the controllers run. */
+  get kubeconfig(): string {
+    return join(this.#folder, "controllers.yaml");
   }
 
   #start(program: string, args: readonly string[]): void {

@@ -1,0 +1,89 @@
+/** Reads the conformance specs and their results from Ginkgo's JSON reports, and knows which ones need a pod. */
+
+export interface Spec {
+  readonly name: string;
+  /** It must run alone. */
+  readonly isSerial: boolean;
+}
+
+export interface Verdict {
+  readonly status: "passed" | "failed" | "not run";
+  readonly note?: string;
+}
+
+export interface SpecResult extends Verdict {
+  readonly name: string;
+}
+
+/** The fields that we read of Ginkgo's `types.SpecReport`. */
+export interface SpecReport {
+  readonly ContainerHierarchyTexts: readonly string[] | null;
+  readonly LeafNodeType: string;
+  readonly LeafNodeText: string;
+  readonly State: string;
+  readonly IsSerial?: boolean;
+  readonly Failure?: { readonly Message: string };
+}
+
+/** Likewise of `types.Report`. */
+export interface Report {
+  readonly SuiteSucceeded: boolean;
+  readonly SpecReports: readonly SpecReport[];
+}
+
+const SIG = "[sig-api-machinery] ";
+
+/** The start of a spec's name, and why it needs a pod that runs. The control plane has no kubelet and no images. */
+const NEEDS_POD: Readonly<Record<string, string>> = {
+  "AdmissionWebhook ": "its set-up waits for a webhook's pod",
+  "CustomResourceConversionWebhook ": "its set-up waits for a conversion webhook's pod",
+  "CustomResourceFieldSelectors ": "its set-up waits for a conversion webhook's pod",
+  "Aggregator ": "it waits for the pod of a sample API server",
+  "WebSocket streaming ": "it connects to a container",
+  "Namespaces [Serial] should ensure that all pods are removed": "it waits until a pod runs",
+  "OrderedNamespaceDeletion ": "it waits until a pod runs",
+};
+
+export function reasonNotToRun(name: string): string | undefined {
+  return Object.entries(NEEDS_POD).find(([start]) => name.startsWith(SIG + start))?.[1];
+}
+
+function nameOf({ ContainerHierarchyTexts, LeafNodeText }: SpecReport): string {
+  return [...(ContainerHierarchyTexts ?? []), LeafNodeText].filter((text) => text !== "").join(" ");
+}
+
+/** From the report of a dry run. The program also holds other specs, of this SIG and of those that it imports. */
+export function conformanceSpecs({ SpecReports }: Report): Spec[] {
+  return SpecReports.map((spec) => ({ name: nameOf(spec), isSerial: spec.IsSerial === true }))
+    .filter(({ name }) => name.startsWith(SIG) && name.includes("[Conformance]"))
+    .map(({ name, isSerial }) => ({ name, isSerial: isSerial || name.includes("[Serial]") }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Ginkgo exits with 0 when a spec skips itself or the focus matches nothing, so only the report counts. */
+export function judge(name: string, report: Report | undefined): Verdict {
+  if (report === undefined) return { status: "failed", note: "no report" };
+  const spec = report.SpecReports.find((each) => each.LeafNodeType === "It" && nameOf(each) === name);
+  if (spec === undefined) return { status: "failed", note: "absent from the report" };
+  if (spec.State !== "passed") {
+    const message = spec.Failure?.Message.split("\n")[0];
+    return { status: "failed", note: message ? `${spec.State}: ${message}` : spec.State };
+  }
+  return report.SuiteSucceeded ? { status: "passed" } : { status: "failed", note: "it passed, but its suite failed" };
+}
+
+export function resultLine({ name, status, note }: SpecResult): string {
+  return `${status}: ${name.replace(SIG, "")}${note === undefined ? "" : ` (${note})`}`;
+}
+
+export function isSuccess(results: readonly SpecResult[]): boolean {
+  return results.some(({ status }) => status === "passed") && results.every(({ status }) => status !== "failed");
+}
+
+/** Names each spec that did not pass, and counts all. */
+export function summary(results: readonly SpecResult[]): string {
+  const having = (status: Verdict["status"]): SpecResult[] => results.filter((result) => result.status === status);
+  const counts = (["passed", "failed", "not run"] as const).map((status) => `${having(status).length} ${status}`);
+  const lines = [...having("not run"), ...having("failed")].map(resultLine);
+  return [...lines, "", `${results.length} specs: ${counts.join(", ")}`].join("\n");
+}
