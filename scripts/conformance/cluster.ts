@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { ControlPlane } from "../../test/real/kubernetes/control-plane.ts";
 import { type Kind, ProcessCluster } from "../../test/real/process-cluster.ts";
 
-/** No kubelet stands behind it. Three specs of the garbage collector size their sets of pending pods by it. */
+type Body = (kubeconfig: string) => Promise<void>;
+
+/** It has no kubelet. Three specs of the garbage collector size their sets of pending pods by it. */
 const NODE = {
   apiVersion: "v1",
   kind: "Node",
@@ -30,8 +32,6 @@ async function withControlPlane(options: { folder: string; etcdServers: string[]
     await plane.close();
   }
 }
-
-type Body = (kubeconfig: string) => Promise<void>;
 
 /** Runs `body` and leaves the logs in `folder`. Throws if a member exited meanwhile, or if their data differs. */
 export async function withCluster({ kind, folder }: { kind: Kind; folder: string }, body: Body): Promise<void> {

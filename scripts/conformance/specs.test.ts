@@ -41,7 +41,7 @@ test("a spec passes only if the report says that it passed", () => {
 
 test("of the specs about namespaces, only the one that waits for a pod is not run", () => {
   const name = (kind: string): string =>
-    `[sig-api-machinery] Namespaces [Serial] should ensure that all ${kind} are removed`;
+    `[sig-api-machinery] Namespaces should ensure that all ${kind} are removed when a namespace is deleted [Conformance] [Serial]`;
   assert.equal(reasonNotToRun(name("pods")), "it waits until a pod runs");
   assert.equal(reasonNotToRun(name("services")), undefined);
 });

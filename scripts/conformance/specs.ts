@@ -21,7 +21,6 @@ export interface SpecReport {
   readonly LeafNodeType: string;
   readonly LeafNodeText: string;
   readonly State: string;
-  readonly IsSerial?: boolean;
   readonly Failure?: { readonly Message: string };
 }
 
@@ -40,7 +39,7 @@ const NEEDS_POD: Readonly<Record<string, string>> = {
   "CustomResourceFieldSelectors ": "its set-up waits for a conversion webhook's pod",
   "Aggregator ": "it waits for the pod of a sample API server",
   "WebSocket streaming ": "it connects to a container",
-  "Namespaces [Serial] should ensure that all pods are removed": "it waits until a pod runs",
+  "Namespaces should ensure that all pods are removed": "it waits until a pod runs",
   "OrderedNamespaceDeletion ": "it waits until a pod runs",
 };
 
@@ -54,10 +53,10 @@ function nameOf({ ContainerHierarchyTexts, LeafNodeText }: SpecReport): string {
 
 /** From the report of a dry run. The program also holds other specs, of this SIG and of those that it imports. */
 export function conformanceSpecs({ SpecReports }: Report): Spec[] {
-  return SpecReports.map((spec) => ({ name: nameOf(spec), isSerial: spec.IsSerial === true }))
-    .filter(({ name }) => name.startsWith(SIG) && name.includes("[Conformance]"))
-    .map(({ name, isSerial }) => ({ name, isSerial: isSerial || name.includes("[Serial]") }))
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  return SpecReports.map(nameOf)
+    .filter((name) => name.startsWith(SIG) && name.includes("[Conformance]"))
+    .sort((a, b) => (a < b ? -1 : 1))
+    .map((name) => ({ name, isSerial: name.includes("[Serial]") }));
 }
 
 /** Ginkgo exits with 0 when a spec skips itself or the focus matches nothing, so only the report counts. */
