@@ -19,8 +19,11 @@ import (
 	storagetesting "k8s.io/apiserver/pkg/storage/testing"
 )
 
-// NewTestConfig returns settings for a member on free ports with a folder of its own.
-func NewTestConfig(t testing.TB) *embed.Config {
+// T is the name under which other packages of k8s.io/apiserver pass their test.
+type T = testing.TB
+
+// freshConfig returns settings for a member on free ports with a folder of its own.
+func freshConfig(t testing.TB) *embed.Config {
 	cfg := embed.NewConfig()
 	cfg.Dir = t.TempDir()
 	for _, urls := range []*[]url.URL{&cfg.ListenClientUrls, &cfg.ListenPeerUrls} {
@@ -35,9 +38,10 @@ func NewTestConfig(t testing.TB) *embed.Config {
 }
 
 // RunEtcd starts a member, stops it after the test, and returns a client that records its calls.
-func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
-	if cfg == nil {
-		cfg = NewTestConfig(t)
+func RunEtcd(t testing.TB, changes ...func(*embed.Config)) *kubernetes.Client {
+	cfg := freshConfig(t)
+	for _, change := range changes {
+		change(cfg)
 	}
 	client, peer := cfg.ListenClientUrls[0].String(), cfg.ListenPeerUrls[0].String()
 	server := exec.Command(os.Getenv("SERVER_PROGRAM"),
@@ -45,6 +49,7 @@ func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 		"--listen-client-urls", client, "--advertise-client-urls", client,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer,
 		"--watch-progress-notify-interval", cfg.WatchProgressNotifyInterval.String(),
+		"--quota-backend-bytes", fmt.Sprint(cfg.QuotaBackendBytes),
 		"--cert-file", cfg.ClientTLSInfo.CertFile, "--key-file", cfg.ClientTLSInfo.KeyFile,
 		"--trusted-ca-file", cfg.ClientTLSInfo.TrustedCAFile, fmt.Sprintf("--client-cert-auth=%t", cfg.ClientTLSInfo.ClientCertAuth))
 	server.Stderr = os.Stderr
