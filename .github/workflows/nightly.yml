@@ -21,6 +21,8 @@ jobs:
             command: npm run test:etcd
           - name: Kubernetes conformance
             command: npm run test:conformance
+          - name: CI with its slow variants
+            command: ETCD_TS_NIGHTLY=1 .ci/run
           - name: applications
             command: npm run test:applications
           - name: upgrades and rollbacks

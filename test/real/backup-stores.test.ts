@@ -15,6 +15,7 @@ import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { scratchFolder } from "../backup/sample-archive.ts";
 import { ACCESS_KEY, SECRET_KEY } from "../backup/test-credentials.ts";
+import { nightly } from "../support/variants.ts";
 import { archived, backup } from "./archived.ts";
 import { startAzurite } from "./azurite.ts";
 import { startMinio } from "./minio.ts";
@@ -60,7 +61,7 @@ async function shipUntilMerged(url: string, flags: readonly string[]) {
 
 for (const [name, program, start] of [
   ["MinIO", "minio", startMinio],
-  ["SeaweedFS", "weed", startSeaweedFs],
+  ...nightly(["SeaweedFS", "weed", startSeaweedFs]),
   ["rclone", "rclone", startRclone],
   ["Azurite", "azurite-blob", startAzurite],
 ] as const) {

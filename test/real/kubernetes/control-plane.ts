@@ -7,14 +7,14 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../../support/free-port.ts";
+import { nightly } from "../../support/variants.ts";
 import { absent, missing, type RunResult, reference, run } from "../reference.ts";
 
 const TOKEN = "admin-token";
 const READY_MS = 120_000;
 
 /** 1.34 is in the PATH. 1.38 is one program that acts as the component it is started as. Both use kubectl 1.34. */
-export const KUBERNETES_VERSIONS = ["1.34", "1.38"] as const;
-export type KubernetesVersion = (typeof KUBERNETES_VERSIONS)[number];
+export type KubernetesVersion = "1.34" | "1.38";
 
 /** Value for a test's `skip` option: false when a control plane of that version can start, else the reason. */
 export function missingKubernetes(version: KubernetesVersion): false | string {
@@ -22,13 +22,13 @@ export function missingKubernetes(version: KubernetesVersion): false | string {
   return missing("kubernetes-1.38") || absent("kubectl");
 }
 
-/** Declares a test once for each version. */
+/** Declares a test for the newest version, and in the nightly run for 1.34 too. */
 export function testEachKubernetes(
   name: string,
   options: { readonly skip?: false | string; readonly timeout: number },
   body: (version: KubernetesVersion, t: TestContext) => Promise<void>,
 ): void {
-  for (const version of KUBERNETES_VERSIONS) {
+  for (const version of [...nightly("1.34"), "1.38"] as const) {
     const skip = missingKubernetes(version) || (options.skip ?? false);
     test(`${name} (Kubernetes ${version})`, { ...options, skip }, (t) => body(version, t));
   }
