@@ -168,4 +168,7 @@ test("--force-new-cluster goes on behind a change of the members that only the d
 test("--force-new-cluster refuses a log that ends before the database: nobody is left to send the rest", async () => {
   const { cluster, node } = await aheadOfItsLog(() => () => undefined);
   await assert.rejects(startForced(cluster, node), /the log ends here/);
+  assert.ok(
+    cluster.log.lines.some(({ message }) => message === "adjusted commit index is ahead of the last WAL entry"),
+  );
 });

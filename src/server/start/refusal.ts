@@ -77,6 +77,13 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
     const text = `${name} has been permanently removed from the cluster; its data directory (${dirs.root}) must be removed`;
     return memory.isRemoved === true ? memory.failure! : new RecordedRemovalError(text);
   }
+  const { database, log } = survey;
+  // etcd's line for this refusal, which people search for.
+  if (forceNewCluster && log.state === "intact" && database.index > log.lastIndex)
+    environment.logger.error("adjusted commit index is ahead of the last WAL entry", {
+      "adjusted-commit-index": database.index,
+      "last-wal-entry-index": log.lastIndex,
+    });
   const { part, text } = found.problem!;
   const place = { part, path: part === "wal" ? dirs.wal : dirs.db, offset: -1, reason: text };
   return new BootstrapError(text, { cause: new DamageError(text, place) });
