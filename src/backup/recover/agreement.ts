@@ -8,6 +8,7 @@
  */
 import { createHash } from "node:crypto";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { KeyValueReader } from "../../core/mvcc/key-value.ts";
@@ -20,6 +21,7 @@ import type { LogRun } from "../salvage/log-runs.ts";
 import type { ToolEnvironment } from "../tool-environment.ts";
 
 const RESTARTED = "as when a cluster was started again without its data";
+const FORGOTTEN = "as when a member has voted after losing entries";
 
 type Environment = Pick<ToolEnvironment, "fileSystem" | "clock">;
 
@@ -30,6 +32,8 @@ export interface Witness {
   /** Undefined if the database is incomplete. */
   readonly databasePath: string | undefined;
   readonly runs: readonly LogRun[];
+  /** The last entry in its database. A leader may since have replaced that entry in its log. */
+  readonly applied?: ConsistentIndex | undefined;
 }
 
 export interface Agreement {
@@ -64,7 +68,8 @@ export async function compareSources(environment: Environment, witnesses: readon
   const comparisons: Comparison[] = [];
   for (const [at, a] of witnesses.entries())
     for (const b of witnesses.slice(at + 1)) {
-      const logs = compareLogs(a.runs, b.runs);
+      const common = compareLogs(a.runs, b.runs);
+      const logs = typeof common === "string" ? common : (replacedEntry(a, b) ?? replacedEntry(b, a) ?? common);
       const keys = typeof logs === "string" ? false : await hashes.compare(a.databasePath, b.databasePath);
       const reason = [logs, keys].find((result) => typeof result === "string");
       const conflict = reason === undefined ? undefined : `${a.name} and ${b.name} have ${reason}`;
@@ -111,6 +116,28 @@ function decide(witnesses: readonly Witness[], comparisons: readonly Comparison[
       ),
     ],
   };
+}
+
+/**
+ * A later term proves a log to be newer only while every voter keeps its entries. Once one has lost some, a leader can be
+ * elected without a committed entry, and its log would win although it lacks an acknowledged write.
+ */
+function replacedEntry(holder: Witness, other: Witness): string | undefined {
+  const committed = [...holder.runs.flatMap(committedEnds), ...(holder.applied?.term ? [holder.applied] : [])];
+  // A log that loses may be a deposed leader's, whose successor has committed entries of an earlier term.
+  const wouldWin = lastTerm(other) > lastTerm(holder);
+  for (const { index, term } of committed)
+    for (const { after, entries, commitIndex } of other.runs) {
+      // The entry at that index, or the last one of a log that ends before it.
+      const entry = entries[Math.min(index - after, entries.length) - 1];
+      if (entry !== undefined && entry.term > term && (wouldWin || entry.index <= commitIndex))
+        return `different histories: ${holder.name} has committed entry ${index}, which a later leader lacked, ${FORGOTTEN}`;
+    }
+  return undefined;
+}
+
+function lastTerm({ runs, applied }: Witness): number {
+  return Math.max(runs.at(-1)?.entries.at(-1)?.term ?? 0, applied?.term ?? 0);
 }
 
 /** How they differ; or else whether they have an entry in common. */

@@ -21,6 +21,7 @@ export async function planFromSources(
     voter: each.identity?.memberId ?? each,
     databasePath: each.loss === undefined ? each.databasePath : undefined,
     runs: each.log?.runs ?? [],
+    applied: each.loss === undefined ? (each.storedApplied ?? each.applied) : undefined,
   }));
   if (archive?.state !== undefined)
     witnesses.push({ name: ARCHIVE_NAME, voter: archive, databasePath: archive.state.databasePath, runs: [] });

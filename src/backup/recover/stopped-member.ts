@@ -53,6 +53,8 @@ export interface MemberFiles {
   /** The members for which the database records a CORRUPT alarm. */
   readonly corruptIds: readonly bigint[];
   readonly applied: ConsistentIndex;
+  /** As the database records it. `applied` has the term of the log at that index, if that is higher. */
+  readonly storedApplied?: ConsistentIndex;
   readonly commitIndex: number;
   /** The last of `entries`, or `applied` if there are none. */
   readonly last: ConsistentIndex;
@@ -148,7 +150,7 @@ async function readFiles(
     });
     // Otherwise the log only seemed to end: zeros in its middle look like a torn write.
     if (Math.max(runs.commitIndex, markedIndex) <= files.last.index)
-      return { ...files, identity: log.owner, log: runs, logProblem: doubt };
+      return { ...files, storedApplied: database.applied, identity: log.owner, log: runs, logProblem: doubt };
   }
   const runs = await LogRuns.read(fileSystem, dirs.wal);
   const logEnd = readLog === undefined ? runs.lastIndex : log.lastIndex;

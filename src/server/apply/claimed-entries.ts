@@ -39,7 +39,8 @@ export class ClaimedEntries {
     if (fitsTerm && !isOwn) return undefined;
     return (
       `database file (${databasePath} index ${index}, term ${term}) has another history than the cluster, whose entry ${entry.index} of term ${entry.term} ` +
-      "it cannot hold: replace this member, or restore all members from one file with etcdutl snapshot restore"
+      "it cannot hold. Keep a copy of its data directory, which may have writes that the others have lost. " +
+      "Then replace this member, or restore all members from one file with etcdutl snapshot restore"
     );
   }
 }
