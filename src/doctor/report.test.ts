@@ -113,6 +113,17 @@ test("the age of the backup is that of the member that shipped last", () => {
   assert.equal(report(member("1")).checks.at(-1)!.status, "incomplete");
 });
 
+test("a first backup that has failed is a finding at once, also after a restart", () => {
+  const started = (failures: number): MemberSurvey =>
+    member(
+      "1",
+      `etcd_ts_backup_restorable_timestamp_seconds 0\netcd_ts_backup_failures_total ${failures}\n` +
+        `process_start_time_seconds ${NOW_MS / 1000 - 5}\n`,
+    );
+  assert.deepEqual(codes(started(0)), []);
+  assert.deepEqual(codes(started(1)), ["backup-stale"]);
+});
+
 test("a mostly empty file is defragmented without discarding history", () => {
   assert.deepEqual(codes(member("1", "", { sizeBytes: 5e7, sizeInUseBytes: 1e6 })), []);
   assert.deepEqual(codes(member("1", "", { sizeBytes: 5e8, sizeInUseBytes: 1e6 })), ["fragmented"]);

@@ -96,7 +96,9 @@ function* checkBackupMetrics(survey: Survey): Results {
   if (plausible.length === 0) return;
   const newestMs = Math.max(...plausible);
   const ageMs = survey.atMs - (newestMs || Math.min(...timesMs("process_start_time_seconds")));
-  if (ageMs > BACKUP_AGE_MS_MAX) yield staleOrWaiting(survey, newestMs, "BACKUP_URL");
+  const hasFailed = shippers.some((metrics) => (metricValue(metrics, "etcd_ts_backup_failures_total") ?? 0) > 0);
+  if (newestMs === 0 && hasFailed) yield staleBackup(survey, newestMs, "BACKUP_URL");
+  else if (ageMs > BACKUP_AGE_MS_MAX) yield staleOrWaiting(survey, newestMs, "BACKUP_URL");
   else if (newestMs === 0) yield { skipped: "the first backup is not complete yet" };
 }
 
