@@ -41,11 +41,13 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   e2e: { ...ETCD, packages: ["go.etcd.io/etcd/tests/v3/e2e"], programs: ["etcd", "etcd-3.6"] },
   storage: {
     module: "tools/kubernetes",
-    packages: ["etcd3", "storagebackend/factory", "cacher"].map((name) => `k8s.io/apiserver/pkg/storage/${name}`),
+    packages: ["etcd3", "storagebackend/factory", "cacher", "cacher/delegator"].map(
+      (name) => `k8s.io/apiserver/pkg/storage/${name}`,
+    ),
     buildFlags: KUBERNETES_BUILD_FLAGS,
     programs: [],
     // It has no server, and expects that an earlier test found one that supports watch progress.
-    prerequisites: { TestWatchListIsSynchronisedWhenNoEventsFromStoreReceived: "TestCreate" },
+    prerequisites: { TestWatchListIsSynchronisedWhenNoEventsFromStoreReceived: "TestCacherDontAcceptRequestsStopped" },
     substitute: {
       module: "k8s.io/apiserver",
       path: "pkg/storage/etcd3/testserver/test_server.go",
