@@ -31,7 +31,7 @@ export const QUESTIONS = {
   archived: [false, true],
   /** Do the other initial members have no cluster, this one, this one with this member already run, or another one? */
   founders: ["none", "running", "known", "rival"],
-  /** Does a quorum of the other voters run, and list this member at its peer URLs? */
+  /** Does a quorum of the other voters run, and list this member at its peer URLs? After a restore: of those that dial it. */
   quorum: [false, true],
   /** Does a quorum without this member hold a place for it? */
   place: ["held", "none", "silent"],
@@ -129,6 +129,7 @@ export const ROWS: readonly Row[] = [
   // The WAL is usable, and the member keeps its ID.
   [{ origin: "earlier" }, "refuse", "its database is from before an earlier start: somebody may have copied it there"],
   [{ origin: "restored", standing: "member", siblings: "known" }, "refuse", "it was restored alone, and its peers have other data"],
+  [{ origin: "restored", standing: "alone", quorum: true }, "refuse", "it was restored as a cluster of one, and its old peers have a quorum"],
   [{ origin: "restored", standing: "member", log: "whole", database: "intact", siblings: "other" }, "adopt", "the others have restored the same state under another cluster ID"],
   [{ database: ["damaged", "missing"], repairs: "on", copy: true }, "repair", "there is an intact copy"],
   [{ database: ["damaged", "unfinished"], repairs: "off" }, "refuse", "--auto-maintenance is off"],

@@ -1,10 +1,7 @@
 /** Answers the questions of `core/start/start-table.ts` for one survey, and keeps the details that an action needs. */
 import { parseOrigin } from "../../backup/lineage/origin.ts";
 import type { Survey } from "../../backup/survey/survey.ts";
-import { urlTexts } from "../../base/go/go-url.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
-import type { Member } from "../../core/membership/member.ts";
-import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { placeHolder } from "../../core/membership/rejoin-safety.ts";
 import { foundersOf } from "../../core/membership/rival-cluster.ts";
 import type { Assessment, Observed } from "../../core/start/findings.ts";
@@ -20,16 +17,10 @@ import type { FormerIdentity } from "../join/set-aside.ts";
 import { firstStartTimeoutMs } from "../member-config.ts";
 import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import { findReplacement, type Replacement } from "../repair/database-repair.ts";
-import {
-  memberLists,
-  PEER_PATIENCE_MS,
-  PEER_RETRY_MS,
-  probeAll,
-  probeMembers,
-  whileListening,
-} from "../repair/peer-search.ts";
+import { memberLists, PEER_PATIENCE_MS, PEER_RETRY_MS, probeAll, whileListening } from "../repair/peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "../repair/repair-environment.ts";
 import { awaitRestoredPeers } from "./restored-start.ts";
+import { isDialedByQuorum, runsWithout } from "./running-quorum.ts";
 
 /** Members dial a missing peer every 100 ms, so those that the files do not name show themselves within this time. */
 const ALONE_PATIENCE_MS = 2000;
@@ -139,21 +130,13 @@ export class Inquiry {
     return foundersOf({ clusterId: planned.clusterId, own, token: config.initialClusterToken }, responses);
   }
 
-  /** A copy of the data at another address is no danger to the cluster that it was taken from. */
   async #hasQuorum(): Promise<boolean> {
-    const { environment } = this.round;
-    const { clusterId, memberId, members } = this.identity;
-    const own = urlTexts(environment.config.advertisePeerUrls);
-    const isOwn = ({ id, peerURLs }: Member): boolean => id === memberId && peerURLs.some((url) => own.includes(url));
-    const voters = members.filter(({ isLearner }) => !isLearner);
-    const states = await probeMembers(
-      environment,
-      voters.filter(({ id }) => id !== memberId),
-    );
-    const dialing = [...states.values()].filter(
-      (state) => state.kind === "member" && state.clusterId === clusterId && state.members.some(isOwn),
-    );
-    return dialing.length >= quorumOf(voters.length);
+    const { environment, ports, found } = this.round;
+    if (found.standing !== "alone") return await runsWithout(environment, this.identity);
+    // A restore has left no other member in its files, but those of its old cluster still dial it.
+    if (!(await ports.isDialed())) return false;
+    ports.release();
+    return await isDialedByQuorum(environment);
   }
 
   async #siblings(): Promise<Answers["siblings"]> {

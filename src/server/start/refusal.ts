@@ -53,6 +53,13 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
         "--join=CLIENT_URL_OF_ANOTHER_MEMBER. To begin an empty cluster, stop them first",
     );
   if (answers.archived === true) return new BootstrapError(inquiry.obstacle);
+  // DIVERGES: etcd runs a second cluster at an address that the clients of the first still use.
+  if (answers.quorum === true && found.standing === "alone")
+    return new BootstrapError(
+      `${dirs.root} was restored as a cluster of one, but the other members of its old cluster are running and have a quorum. ` +
+        "To give up their data, stop them first. To keep it, give this member " +
+        "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
+    );
   // DIVERGES: in etcd the others exit as removed when they next reach this member.
   if (answers.quorum === true)
     return new BootstrapError(

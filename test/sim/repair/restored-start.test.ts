@@ -136,6 +136,26 @@ test("a restored member waits while a majority runs with the old data", () =>
     assert.match(cluster.log.text(400), /n2 runs with other data/);
   }));
 
+test("a member that was restored as a cluster of one starts only once its old peers have no quorum", () =>
+  simulate(1, 3, async (cluster) => {
+    const [a, b, c] = cluster.nodes as [SimulatedNode, SimulatedNode, SimulatedNode];
+    a.wipe();
+    const fresh = Object.create(a, { process: { value: cluster.world }, logger: { value: a.logger } }) as SimulatedNode;
+    const alone = { nodes: [a] } as unknown as RestoredCluster;
+    await cluster.await(restore(alone, fresh, { backup: cluster.backup }), 10_000, "a restore");
+    for (const node of [b, c]) cluster.start(node);
+    await cluster.require("the old cluster serves", () => cluster.serves(b) && cluster.serves(c));
+    cluster.start(a);
+    await cluster.run(10_000);
+    assert.equal(a.running, undefined);
+    assert.match(cluster.refusals.get(a) ?? "", /restored as a cluster of one.*have a quorum/);
+    cluster.crash(c, false);
+    cluster.crash(a, false);
+    cluster.start(a);
+    await cluster.require("it serves", () => cluster.serves(a));
+    assert.deepEqual(cluster.keysOf(a), ["before"]);
+  }));
+
 for (const autoBootstrap of [false, true])
   test(`a forgotten founder that lists only itself founds no cluster, with auto ${autoBootstrap ? "on" : "off"}`, () =>
     simulate(1, 3, async (cluster) => {

@@ -1,0 +1,47 @@
+/** Whether the other members of a cluster go on without this one, and still list it. Going on alone would split them. */
+import { urlTexts } from "../../base/go/go-url.ts";
+import type { Member } from "../../core/membership/member.ts";
+import { quorumOf } from "../../core/membership/reconfig-check.ts";
+import { sleep } from "../../io/clock.ts";
+import type { JoinEnvironment } from "../join/join-environment.ts";
+import type { FormerIdentity } from "../join/set-aside.ts";
+import { probeAll, probeMembers, whileListening } from "../repair/peer-search.ts";
+
+/** Members dial a missing peer every 100 ms. */
+const LISTEN_MS = 2000;
+const RETRY_MS = 100;
+
+function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): boolean {
+  return urlTexts(config.advertisePeerUrls).some((url) => peerURLs.includes(url));
+}
+
+/** A copy of the data at another address is no danger to the cluster that it was taken from. */
+export async function runsWithout(
+  environment: JoinEnvironment,
+  { clusterId, memberId, members }: FormerIdentity,
+): Promise<boolean> {
+  const isOwn = (member: Member): boolean => member.id === memberId && hasOwnUrl(environment, member);
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const states = await probeMembers(
+    environment,
+    voters.filter(({ id }) => id !== memberId),
+  );
+  const dialing = [...states.values()].filter(
+    (state) => state.kind === "member" && state.clusterId === clusterId && state.members.some(isOwn),
+  );
+  return dialing.length >= quorumOf(voters.length);
+}
+
+/** The same for the cluster of any member that dials this one. */
+export function isDialedByQuorum(environment: JoinEnvironment): Promise<boolean> {
+  const { clock } = environment;
+  return whileListening(environment, async (dialers) => {
+    for (const endMs = clock.now() + LISTEN_MS; clock.now() < endMs; await sleep(clock, RETRY_MS))
+      for (const state of (await probeAll(environment, dialers)).values()) {
+        if (state.kind !== "member") continue;
+        const own = state.members.find((member) => hasOwnUrl(environment, member));
+        if (own !== undefined && (await runsWithout(environment, { ...state, memberId: own.id }))) return true;
+      }
+    return false;
+  });
+}
