@@ -1,6 +1,7 @@
 /** Says in a sentence what a start would do, for `etcdutl verify`, which asks no peer and no archive. */
+import { assert } from "../../base/assert.ts";
 import type { Findings } from "./findings.ts";
-import { type Decision, decide, type Flags, type Situation } from "./start-table.ts";
+import { type Answers, type Decision, decide, type Flags } from "./start-table.ts";
 
 const VERBS: Partial<Record<Decision["action"], string>> = {
   found: "found a cluster",
@@ -10,15 +11,27 @@ const VERBS: Partial<Record<Decision["action"], string>> = {
   repair: "repair the database",
 };
 
+/** What a start assumes if no peer and no archive objects. Whether a repair finds a copy is left open. */
+const NO_OBJECTION: Omit<Answers, "copy"> = {
+  dialed: false,
+  search: "empty",
+  archived: false,
+  founders: "none",
+  quorum: false,
+  place: "silent",
+  outrun: false,
+  covered: false,
+  siblings: "agreed",
+};
+
 /** With the default flags of the program `etcd`. */
 export function describeStart(findings: Findings, repairs: Flags["repairs"]): string {
   const flags = { state: "new", force: false, repairs, replaces: false, restores: false, guarded: false } as const;
-  // A repair is what an operator wants to know of; the other questions concern a first start.
-  const situation: Situation = { ...findings, ...flags, siblings: "agreed", founders: "none" };
-  const text = (answers: Partial<Situation>): string => {
-    const decision = decide({ ...situation, ...answers });
-    if (decision.action !== "wait") return `${VERBS[decision.action] ?? decision.action} (${decision.reason})`;
-    return `repair the database if its WAL, a peer or the backup has an intact copy, or else ${text({ copy: false })}`;
+  const text = (copy: boolean): string => {
+    const decision = decide({ ...findings, ...flags, ...NO_OBJECTION, copy });
+    assert(decision.action !== "wait", "every question has an answer");
+    return `${VERBS[decision.action] ?? decision.action} (${decision.reason})`;
   };
-  return `with default flags, the member would ${text({})}`;
+  const repair = "repair the database if its WAL, a peer or the backup has an intact copy, or else ";
+  return `with default flags, the member would ${text(true) === text(false) ? "" : repair}${text(false)}`;
 }

@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FINDINGS, type Findings } from "./findings.ts";
+import { FLAGS } from "./start-table.ts";
+import { describeStart } from "./start-text.ts";
+
+const HEALTHY: Findings = { pending: "none", log: "whole", database: "intact", origin: "own", standing: "member" };
+const WOULD = "with default flags, the member would ";
+
+test("every combination of findings is described, and only a repair is left open", () => {
+  let all = [HEALTHY];
+  for (const [name, values] of Object.entries(FINDINGS))
+    all = all.flatMap((findings) => values.map((value) => ({ ...findings, [name]: value })));
+  for (const findings of all)
+    for (const repairs of FLAGS.repairs) {
+      const text = describeStart(findings, repairs);
+      assert.match(text, /^with default flags, the member would .+ \(.+\)$/);
+      if (findings.database === "intact" || repairs !== "on") assert.doesNotMatch(text, /or else/);
+    }
+});
+
+test("a member that was restored as a cluster of one restarts", () => {
+  assert.equal(
+    describeStart({ ...HEALTHY, origin: "restored", standing: "alone" }, "on"),
+    `${WOULD}restart (the WAL continues the database)`,
+  );
+});
+
+test("both outcomes of a repair are named", () => {
+  assert.equal(
+    describeStart({ ...HEALTHY, database: "damaged" }, "on"),
+    `${WOULD}repair the database if its WAL, a peer or the backup has an intact copy, or else refuse (no intact copy fits)`,
+  );
+});
