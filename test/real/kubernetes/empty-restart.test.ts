@@ -50,7 +50,10 @@ test("after an empty restart the restore refuses, and its printed command brings
     120_000,
   );
   await until(() => member.log().includes("does not continue the other data"));
-  assert.notEqual(plane.kubectl(["get", "pod", "nginx-pod"]).code, 0);
+  // The API server of Kubernetes 1.38 still serves the pod from its watch cache, so the store itself is asked.
+  const stored = () => pasted(["etcdctl", "get", "/registry/pods/default/nginx-pod", "--endpoints", member.endpoint]);
+  const empty = await stored();
+  assert.deepEqual([empty.code, empty.stdout], [0, ""]);
 
   const peer = `http://127.0.0.1:${ports.peerPort}`;
   const flags = [
@@ -66,6 +69,7 @@ test("after an empty restart the restore refuses, and its printed command brings
   renameSync(dataDir, `${dataDir}.empty`);
   renameSync(`${dataDir}.new`, dataDir);
   member = await start();
+  assert.ok((await stored()).stdout.includes(created));
   assert.equal(await plane.until("the pod is back", ["get", "pod", "nginx-pod", ...uid], () => true), created);
 
   await until(async () => (await pasted(readPod)).stdout.includes(created), "the choice is remembered", 120_000);
