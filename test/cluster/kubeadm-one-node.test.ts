@@ -96,7 +96,7 @@ step("a higher tag upgrades etcd-ts", [node], async () => {
 
 step("on a later etcd patch kubeadm skips our tag, and the guide's check fails", [node], async () => {
   // The program is the pinned etcd: kubeadm reads only the tag.
-  const tag = "registry.k8s.io/etcd:3.7.4-0";
+  const tag = "registry.k8s.io/etcd:3.7.6-0";
   await importProgram("etcd", { program: reference("etcd")!, tag });
   await node.sh(`sed -i 's#image: .*#image: ${tag}#' ${MANIFEST}`);
   await untilEtcdRuns(tag);
@@ -108,8 +108,8 @@ step("on a later etcd patch kubeadm skips our tag, and the guide's check fails",
 });
 
 step("with the running etcd's tag, the switch works", [node], async () => {
-  await configureImage(node, "3.7.4-0");
-  await node.sh([printed(SWITCH, 0, { TAG: "3.7.4-0" }), printed(SWITCH, 1)]);
+  await configureImage(node, "3.7.6-0");
+  await node.sh([printed(SWITCH, 0, { TAG: "3.7.6-0" }), printed(SWITCH, 1)]);
   assert.equal(await isEtcdTs(), true);
   await deploy(node, "switched");
   await untilArchived(node);
