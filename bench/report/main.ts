@@ -58,7 +58,6 @@ function describeRun(node: string): Run {
   return {
     loadAverage: loadavg()[0]!,
     startedAt: new Date().toISOString(),
-    commit: output("git", "rev-parse", "--short=8", "HEAD"),
     setup: {
       processor: cpus()[0]!.model.trim(),
       cores: availableParallelism(),

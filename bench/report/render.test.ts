@@ -9,7 +9,6 @@ import { PAGE_TABLES, README_TABLES } from "./tables.ts";
 
 const RUN: Run = {
   setup: { processor: "Some CPU", cores: 2, memoryGiB: 8, node: "26.1.0", etcd: "3.7.5", build: "a" },
-  commit: "0123abcd",
   startedAt: "2027-01-02T03:04:05.000Z",
   loadAverage: 0.125,
 };
@@ -90,7 +89,7 @@ test("the chart shows a rate as a cost, and is linked only if it exists", () => 
   assert.doesNotMatch(block("Chart", [])[0]!, /svg/);
 });
 
-test("results of another build are left out, and a second run of the same one is named", () => {
+test("results of another build are left out, and the highest load of the others is stated", () => {
   const first = resultOf("backup", { ours: [1] });
   const run = { ...RUN, startedAt: "2027-01-03T00:00:00.000Z", loadAverage: 1 };
   const again = { ...resultOf("index", { ours: [1] }), run };
@@ -98,8 +97,7 @@ test("results of another build are left out, and a second run of the same one is
   assert.deepEqual(comparable([rebuilt, first]), [rebuilt]);
   assert.deepEqual(block("Setup", comparable([first, again])), [
     "Measured on 2 cores (Some CPU) with 8 GiB of memory: etcd-ts on Node 26.1.0, and etcd 3.7.5.",
-    "The run of 2027-01-02 at commit 0123abcd (`backup`) started at a load average of 0.13.",
-    "The run of 2027-01-03 at commit 0123abcd (`index`) started at a load average of 1.00.",
+    "The load average before measuring is at most 1.00.",
   ]);
 });
 

@@ -23,7 +23,6 @@ export interface Setup {
 /** One invocation of the report. */
 export interface Run {
   readonly setup: Setup;
-  readonly commit: string;
   /** ISO 8601. */
   readonly startedAt: string;
   readonly loadAverage: number;
@@ -96,13 +95,8 @@ function machineText({ processor, cores, memoryGiB, node, etcd }: Setup): string
 
 function setupText(results: readonly Result[]): string {
   if (results.length === 0) return "Not measured yet.";
-  const runs = new Map(results.map(({ run }) => [run.startedAt, run]));
-  const lines = [...runs.values()].map(({ startedAt, commit, loadAverage }) => {
-    const sections = results.filter(({ run }) => run.startedAt === startedAt).map(({ section }) => `\`${section}\``);
-    const scope = runs.size > 1 ? ` (${sections.join(", ")})` : "";
-    return `The run of ${startedAt.slice(0, 10)} at commit ${commit}${scope} started at a load average of ${loadAverage.toFixed(2)}.`;
-  });
-  return [machineText(results[0]!.run.setup), ...lines].join("\n");
+  const load = Math.max(...results.map(({ run }) => run.loadAverage)).toFixed(2);
+  return `${machineText(results[0]!.run.setup)}\nThe load average before measuring is at most ${load}.`;
 }
 
 interface Measured extends Row {
