@@ -136,7 +136,7 @@ export class Inquiry {
     // A restore has left no other member in its files, but those of its old cluster still dial it.
     if (!(await ports.isDialed())) return false;
     ports.release();
-    return await isDialedByQuorum(environment);
+    return await isDialedByQuorum(environment, ALONE_PATIENCE_MS);
   }
 
   async #siblings(): Promise<Answers["siblings"]> {

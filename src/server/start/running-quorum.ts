@@ -7,8 +7,6 @@ import type { JoinEnvironment } from "../join/join-environment.ts";
 import type { FormerIdentity } from "../join/set-aside.ts";
 import { probeAll, probeMembers, whileListening } from "../repair/peer-search.ts";
 
-/** Members dial a missing peer every 100 ms. */
-const LISTEN_MS = 2000;
 const RETRY_MS = 100;
 
 function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): boolean {
@@ -32,11 +30,11 @@ export async function runsWithout(
   return dialing.length >= quorumOf(voters.length);
 }
 
-/** The same for the cluster of any member that dials this one. */
-export function isDialedByQuorum(environment: JoinEnvironment): Promise<boolean> {
+/** The same for the cluster of any member that dials this one within `patienceMs`. */
+export function isDialedByQuorum(environment: JoinEnvironment, patienceMs: number): Promise<boolean> {
   const { clock } = environment;
   return whileListening(environment, async (dialers) => {
-    for (const endMs = clock.now() + LISTEN_MS; clock.now() < endMs; await sleep(clock, RETRY_MS))
+    for (const endMs = clock.now() + patienceMs; clock.now() < endMs; await sleep(clock, RETRY_MS))
       for (const state of (await probeAll(environment, dialers)).values()) {
         if (state.kind !== "member") continue;
         const own = state.members.find((member) => hasOwnUrl(environment, member));
