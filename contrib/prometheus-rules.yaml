@@ -188,7 +188,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "The backup cannot restore the last five minutes. Unless a follower lags, look for 'backup failed' in the members' logs."
+          summary: "The backup cannot restore the last five minutes. Unless a standby lags, look for 'backup failed' in the members' logs."
           runbook: docs/guide/runbook.md#the-backup-has-a-problem
       - alert: EtcdBackupFails
         expr: increase(etcd_ts_backup_failures_total{job="etcd"}[15m]) > 0
@@ -215,7 +215,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has stopped following its source, and its copy may be the only good one. Run etcdctl doctor."
-          runbook: docs/guide/runbook.md#a-follower-stops-or-lags
+          runbook: docs/guide/runbook.md#a-standby-stops-or-lags
       - alert: EtcdFollowerLagging
         expr: >-
           etcd_ts_follow_lag_seconds{job="etcd"} > 30
@@ -224,7 +224,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The copy on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind its source. Run etcdctl doctor."
-          runbook: docs/guide/runbook.md#a-follower-stops-or-lags
+          runbook: docs/guide/runbook.md#a-standby-stops-or-lags
       - alert: EtcdMemoryLow
         expr: etcd_ts_memory_needed_bytes{job="etcd"} / etcd_ts_memory_limit_bytes{job="etcd"} > 0.9
         for: 5m

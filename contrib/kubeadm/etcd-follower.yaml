@@ -52,7 +52,7 @@ spec:
         requests:
           cpu: 100m
           memory: 512Mi
-        # The follower sizes its caches by this limit. `etcdctl doctor` says when it is too low.
+        # The standby sizes its caches by this limit. `etcdctl doctor` says when it is too low.
         limits:
           memory: 2Gi
       securityContext:

@@ -256,5 +256,5 @@ test("the steps announce an outage, send kubeadm's members to its guide, and gue
 test("a follower does not pass for a migrated cluster", async () => {
   const { status, exit, text, steps } = await assess([{ ...OURS, follows: true }]);
   assert.deepEqual([status, exit, steps], ["incomplete", "warning", []]);
-  assert.match(text, /m1 is a follower; run this check at its source/);
+  assert.match(text, /m1 is a standby; run this check at its source/);
 });

@@ -80,7 +80,7 @@ function unseenMembers({ survey, setups }: MigrationFacts): string[] {
   if (!survey.hasMemberList) return ["the member list is unavailable"];
   return survey.members.flatMap((member) => {
     if (!isResponding(member)) return silenceOf(survey, member);
-    if (isFollower(member)) return `${nameOf(member)} is a follower; run this check at its source`;
+    if (isFollower(member)) return `${nameOf(member)} is a standby; run this check at its source`;
     // A login fails on a learner, whose metrics then stand in.
     const { statusFailure, list } = member.endpoint;
     const denial = [statusFailure, list, member.hash].find((probe) => probe?.ok === false && probe.kind === "denied");

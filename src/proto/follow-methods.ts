@@ -6,10 +6,12 @@ import type { MethodInfo } from "./message-codec.ts";
 export const READ_ONLY_PREFIX = "etcdserver: this member is a read-only follower of ";
 /** Starts the error in the Status response of a follower that has stopped. The reason comes after it. */
 export const STOPPED_PREFIX = "etcdserver: this follower has stopped: ";
+/** What a standby responds to clients, and has in its Status response, until it serves its first copy. */
+export const NO_COPY = "etcdserver: this standby has no copy to serve yet";
 
 export interface FollowStatus {
   /**
-   * - `copying`: it has no copy yet, and serves only metrics.
+   * - `copying`: it has no copy yet, and serves only its status and metrics.
    * - `connecting`: it is not connected, and will continue by itself.
    * - `stopped`: it keeps its copy, and waits for the operator.
    */
@@ -29,6 +31,8 @@ export interface FollowStatus {
   /** Both since the member started. */
   readonly revisionsCopied: number;
   readonly snapshotsCopied: number;
+  /** While a snapshot is received and installed. The total is the size that the source has reported before. */
+  readonly snapshot?: { readonly receivedBytes: number; readonly totalBytes: number };
   /** The last comparison that found no difference. It has no hash if keys and values were compared instead. */
   readonly lastEqual?: { readonly revision: number; readonly timeMs: number; readonly hash?: number | undefined };
 }

@@ -49,6 +49,8 @@ export type { EtcdServer };
 
 const CLOSE_GRACE_MS = 5000;
 const PEER_URL_CHECK_MS = 3000;
+/** Clients wait for a standby that restarts, or copies a small source. Less than etcdctl's dial timeout. */
+const STANDBY_WAIT_MS = 1500;
 
 /** Resolves when clients are served. */
 export async function startEtcdServer(settings: ServerConfig, machine: Outside): Promise<EtcdServer> {
@@ -186,17 +188,26 @@ class ListeningMember implements Life {
       "listen-client-urls": urlTexts(config.listenClientUrls),
       "listen-metrics-urls": urlTexts(config.listenMetricsUrls),
     });
-    await this.#untilReady(
+    const serves = this.#untilReady(
       rootPassword === undefined ? ready : ready.then(() => requireAuth(this.running, rootPassword)),
     );
+    await (member.follower === undefined ? serves : this.#briefly(serves));
     const listening = await listenAll(client, config.listenClientUrls, tls.client, options);
     const httpListening = await listenAll(clientHttp, config.listenClientHttpUrls, tls.client, options);
+    await serves;
     joinPorts.handOver();
     this.clientPorts = listening.map(({ port }) => port);
     logger.info("ready to serve client requests");
     health.setStatus(ServingStatus.SERVING);
     logServing(logger, listening, httpListening.length > 0 ? "grpc" : "grpc+http");
     logServing(logger, httpListening, "http");
+  }
+
+  /** A first copy may take hours. Meanwhile a standby listens, to show its progress (`services/standby-calls.ts`). */
+  async #briefly(serves: Promise<void>): Promise<void> {
+    const waited = settlement();
+    const timer = this.running.member.clock.setTimer(STANDBY_WAIT_MS, () => waited.resolve());
+    await Promise.race([serves, waited.promise]).finally(() => timer.cancel());
   }
 
   /** Peer URLs are compared once the member list is current, or after a delay: wrong ones may prevent a quorum. */

@@ -108,7 +108,7 @@ function followRefusal(config: ServerConfig, initialMembers: number): string | u
   const [flag] = Object.entries(others).find(([, isSet]) => isSet) ?? [];
   return (
     flag &&
-    `--follow cannot be combined with ${flag}: a follower is a cluster of one, with the data and users of its source`
+    `--follow cannot be combined with ${flag}: a standby is a cluster of one, with the data and users of its source`
   );
 }
 

@@ -80,7 +80,7 @@ function Frame({ problem }: { problem: Problem | undefined }): VNode {
         ) : (
           <Badge>
             <Lock size={12} />
-            {session.isFollower ? "Read-only follower" : "Read-only"}
+            {session.isFollower ? "Read-only standby" : "Read-only"}
           </Badge>
         )}
         {verdict && (

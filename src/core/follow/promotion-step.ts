@@ -50,7 +50,7 @@ export function promotionStep(finding: SourceFinding, candidate: Candidate): Pro
     };
   const highest = Math.max(revision, sourceRevision, "revision" in finding ? finding.revision : 0);
   const stopped =
-    stopReason === undefined || finding.kind === "conflict" ? "" : `. The follower had stopped: ${stopReason}`;
+    stopReason === undefined || finding.kind === "conflict" ? "" : `. The standby had stopped: ${stopReason}`;
   const known = sourceRevision > revision ? `. The source was seen at revision ${sourceRevision}` : "";
   const loss = `The copy has revision ${revision}, and was current ${Math.ceil(lagSeconds)} s ago: all later writes to the source are lost`;
   return {

@@ -93,7 +93,7 @@ function lastResortSteps(
 function followerSteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Step[] {
   return [
     {
-      text: "Check its disk. If its source is up and has the right data, stop the follower, move its data directory aside, and start it again: it takes a new copy.",
+      text: "Check its disk. If its source is up and has the right data, stop the standby, move its data directory aside, and start it again: it takes a new copy.",
     },
     { text: "Only if its source is lost or wrong, rescue the copy as follows. A restore ends the following." },
     ...rescueSteps(survey, member, etcdctl),

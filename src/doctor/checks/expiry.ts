@@ -107,7 +107,7 @@ function staleOrWaiting(survey: Survey, newestMs: number, url: string): Finding 
   const lagMs = 1000 * Math.max(0, ...responding(survey).map((member) => progressOf(member)?.lagSeconds ?? 0));
   if (lagMs < MINUTE_MS || survey.atMs - lagMs - newestMs > BACKUP_AGE_MS_MAX)
     return staleBackup(survey, newestMs, url);
-  return { skipped: `the backup ends at ${timeText(newestMs)}, and advances only when the follower's copy does` };
+  return { skipped: `the backup ends at ${timeText(newestMs)}, and advances only when the standby's copy does` };
 }
 
 function staleBackup({ atMs }: Survey, newestMs: number, url: string): Finding {

@@ -104,6 +104,6 @@ test("a damaged follower takes a new copy before anybody restores it", () => {
 test("among the endpoints, neither a follower nor its source is to be stopped", () => {
   const foreign = { id: "2", clusterId: "5" };
   assert.match(advice(report(endpoint(undefined), endpoint(undefined, "", foreign))), /Stop it/);
-  assert.match(advice(report(endpoint({}), endpoint(undefined, "", foreign))), /^A follower is a cluster of its own/);
-  assert.match(advice(report(endpoint(undefined), endpoint({}, "", foreign))), /^A follower is a cluster of its own/);
+  assert.match(advice(report(endpoint({}), endpoint(undefined, "", foreign))), /^A standby is a cluster of its own/);
+  assert.match(advice(report(endpoint(undefined), endpoint({}, "", foreign))), /^A standby is a cluster of its own/);
 });

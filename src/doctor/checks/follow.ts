@@ -1,4 +1,4 @@
-/** Members with --follow: whether their copy keeps up with its source. "Follower" is no role in Raft here. */
+/** Members with --follow: whether their copy keeps up with its source. */
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { type FollowStatus, STOPPED_PREFIX } from "../../proto/follow-methods.ts";
 import { isFollower, metricsOf, nameOf, responding } from "../cluster-facts.ts";
@@ -20,7 +20,7 @@ export function* checkFollow(survey: Survey, etcdctl: Etcdctl): Results {
     const facts = follow.ok ? factsOf(follow.value) : [];
     const finding = findingOf(member, progress, etcdctl(member.endpoint.url));
     if (finding !== undefined) yield { ...finding, memberId: member.id, evidence: [...finding.evidence, ...facts] };
-    else yield { note: [`${nameOf(member)} is a read-only follower`, ...facts].join("; ") };
+    else yield { note: [`${nameOf(member)} is a read-only standby`, ...facts].join("; ") };
   }
 }
 
@@ -50,7 +50,7 @@ function factsOf(status: FollowStatus): string[] {
 
 function findingOf(member: RespondingMember, progress: Progress, etcdctl: readonly string[]): Finding | undefined {
   const { state, problem, lagSeconds } = progress;
-  const name = `follower ${nameOf(member)}`;
+  const name = `standby ${nameOf(member)}`;
   const evidence = problem === "" ? [] : [problem];
   const warning = (code: string, summary: string, advice: string): Finding => ({
     code,
@@ -68,7 +68,7 @@ function findingOf(member: RespondingMember, progress: Progress, etcdctl: readon
       remedy: [
         { text: "The copy may be the only good one. Find out which side is right, and then do only one of these." },
         {
-          text: "If the copy is right, stop the source's clients, and let the follower take writes:",
+          text: "If the copy is right, stop the source's clients, and let the standby take writes:",
           command: changing`${etcdctl} follow promote`,
         },
         {

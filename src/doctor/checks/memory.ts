@@ -37,7 +37,7 @@ export function* checkMemory(survey: Survey): Results {
         },
         {
           text: isFollower(member)
-            ? "A follower holds all keys of its source. It needs less only if it keeps less history (--auto-compaction-retention)."
+            ? "A standby holds all keys of its source. It needs less only if it keeps less history (--auto-compaction-retention)."
             : "To need less, delete keys in small ranges, and compact after each: a deletion takes memory until it is compacted.",
         },
       ],

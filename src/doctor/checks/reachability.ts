@@ -132,7 +132,7 @@ function foreignEndpoint(survey: Survey, { url, state, follow }: EndpointSurvey,
   // Either of the two may be a follower's source, which nobody must stop.
   const hasFollower = follow !== undefined || responding(survey).some(isFollower);
   const advice = hasFollower
-    ? "A follower is a cluster of its own. Run doctor on each alone, and give no client the endpoints of both."
+    ? "A standby is a cluster of its own. Run doctor on each alone, and give no client the endpoints of both."
     : "Clients that use it see other data. Stop it, or take it out of their endpoints.";
   return {
     code: "foreign-member",

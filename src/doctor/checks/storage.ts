@@ -198,7 +198,7 @@ function shrinkSteps(survey: Survey, members: readonly RespondingMember[], etcdc
     ...(members.some(mayHoldMuchHistory) ? [compactionStep(survey, members, etcdctl)] : []),
     ...defragmentSteps(members, etcdctl),
     members.some(isFollower)
-      ? { text: "If the file stays large, raise --quota-backend-bytes: a follower needs at least its source's." }
+      ? { text: "If the file stays large, raise --quota-backend-bytes: a standby needs at least its source's." }
       : { text: "If the file stays large, raise --quota-backend-bytes, or delete keys and run doctor again." },
   ];
 }

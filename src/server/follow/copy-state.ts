@@ -19,6 +19,7 @@ export class CopyState {
   revisionsCopied = 0;
   snapshotsCopied = 0;
   lastEqual: FollowStatus["lastEqual"] = undefined;
+  snapshot: FollowStatus["snapshot"] = undefined;
   readonly lag: CopyLag;
   readonly #member: Member;
   readonly #location: MarkerLocation;
@@ -51,6 +52,17 @@ export class CopyState {
     });
   }
 
+  /** Shows the progress in the status, until the caller clears `snapshot`. */
+  async *withProgress(chunks: AsyncIterable<Uint8Array>, sizeBytes: number): AsyncGenerator<Uint8Array> {
+    let receivedBytes = 0;
+    this.snapshot = { receivedBytes, totalBytes: sizeBytes };
+    for await (const chunk of chunks) {
+      receivedBytes += chunk.length;
+      this.snapshot = { receivedBytes, totalBytes: Math.max(sizeBytes, receivedBytes) };
+      yield chunk;
+    }
+  }
+
   status(): FollowStatus {
     const { config, state } = this.#member;
     const { phase, reason, sourceId } = this.record;
@@ -67,6 +79,7 @@ export class CopyState {
       lagSeconds: Math.round(this.lagMs) / 1000,
       revisionsCopied: this.revisionsCopied,
       snapshotsCopied: this.snapshotsCopied,
+      ...(this.snapshot === undefined ? {} : { snapshot: this.snapshot }),
       ...(this.lastEqual === undefined ? {} : { lastEqual: this.lastEqual }),
     };
   }

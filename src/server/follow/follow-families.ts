@@ -12,7 +12,7 @@ export function followFamilies(families: MetricFamilies, member: Member): void {
       member.follower === undefined ? [] : read(member.follower.status());
   families.gauge(
     "etcd_ts_follow_state",
-    "1 for the state of this follower: copying, following, connecting, or stopped until an operator decides.",
+    "1 for the state of this standby: copying, following, connecting, or stopped until an operator decides.",
     of((status) => STATES.map((state) => ({ labels: { state }, value: Number(state === status.state) }))),
   );
   families.gauge(

@@ -23,7 +23,7 @@ export function followMethods(gate: CallGate, member: Member): [path: string, me
     gate.requireAdmin(identity);
     const { follower } = member;
     if (!(follower instanceof Follower))
-      throw textError(GrpcCode.FailedPrecondition, "this member is no follower: it takes writes");
+      throw textError(GrpcCode.FailedPrecondition, "this member is no standby: it takes writes");
     if (isBusy || follower.parts.copy.record.phase === "discarded")
       throw textError(GrpcCode.FailedPrecondition, "a promotion or a reset is under way");
     isBusy = true;

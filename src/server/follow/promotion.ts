@@ -117,10 +117,10 @@ async function verify(follower: Follower): Promise<SourceFinding> {
 export async function reset(follower: Follower): Promise<void> {
   const { member, copy } = follower.parts;
   const refusal = (text: string): Error => textError(GrpcCode.FailedPrecondition, text);
-  if (copy.record.phase !== "stopped") throw refusal("this follower has not stopped, so it keeps its copy");
+  if (copy.record.phase !== "stopped") throw refusal("this standby has not stopped, so it keeps its copy");
   // Without a source, the member would be left with nothing to serve.
   const found = await follower.findSource().catch((error: unknown) => {
-    throw refusal(`this follower keeps its copy, since it cannot read the source: ${failureText(error)}`);
+    throw refusal(`this standby keeps its copy, since it cannot read the source: ${failureText(error)}`);
   });
   found.source.close();
   await follower.stop();

@@ -3,9 +3,9 @@
  * the source continues the copy (ADR 0065).
  */
 import { idHex } from "../../base/bytes.ts";
-import { parseVersion, versionLessThan, versionText } from "../../base/text/semver.ts";
+import { parseVersion, versionText } from "../../base/text/semver.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
-import { identityConflict, logConflict, type Sighting } from "../../core/follow/source-evidence.ts";
+import { identityConflict, logConflict } from "../../core/follow/source-evidence.ts";
 import { loadAccounts, userChanges } from "../../core/follow/user-changes.ts";
 import { Pauses } from "../../io/pauses.ts";
 import { ClusterVersionSetRequest } from "../../proto/generated/membership.ts";
@@ -38,7 +38,7 @@ export interface SessionParts extends SwapParts {
 export class Session {
   readonly #parts: SessionParts;
   readonly #source: Source;
-  readonly #seen: Sighting;
+  readonly #seen: FoundSource["seen"];
   readonly #pauses: Pauses;
   #isClosed = false;
   #usersMs = Number.NEGATIVE_INFINITY;
@@ -105,7 +105,10 @@ export class Session {
     const before = member.state.store.revision;
     member.logger.info("taking a snapshot of the source", { endpoint, reason });
     const keptPath = copy.hasCopy ? await keepDatabase(this.#parts) : undefined;
-    await swapDatabase(this.#parts, this.#source.snapshot());
+    const chunks = copy.withProgress(this.#source.snapshot(), this.#seen.status.dbSize);
+    await swapDatabase(this.#parts, chunks).finally(() => {
+      copy.snapshot = undefined;
+    });
     const { store, auth } = member.state;
     if (copy.hasCopy && store.revision > before)
       member.logger.warn("the copy has a gap: it continues from a new snapshot", {
@@ -173,7 +176,7 @@ export class Session {
       await this.#copyCompaction();
       const { clusterId, term, surplusMin: surplus, status } = await this.#source.sighting();
       if (clusterId === this.#seen.clusterId) await copy.save({ term, surplus, voters: await this.#source.voters() });
-      await this.#copyVersion(status.storageVersion);
+      await this.#copyVersion(status.version.startsWith("3.5.") ? "3.5.0" : status.storageVersion);
     }
   }
 
@@ -223,11 +226,11 @@ export class Session {
     await log.write(() => (revision > store.compactRevision ? [request] : []));
   }
 
-  /** The copy has the source's version, so that the source's release can open it. etcd 3.5 reports none. */
+  /** The copy has the source's version, also after a downgrade, so that the source's release can open it. */
   async #copyVersion(storageVersion: string): Promise<void> {
     const { member, log } = this.#parts;
     const [own, theirs] = [member.state.cluster.version, parseVersion(storageVersion)];
-    if (theirs === undefined || (own !== undefined && !versionLessThan(own, theirs))) return;
+    if (theirs === undefined || (own !== undefined && versionText(own) === versionText(theirs))) return;
     const bytes = ClusterVersionSetRequest.encode({ ver: versionText(theirs) });
     await log.write(() => [{ field: RequestField.ClusterVersionSet, bytes }]);
   }

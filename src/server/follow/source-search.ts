@@ -74,7 +74,7 @@ async function probe(parts: SourceParts, endpoint: string): Promise<FoundSource>
       );
     // Its copy may be stale, which neither the lag nor a promotion would show.
     if (await source.isFollower())
-      throw new SourceRefusal(`${endpoint} is a follower itself: give --follow the URLs of its source`);
+      throw new SourceRefusal(`${endpoint} is a standby itself: give --follow the URLs of its source`);
     if (errors.some((alarm) => alarm.includes("alarm:CORRUPT"))) throw new Error("its cluster has a CORRUPT alarm");
     return { source, seen };
   } catch (error) {

@@ -8,6 +8,7 @@ import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { Authenticator } from "../auth/authenticator.ts";
 import { refuseOnDamage } from "../damage/damaged-calls.ts";
 import type { Member } from "../member.ts";
+import { refuseWithoutCopy } from "./standby-calls.ts";
 
 /** Election timeouts without a leader after which streams that insist on one are ended. */
 const NO_LEADER_TIMEOUTS = 3;
@@ -33,7 +34,9 @@ export class GateServer implements CallGate {
       hasLeader: () => member.leader !== NONE && this.#stuckTimeouts < NO_LEADER_TIMEOUTS,
       isLearner: () => member.state.cluster.isLocalMemberLearner,
       refusal: (method) =>
-        (method === KEEP_ALIVE ? member.follower?.refusal : undefined) ?? refuseOnDamage(member, method),
+        refuseWithoutCopy(member, method) ??
+        (method === KEEP_ALIVE ? member.follower?.refusal : undefined) ??
+        refuseOnDamage(member, method),
     });
     // A watch that has nowhere else to go is not interrupted.
     const failRefusedStreams = (): void => {

@@ -7,6 +7,7 @@ import { AlarmType, RangeRequest } from "../../proto/generated/rpc.ts";
 import { toldAlarms } from "../apply/no-space-alarm.ts";
 import type { Member } from "../member.ts";
 import { requestTimeoutMs } from "../member-config.ts";
+import { standbyProblem } from "./standby-calls.ts";
 
 export function healthSource(member: Member): HealthSource {
   return {
@@ -46,9 +47,10 @@ export function probeRead(member: Member, serializable: boolean): Promise<string
       serve(serializable ? undefined : member.misplacement);
       return;
     }
-    // Its own log has a leader long before that.
-    if (member.follower !== undefined && !member.isPublished) {
-      serve({ message: "this follower has no copy to serve yet" });
+    // The same holds for a standby: a restart would begin its first copy again, and cannot decide for one that has stopped.
+    const problem = standbyProblem(member);
+    if (problem !== undefined) {
+      serve({ message: problem });
       return;
     }
     const timer = clock.setTimer(requestTimeoutMs(member.config), () =>

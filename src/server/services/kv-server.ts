@@ -37,6 +37,7 @@ import { fits, noSpaceRefusal } from "../apply/no-space-alarm.ts";
 import type { Member } from "../member.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
 import { ResponseCheck } from "./response-check.ts";
+import { refuseHealthRead } from "./standby-calls.ts";
 import { mayDropRanges, needsPrecheck, precheck } from "./txn-precheck.ts";
 import { WriteAdmission } from "./write-admission.ts";
 
@@ -181,6 +182,9 @@ export class MemberKvServer implements KvServer {
 
   checkRange(identity: AuthInfo | undefined, request: RangeRequest): void {
     const { auth } = this.#member.state;
+    // First, since etcdctl takes "permission denied" for health.
+    const unhealthy = this.#member.follower && refuseHealthRead(this.#member, request);
+    if (unhealthy !== undefined) throw unhealthy;
     if (auth.enabled) throwRefusal(refuseRange(auth.access, identity ?? NO_AUTH_INFO, request));
   }
 

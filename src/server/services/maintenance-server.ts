@@ -19,7 +19,7 @@ import { loadStorageVersion } from "../../core/version/storage-version.ts";
 import { sleep, yieldTurn } from "../../io/clock.ts";
 import type { HashKv } from "../../net/peer/peer-server.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
-import { STOPPED_PREFIX } from "../../proto/follow-methods.ts";
+import { NO_COPY, STOPPED_PREFIX } from "../../proto/follow-methods.ts";
 import { ServingStatus } from "../../proto/generated/health.ts";
 import { DowngradeInfoSetRequest } from "../../proto/generated/membership.ts";
 import {
@@ -39,6 +39,7 @@ import type { Member } from "../member.ts";
 import { requestTimeoutMs } from "../member-config.ts";
 import { logTransfer } from "../raft/leadership-transfer.ts";
 import type { AskingCall } from "../raft/pending-requests.ts";
+import { lacksCopy } from "./standby-calls.ts";
 
 const HASH_KEYS_PER_STEP = 1000;
 /** Hashed and sent in one turn. Without SHA instructions, 512 KiB made turns of 7 ms at p99.9, and this makes 3 (bench/stalls.ts). */
@@ -70,6 +71,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
       if (damage !== undefined) errors.unshift(damageRefusal(damage).message);
     const copy = member.follower?.status();
     if (copy?.state === "stopped") errors.unshift(STOPPED_PREFIX + copy.problem);
+    else if (lacksCopy(member)) errors.unshift(NO_COPY);
     if (member.leader === NONE) errors.unshift("etcdserver: no leader");
     return {
       version: SERVER_VERSION_TEXT,

@@ -190,10 +190,7 @@ test("a follower is the backup and the standby of Kubernetes' stock etcd", { ski
     const joiner = connect(placed("https://127.0.0.1:22379"));
     const joined = await eventually("it serves", () => revisionOf(joiner), LIMIT_MS);
     const { members } = await copy.cluster.list({ linearizable: true });
-    assert.deepEqual(members.map(({ name, isLearner }) => `${name} ${isLearner}`).sort(), [
-      "b false",
-      "follower false",
-    ]);
+    assert.deepEqual(members.map(({ name, isLearner }) => `${name} ${isLearner}`).sort(), ["b false", "standby false"]);
     const [own, theirs] = await Promise.all(
       [copy, joiner].map((each) => each.maintenance.hashKv({ revision: joined })),
     );

@@ -346,7 +346,7 @@ test("a follower is no source", async () => {
   const { member } = world.sources[0]!.running!;
   member.follower = world.copy.follower;
   await restart(world);
-  assert.match(world.status!.problem, /is a follower itself/);
+  assert.match(world.status!.problem, /is a standby itself/);
 });
 
 test("revisions that a frozen follower has missed are not given the time at which it woke up", async () => {

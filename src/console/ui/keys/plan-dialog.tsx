@@ -61,7 +61,7 @@ export function PlanDialog<Name extends PlanCall>({
       {children}
       {!allowWrites && (
         <Notice>
-          This is a preview. To write it, start the console {isFollower && "on this follower's source, "}with{" "}
+          This is a preview. To write it, start the console {isFollower && "on this standby's source, "}with{" "}
           <code>--allow-writes</code>.
         </Notice>
       )}

@@ -71,7 +71,7 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
       </div>
       {!allowWrites && (
         <Notice>
-          This is a preview. To restore keys, start the console {isFollower && "on this follower's source, "}with{" "}
+          This is a preview. To restore keys, start the console {isFollower && "on this standby's source, "}with{" "}
           <code>--allow-writes</code>.
         </Notice>
       )}

@@ -17,7 +17,7 @@ export function Following(follow: Follow): VNode {
   const { tone, text } = STATES[follow.state];
   return (
     <div class="stats">
-      <Stat label="Read-only follower" value={text} tone={tone}>
+      <Stat label="Read-only standby" value={text} tone={tone}>
         Source {terminalText(follow.endpoint || follow.source.join(", "))}
       </Stat>
       <Stat label="Lag" value={lagSeconds < 10 ? `${lagSeconds.toFixed(1)} s` : durationText(lagSeconds)}>

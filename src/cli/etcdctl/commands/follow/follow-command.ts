@@ -33,7 +33,7 @@ Otherwise shows what may be lost, and bumps the revision. Refuses while the sour
         },
         {
           use: "reset",
-          short: "Makes a stopped follower set its copy aside, and copy the source as it is now",
+          short: "Makes a stopped standby set its copy aside, and copy the source as it is now",
           formats: () => ["simple"],
           run: async (invocation) => (await import("./follow.ts")).runReset(invocation),
         },

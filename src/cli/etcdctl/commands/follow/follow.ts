@@ -50,7 +50,7 @@ export function runReset(invocation: Invocation): Promise<void> {
   return withFollower(invocation, async ({ maintenance, status, etcdctl }) => {
     await maintenance.followReset({ timeoutMs: COMMAND_TIMEOUT_MS });
     print([
-      `The follower restarts. It moves its copy of revision ${status.revision} to set-aside in its data directory,`,
+      `The standby restarts. It moves its copy of revision ${status.revision} to set-aside in its data directory,`,
       "and serves again once it has a new one. To see whether it has:",
       `  ${shellCommand(reading`${etcdctl} follow status`)}`,
     ]);
@@ -58,9 +58,9 @@ export function runReset(invocation: Invocation): Promise<void> {
 }
 
 function withFollower(invocation: Invocation, use: (target: Target) => Promise<void>): Promise<void> {
-  if (invocation.args.length > 0) throw badArgs("follow takes no arguments: name the follower with --endpoints");
+  if (invocation.args.length > 0) throw badArgs("follow takes no arguments: name the standby with --endpoints");
   return withClient(invocation, async ({ maintenance }, { endpoints }) => {
-    if (endpoints.length > 1) throw badArgs("--endpoints must name only the follower, and not its source");
+    if (endpoints.length > 1) throw badArgs("--endpoints must name only the standby, and not its source");
     const endpoint = endpoints[0]!;
     const status = await maintenance.followStatus().catch((error: unknown) => {
       if (error instanceof EtcdError && error.code === GrpcCode.Unimplemented) return null;
@@ -69,7 +69,7 @@ function withFollower(invocation: Invocation, use: (target: Target) => Promise<v
     if (status === null)
       throw new CommandExit(
         ExitCode.Error,
-        `${endpoint} is no follower`,
+        `${endpoint} is no standby`,
         "it was started without --follow, or has been promoted.",
       );
     const isJson = (process.env.ETCDCTL_WRITE_OUT || invocation.flags.text("write-out")) === "json";
