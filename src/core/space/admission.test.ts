@@ -55,7 +55,7 @@ function member({ enforcesPrefixQuotas = true } = {}) {
   return { file, store, trend, guard, prefixQuota, admission, ask, put, fill, culprits };
 }
 
-test("a restriction begins where the alarm would be raised, and ends where it would be cleared", () => {
+test("a restriction begins where the alarm would be raised, and ends below the quota", () => {
   const { file, guard, put, fill } = member();
   fill(WIDGETS, 95);
   const costBytes = 256 + `${WIDGETS}a`.length + 100;
@@ -65,8 +65,8 @@ test("a restriction begins where the alarm would be raised, and ends where it wo
   assert.match(put(`${WIDGETS}b`, x(100)), /^etcdserver: mvcc: database space exceeded: \S+widgets\/ holds 100% /);
   for (const [sizeBytes, nowMs, isRestricting] of [
     [0.5 * QUOTA, 14_999, true],
-    [0.9 * QUOTA, 20_000, true],
-    [0.9 * QUOTA - 1, 22_000, false],
+    [QUOTA, 20_000, true],
+    [QUOTA - 1, 22_000, false],
   ] as const) {
     file.sizeBytes = sizeBytes;
     guard.review(nowMs);
@@ -89,24 +89,37 @@ test("what grew lately is blamed, not what is large; after a slow leak or a rest
   assert.deepEqual(slow.culprits(), [WIDGETS]);
 });
 
-test("blame by size says so, and ends with the deletion of another resource but not of events", () => {
-  const { file, store, trend, guard, put, fill, culprits } = member();
+test("a write that fits below the quota is admitted at once, also from a culprit or as an event", () => {
+  const { file, guard, put, fill, culprits } = member();
+  fill(WIDGETS, 95);
+  culprits();
+  for (const key of [`${WIDGETS}a`, "/registry/events/a"]) {
+    file.sizeBytes = QUOTA - (256 + key.length + 100);
+    assert.notEqual(put(key, x(100)), "ok");
+    assert.equal(put(key, x(99)), "ok");
+  }
+  assert.equal(guard.isRestricting, true);
+});
+
+test("a restriction lasts while writes do not fit into a file that is just below the quota", () => {
+  const { file, guard, fill } = member();
+  fill(WIDGETS, 95);
+  file.sizeBytes = QUOTA - 1000;
+  for (const nowMs of [0, 10_000]) guard.prepare(5000, nowMs);
+  guard.review(24_000);
+  assert.equal(guard.isRestricting, true);
+  guard.review(25_000);
+  assert.equal(guard.isRestricting, false);
+});
+
+test("blame by size says so", () => {
+  const { trend, put, fill, culprits } = member();
   fill("/registry/secrets/", 93);
   fill("/registry/events/", 2);
   fill(WIDGETS, 4);
   for (let hour = 0; hour < 6; hour++) trend.sample(hour * 3_600_000);
   assert.deepEqual(culprits(), ["/registry/secrets/"]);
   assert.match(put("/registry/secrets/new", "v"), /blamed for its size alone/);
-  const isRestrictingWithout = (prefix: string, share: number): boolean => {
-    for (let i = 0; i < 4; i++) if (store.index.get(prefix + i) !== undefined) putKey(store, prefix + i, "");
-    compactAll(store, store.revision);
-    file.sizeBytes = share * QUOTA;
-    guard.review(20_000);
-    return guard.isRestricting;
-  };
-  assert.equal(isRestrictingWithout("/registry/events/", 0.98), true);
-  assert.equal(isRestrictingWithout(WIDGETS, 1), true);
-  assert.equal(isRestrictingWithout(WIDGETS, 0.94), false);
 });
 
 test("a saved blame is resumed, unless it is damaged, the file has room, or the quota was raised", () => {
@@ -124,7 +137,7 @@ test("a saved blame is resumed, unless it is damaged, the file has room, or the 
     const { file, guard } = member();
     file.sizeBytes = share * QUOTA;
     guard.resume({ ...blame, quotaBytes }, 0);
-    assert.equal(guard.refuses(`${WIDGETS}a`), isRefused);
+    assert.equal(guard.isRestricting, isRefused);
   }
   for (const damaged of ["", "null", "{}", text.slice(0, -1), JSON.stringify({ ...blame, grown: [null] })])
     assert.equal(parseBlame(damaged), undefined);

@@ -47,7 +47,7 @@ export class Admission {
     const { guard, prefixQuotas } = this;
     const putsMax = field === RequestField.Put ? 1 : requestBytes / PUT_BYTES_MIN;
     const costBytesMax = requestBytes + putsMax * KEY_VALUE_OVERHEAD_BYTES;
-    if (guard !== undefined && (guard.isRestricting || guard.exceedsQuota(costBytesMax))) return true;
+    if (guard?.exceedsQuota(costBytesMax) === true) return true;
     for (let i = 0; i < prefixQuotas.length; i++)
       if (prefixQuotas[i]!.liveBytes + costBytesMax > prefixQuotas[i]!.limitBytes) return true;
     return false;
@@ -63,7 +63,7 @@ export class Admission {
     const updates = branches.flat();
     guard?.prepare(costBytes, nowMs);
     const exceeded = prefixQuotas.filter((quota) => branches.some((branch) => quota.isExceededBy(branch)));
-    const isGuarded = guard !== undefined && updates.some(({ key }) => guard.refuses(key));
+    const isGuarded = guard !== undefined && updates.some(({ key }) => guard.refuses(key, costBytes));
     if (exceeded.length === 0 && !isGuarded) return undefined;
     const isLimited = enforcesPrefixQuotas && exceeded.length > 0;
     if (!isPermitted(txn)) return isGuarded || isLimited ? etcdError("NoSpace") : undefined;
@@ -77,10 +77,9 @@ export class Admission {
   willRefuse(txn: TxnRequest, nowMs: number): boolean {
     const { guard } = this;
     if (guard === undefined) return false;
-    guard.prepare(txnCostBytes(txn), nowMs);
-    return (
-      guard.isRestricting && putsOf([...txn.success, ...txn.failure]).some(({ key }) => guard.refuses(latin1(key)))
-    );
+    const costBytes = txnCostBytes(txn);
+    guard.prepare(costBytes, nowMs);
+    return putsOf([...txn.success, ...txn.failure]).some(({ key }) => guard.refuses(latin1(key), costBytes));
   }
 }
 

@@ -1,30 +1,27 @@
 /**
- * Whom a restriction blames, and when that blame is lifted. A blame is immutable plain data, so that a member can keep
+ * Whom a restriction blames. A blame is immutable plain data, so that a member can keep
  * it across restarts and snapshots. Resources are named by prefix, since a resource is forgotten with its last entry.
  */
 import { culpritsAtQuota, drainsReserve, type Growth, outweighsSize } from "./culprits.ts";
 import { overlaps } from "./key-layout.ts";
-import { isEvents, isHeartbeats } from "./resource-prefix.ts";
 import type { Resource } from "./resource-usage.ts";
 
 /** Keeps the encoded blame small. */
 const LISTED_MAX = 100;
-/** Below this share of the quota, a resource that shrinks is no sign of a cure. */
-const CURE_QUOTA_SHARE_MIN = 0.01;
+/** Below this share of the quota, a resource that is regrouped does not change the blame. */
+const REGROUPED_QUOTA_SHARE_MIN = 0.01;
 
 /** Without a prefix it stands for `(other)`. */
 interface Amount {
   readonly prefix?: string | undefined;
   readonly bytes: number;
-  /** Events or leases. Older files leave it out. */
-  readonly isTransient?: boolean;
 }
 
 export interface Blame {
   readonly quotaBytes: number;
-  /** Culprits, with the size at which half of the blamed growth is gone. */
+  /** Culprits by their growth. */
   readonly grown: readonly Amount[];
-  /** Culprits by size alone, with that size. */
+  /** Culprits by size alone. */
   readonly large: readonly Amount[];
   /** The largest resources when the restriction began. */
   readonly start: readonly Amount[];
@@ -34,15 +31,7 @@ export interface Blame {
   readonly knowsDeepRoots?: boolean;
 }
 
-const amountOf = ({ prefix, storedBytes, role }: Resource): Amount => ({
-  prefix,
-  bytes: storedBytes,
-  isTransient: role !== undefined,
-});
-const halfCured = ({ prefix, storedBytes }: Resource, grownBytes: number): Amount => ({
-  prefix,
-  bytes: storedBytes - grownBytes / 2,
-});
+const amountOf = ({ prefix, storedBytes }: Resource): Amount => ({ prefix, bytes: storedBytes });
 
 export function lists(amounts: readonly Amount[], prefix: string | undefined): boolean {
   return amounts.some((each) => each.prefix === prefix);
@@ -57,7 +46,7 @@ export function blameAtQuota(resources: readonly Resource[], growth: Growth): Bl
   const bySize = resources.map(amountOf).sort((a, b) => b.bytes - a.bytes);
   return {
     quotaBytes: growth.quotaBytes,
-    grown: isRecent ? culprits.map((each) => halfCured(each, growth.recentBytes(each))) : [],
+    grown: isRecent ? culprits.map(amountOf) : [],
     large: isRecent ? [] : culprits.map(amountOf),
     start: bySize.slice(0, LISTED_MAX),
     unlistedBytes: bySize[LISTED_MAX]?.bytes ?? 0,
@@ -77,27 +66,11 @@ export function widenBlame(
     const gainedBytes = resource.storedBytes - (start.get(resource.prefix) ?? blame.unlistedBytes);
     if (!drainsReserve(resource, { gainedBytes, reserveBytes }) || lists(grown, resource.prefix)) continue;
     const grownBytes = Math.max(gainedBytes, recentBytes(resource));
-    grown = [...grown, halfCured(resource, grownBytes)];
+    grown = [...grown, amountOf(resource)];
     const isExplained = outweighsSize(resource, { grownBytes, quotaBytes });
     large = isExplained ? [] : large.filter(({ prefix }) => prefix !== resource.prefix);
   }
   return grown === blame.grown ? blame : { ...blame, grown, large };
-}
-
-/**
- * Whether half of a culprit's growth is gone, or half of any sizeable resource, since the blame may have been wrong.
- * Events and leases shrink by themselves, and would make the restriction flap.
- */
-export function isCured({ grown, start, quotaBytes }: Blame, resources: readonly Resource[]): boolean {
-  const stored = new Map(resources.map(({ prefix, storedBytes }) => [prefix, storedBytes]));
-  if (grown.some(({ prefix, bytes }) => (stored.get(prefix) ?? 0) <= bytes)) return true;
-  return start
-    .filter((amount) => amount.bytes >= CURE_QUOTA_SHARE_MIN * quotaBytes && !shrinksByItself(amount))
-    .some(({ prefix, bytes }) => (stored.get(prefix) ?? 0) <= bytes / 2);
-}
-
-function shrinksByItself({ prefix = "", isTransient }: Amount): boolean {
-  return isTransient ?? (isEvents(prefix) || isHeartbeats(prefix));
 }
 
 /** Whether these roots, unknown when the blame was laid, have regrouped a sizeable resource that it lists. */
@@ -105,7 +78,7 @@ export function isRegrouped({ start, quotaBytes }: Blame, roots: readonly string
   return start.some(
     ({ prefix, bytes }) =>
       prefix !== undefined &&
-      bytes >= CURE_QUOTA_SHARE_MIN * quotaBytes &&
+      bytes >= REGROUPED_QUOTA_SHARE_MIN * quotaBytes &&
       roots.some((root) => overlaps(prefix, root)),
   );
 }

@@ -2,12 +2,12 @@
  * At the quota, refuses the resources that filled it and lets all others write in a reserve above it.
  * DIVERGES: etcd raises NOSPACE, which refuses every write (ADR 0058).
  *
- * A restriction begins when the alarm would be raised. It ends when the alarm would be cleared, or when the cause is
- * gone and the file is below the quota. It is this member's own state: nothing of it is in the log or the database.
+ * A write that fits below the quota is never refused, as in etcd. A restriction begins with the first that does not,
+ * and ends when the file is below the quota. It is this member's own state: nothing of it is in the log or the database.
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { Store } from "../mvcc/store.ts";
-import { type Blame, blameAtQuota, blames, isCured, isRegrouped, lists, widenBlame } from "./blame.ts";
+import { type Blame, blameAtQuota, blames, isRegrouped, lists, widenBlame } from "./blame.ts";
 import type { Growth } from "./culprits.ts";
 import { CureAllowance } from "./cure-allowance.ts";
 import { DataSize } from "./data-size.ts";
@@ -40,7 +40,8 @@ export interface GuardConditions {
 }
 
 interface Restriction {
-  readonly sinceMs: number;
+  /** When it began, or a write last failed to fit into a file that is below the quota. */
+  sinceMs: number;
   blame: Blame;
   readonly allowance: CureAllowance;
   reviewedBytes: number;
@@ -104,8 +105,11 @@ export class QuotaGuard {
 
   /** Continues the restriction from before a restart or a snapshot, unless the file has room or the quota was raised. */
   resume(blame: Blame, nowMs: number): void {
+    const { sizeBytes, sizeInUseBytes: inUseBytes } = this.#store.backend;
     const { quotaBytes } = this.#settings;
-    if (this.#fileHasRoom() || (quotaBytes > blame.quotaBytes && !this.exceedsQuota(0))) return;
+    // A file just below the quota may pass it when the log is replayed.
+    if (hasRoom({ sizeBytes, inUseBytes, quotaBytes }) || (quotaBytes > blame.quotaBytes && !this.exceedsQuota(0)))
+      return;
     this.#restrict(blame, nowMs);
     if (blame.knowsDeepRoots !== true) this.#restriction!.deepRoots = 0;
     this.#followLayout(this.#restriction!);
@@ -118,8 +122,7 @@ export class QuotaGuard {
     const { sizeBytes, storedBytes } = this.#restriction.peak;
     // A compaction may leave pages half empty and none free.
     const packedBytes = Math.min(backend.sizeInUseBytes, (sizeBytes * usage.storedBytes) / Math.max(1, storedBytes));
-    const { blame } = this.#restriction;
-    return { packedBytes, reserveBytes: this.reserveBytes, isCured: isCured(blame, usage.resources()) };
+    return { packedBytes, reserveBytes: this.reserveBytes };
   }
 
   /**
@@ -154,9 +157,7 @@ export class QuotaGuard {
     this.#store.compactionSpanBytes = spanBytes || Number.POSITIVE_INFINITY;
     const restriction = this.#restriction;
     if (restriction === undefined) return;
-    const mayEnd =
-      this.#fileHasRoom() || (!this.exceedsQuota(0) && isCured(restriction.blame, this.#store.usage.resources()));
-    if (mayEnd && nowMs - restriction.sinceMs >= ALARM_MS_MIN) this.#restriction = undefined;
+    if (!this.exceedsQuota(0) && nowMs - restriction.sinceMs >= ALARM_MS_MIN) this.#restriction = undefined;
     else this.#widen(restriction);
   }
 
@@ -165,7 +166,10 @@ export class QuotaGuard {
     const { usage } = this.#store;
     const { reserveBytes } = this;
     const restriction = this.#restriction;
-    if (restriction !== undefined) this.#followLayout(restriction);
+    if (restriction !== undefined) {
+      this.#followLayout(restriction);
+      if (this.exceedsQuota(costBytes) && !this.exceedsQuota(0)) restriction.sinceMs = nowMs;
+    }
     if (reserveBytes === 0) this.#restriction = undefined;
     else if (restriction === undefined) {
       if (this.exceedsQuota(costBytes)) this.#restrict(blameAtQuota(usage.resources(), this.#growth()), nowMs);
@@ -173,9 +177,9 @@ export class QuotaGuard {
       this.#widen(restriction);
   }
 
-  /** Whether growth of the key's resource is refused. */
-  refuses(key: string): boolean {
-    if (this.#restriction === undefined || key === COMPACT_REV_KEY) return false;
+  /** Whether a write of this cost may not grow the key's resource. */
+  refuses(key: string, costBytes: number): boolean {
+    if (this.#restriction === undefined || key === COMPACT_REV_KEY || !this.exceedsQuota(costBytes)) return false;
     const { layout } = this.#store.usage;
     const prefix = key.slice(0, layout.prefixLength(key));
     if (layout.roleOf(prefix) === "events") return true;
@@ -192,7 +196,7 @@ export class QuotaGuard {
     // A cure never raises the alarm, and never extends a file that has passed the reserve.
     const fits = backend.sizeBytes + costBytes < quotaBytes + reserveBytes;
     const refused = updates.find(
-      (update) => this.refuses(update.key) && !(fits && this.#restriction!.allowance.take(update, reserve)),
+      (update) => this.refuses(update.key, costBytes) && !(fits && this.#restriction!.allowance.take(update, reserve)),
     );
     if (refused === undefined) return undefined;
     this.refusedWrites++;
@@ -211,11 +215,6 @@ export class QuotaGuard {
     const percent = Math.round((100 * storedBytes) / Math.max(1, this.#store.usage.storedBytes));
     const sizes = `${humanBytes(liveBytes)} live, ${humanBytes(historyBytes)} history`;
     return `${name} holds ${percent}% of the data (${sizes}; quota ${humanBytes(this.#settings.quotaBytes)})${basis}`;
-  }
-
-  #fileHasRoom(): boolean {
-    const { sizeBytes, sizeInUseBytes: inUseBytes } = this.#store.backend;
-    return hasRoom({ sizeBytes, inUseBytes, quotaBytes: this.#settings.quotaBytes });
   }
 
   #growth(): Growth {

@@ -39,17 +39,17 @@ test("a file threatens the reserve in its last quarter, once it has grown by a q
   assert.equal(threatens(1300, 1300, 0), false);
 });
 
-test("after a cure, a small defragmentation is due if it takes the file below the quota", () => {
-  const isDue = (sizeBytes: number, packedBytes: number, isCured: boolean): boolean =>
+test("during a restriction, a small defragmentation is due if it takes the file below the quota", () => {
+  const isDue = (sizeBytes: number, packedBytes: number): boolean =>
     defragmentationNeed(
       {
         sizeBytes,
         inUseBytes: packedBytes,
         quotaBytes: 1000,
-        restriction: { packedBytes, reserveBytes: 250, isCured },
+        restriction: { packedBytes, reserveBytes: 250 },
       },
       { isAlarmed: false, isCompactedSinceLastRun: true, isHealthy: true },
     ) !== undefined;
-  assert.equal(isDue(1020, 960, true), true);
-  assert.deepEqual([isDue(1020, 960, false), isDue(1060, 1010, true), isDue(1002, 998, true)], [false, false, false]);
+  assert.equal(isDue(1020, 960), true);
+  assert.deepEqual([isDue(1060, 1010), isDue(1002, 998)], [false, false]);
 });

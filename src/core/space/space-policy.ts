@@ -9,8 +9,8 @@ const ROUTINE_BYTES_MIN = 100 * 1024 * 1024;
 const ADVICE_RATIO = 0.7;
 /** During a restriction, less expired history than this share of the quota is left to the next regular compaction. */
 const RESCUE_RATIO = 0.025;
-/** After a cure, a defragmentation that frees this share of the quota is worth it if it ends the restriction. */
-const CURE_FREE_RATIO = 0.01;
+/** A defragmentation that leaves this share of the quota free ends a restriction. A runaway would refill less at once. */
+const CURE_ROOM_RATIO = 0.02;
 /** Of the reserve: the room that is kept for a compaction's next commit, and the least growth between two urgent runs. */
 const RESERVE_MARGIN_SHARE = 1 / 4;
 
@@ -33,8 +33,6 @@ interface RestrictedSpace {
   /** An estimate of the size after a defragmentation. */
   readonly packedBytes: number;
   readonly reserveBytes: number;
-  /** The cause is gone, so the restriction ends once the file is below the quota. */
-  readonly isCured?: boolean;
 }
 
 export interface DefragmentationNeed {
@@ -108,11 +106,9 @@ export function defragmentationNeed(
 function relievesRestriction(usage: SpaceUsage): boolean {
   const { sizeBytes, quotaBytes, restriction } = usage;
   if (restriction === undefined) return false;
-  const { packedBytes, reserveBytes, isCured = false } = restriction;
-  const endsRestriction = isCured && sizeBytes >= quotaBytes && packedBytes < quotaBytes;
-  if (endsRestriction && sizeBytes - packedBytes >= CURE_FREE_RATIO * quotaBytes) return true;
-  if (hasRoom({ ...usage, sizeBytes: packedBytes }) || hasFreePages({ sizeBytes, inUseBytes: packedBytes }))
-    return true;
+  const { packedBytes, reserveBytes } = restriction;
+  if (sizeBytes >= quotaBytes && packedBytes < (1 - CURE_ROOM_RATIO) * quotaBytes) return true;
+  if (hasFreePages({ sizeBytes, inUseBytes: packedBytes })) return true;
   return sizeBytes >= quotaBytes + reserveBytes / 2 && sizeBytes - packedBytes >= reserveBytes / 4;
 }
 

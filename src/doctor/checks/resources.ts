@@ -121,7 +121,7 @@ export function restriction(survey: Survey, etcdctl: Etcdctl): Finding | undefin
 
 function endingSteps(survey: Survey, members: readonly RespondingMember[], etcdctl: Etcdctl): Step[] {
   const ending =
-    "They admit all writes when the growth is gone and their files are below the quota, or else below 90% of it. " +
+    "They admit all writes when their files are below the quota. " +
     "If the data must stay, restart them with a higher --quota-backend-bytes.";
   // Older releases lack the metric.
   const rescues = (member: RespondingMember): boolean =>

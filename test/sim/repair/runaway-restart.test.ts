@@ -63,6 +63,8 @@ test("a restriction stays in force on a restarted member while another is down",
       const runaway = clients.grow();
       await cluster.require("refusals", () => clients.refusals(WIDGETS).length > 50);
       runaway.cancel();
+      // The refused writes have left the file just below the quota.
+      for (let i = 0; i < 10; i++) await clients.outcome(clients.put(SECRETS, `ns/${i}`, "x".repeat(OBJECT_BYTES)));
       await settled(cluster);
       for (const node of [restarted, absent]) cluster.crash(node, false);
       cluster.start(restarted);
