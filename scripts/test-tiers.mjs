@@ -55,6 +55,7 @@ export const LONG = [
   "test/inspect/commands.test.ts",
   "test/memory/",
   "test/process/descriptor-limit.test.ts",
+  "test/process/service.test.ts",
   "test/process/signals.test.ts",
   "test/proxy/grpc-proxy-",
   "test/proxy/leasing-proxy.test.ts",

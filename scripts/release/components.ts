@@ -52,7 +52,7 @@ function nodeComponent(node: string): Component {
 function npmComponent(directory: string): Component {
   const { name, version, license } = readManifest(directory);
   // The licence of a prebuilt add-on is in its parent package.
-  const parent = /^(.+)-linux-\w+-gnu$/.exec(name)?.[1];
+  const parent = /^(?:@yuuang\/)?(.+)-linux-\w+-gnu$/.exec(name)?.[1];
   let licenseText = licenseFiles(parent === undefined ? directory : join(repository, "node_modules", parent));
   if (licenseText === "" && license === "Apache-2.0") licenseText = "The text of this licence is in the file LICENSE.";
   if (licenseText === "") throw new Error(`${name} has no licence file`);

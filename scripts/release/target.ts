@@ -25,6 +25,7 @@ interface Pin {
 
 /** The package with the prebuilt add-on of a dependency, if it has one. */
 export function addonPackage(dependency: string, arch: string): string | undefined {
+  if (dependency === "ffi-rs") return `@yuuang/ffi-rs-linux-${arch}-gnu`;
   return dependency.startsWith("@node-rs/") ? `${dependency}-linux-${arch}-gnu` : undefined;
 }
 

@@ -9,7 +9,9 @@ import { reasonOf } from "../base/errors/failure-reason.ts";
 import type { FileSystem } from "../io/file-system.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeFileSystem } from "../io/node/file-system.ts";
+import { reopenLogFiles } from "../io/node/log-reopening.ts";
 import { NodeRandom } from "../io/node/random.ts";
+import { keepOwnerOf } from "../io/node/service-owner.ts";
 import { MemberRemovedError } from "../net/peer/peer-error.ts";
 import type { ServerConfig } from "../server/config.ts";
 import { fatalDamage, foreignDatabaseStep, nextStep } from "../server/damage/next-step.ts";
@@ -43,6 +45,7 @@ async function startServer(): Promise<void> {
     environment: process.env,
     readFile: (path) => readFileSync(path),
     openLogger,
+    onDataDir: keepOwnerOf,
     defaultHost: readDefaultHost,
     stdout: writeOut,
     stderr: writeError,
@@ -80,9 +83,9 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
   };
   process.on("SIGTERM", onSignal);
   process.on("SIGINT", onSignal);
-  // A terminal that was closed takes the member with it. Without one (a service, nohup) the signal means nothing.
+  // A terminal that was closed takes the member with it. Without one (a service, nohup) the signal is logrotate's.
   if (endsWithTerminal()) process.on("SIGHUP", onSignal);
-  else process.on("SIGHUP", () => logger.info("received SIGHUP; nothing to do"));
+  else process.on("SIGHUP", () => void reopenLogs(logger));
   if (!inspectDataDir(config.dataDir, logger)) process.exit(1);
   try {
     const { db, wal } = dataDir(config.dataDir, config.walDir);
@@ -107,6 +110,15 @@ async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {
   }
   await endIfDamaged(reason, config, outside);
   endAfterFailure(reason, config, logger);
+}
+
+/** DIVERGES: SIGHUP ends etcd. */
+async function reopenLogs(logger: ServerLogger): Promise<void> {
+  const results = await reopenLogFiles();
+  logger.info(results.length === 0 ? "received SIGHUP; nothing to do" : "received SIGHUP; reopening log files");
+  for (const result of results)
+    if (result.status === "rejected")
+      logger.warn("failed to reopen a log file; writing on to the old one", { error: reasonOf(result.reason) });
 }
 
 /** DIVERGES: etcd's last line is "discovery failed", or a panic. */

@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { memoryLimit } from "../io/node/memory-usage.ts";
 import { endWhenUncaught } from "./print/uncaught.ts";
 import { outliveUserSignals } from "./signals.ts";
+import { prepareNotification } from "./systemd.ts";
 import { limitYoungGeneration, optimizeSooner, paceCollections } from "./v8-flags.ts";
 
 const HEAP_LOOK_MS = 1000;
@@ -17,6 +18,7 @@ export function prepareProcess(): void {
   optimizeSooner();
   nameProcess();
   outliveUserSignals();
+  prepareNotification(process.env);
   endWhenUncaught();
 }
 

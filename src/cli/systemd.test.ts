@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type LogFields, SILENT_LOGGER } from "../io/logger.ts";
-import { notifySystemd, passesOnSysAdmin } from "./systemd.ts";
+import { notifyByProgram, passesOnSysAdmin } from "./systemd.ts";
 
 /** Resolves with the last line that is logged. */
 function notify(environment: Record<string, string>, hasSysAdmin = true): Promise<[string, LogFields | undefined]> {
@@ -13,11 +13,11 @@ function notify(environment: Record<string, string>, hasSysAdmin = true): Promis
       if (text !== "notifying init daemon") resolve([text, undefined]);
     };
     const other = (text: string, fields?: LogFields): void => resolve([text, fields]);
-    notifySystemd(environment, { ...SILENT_LOGGER, info, warn: other, error: other }, () => hasSysAdmin);
+    notifyByProgram(environment, { ...SILENT_LOGGER, info, warn: other, error: other }, () => hasSysAdmin);
   });
 }
 
-test("notifySystemd() says that the member is ready where systemd waits for it, and says when it cannot", async () => {
+test("notifyByProgram() says that the member is ready where systemd waits for it, and says when it cannot", async () => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-systemd-"));
   const environment = { PATH: `${folder}:/bin:/usr/bin`, NOTIFY_SOCKET: "/nowhere/notify", TOLD: join(folder, "told") };
   writeFileSync(join(folder, "systemd-notify"), '#!/bin/sh\necho "$NOTIFY_SOCKET $*" > "$TOLD"\n', { mode: 0o755 });

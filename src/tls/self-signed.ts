@@ -8,6 +8,7 @@ import type { GoUrl } from "../base/go/go-url.ts";
 import type { Clock } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";
 import { fileErrorText } from "../io/node/file-error.ts";
+import { mkdirForService, touchForService } from "../io/node/service-owner.ts";
 import type { Random } from "../io/random.ts";
 import { buildCertificate } from "./certificate-builder.ts";
 import { newEcKey } from "./ec-key.ts";
@@ -64,9 +65,12 @@ export function selfSignedCertificate(options: SelfSignedOptions): CertificatePa
     issuerKey: key,
   });
   try {
+    mkdirForService(options.directory, 0o700);
     mkdirSync(options.directory, { recursive: true, mode: 0o700 });
     // Two files count as a pair, and no start succeeds with a broken one. So the key comes last, whole and synced.
     rmSync(keyFile, { force: true });
+    touchForService(certFile, 0o666);
+    touchForService(`${keyFile}.tmp`, 0o600);
     writeFileSync(certFile, pemText("CERTIFICATE", certificate), { flush: true });
     logger.info("created cert file", { path: certFile });
     writeFileSync(`${keyFile}.tmp`, key.export({ type: "sec1", format: "pem" }), { mode: 0o600, flush: true });

@@ -50,9 +50,10 @@ for (const [processor, arch] of [
     const unpacked = unpack(processor, folder.path);
     await servesPut(unpacked);
     const sbom = readFileSync(join(unpacked.directory, "sbom.cdx.json"), "utf8");
-    assert.deepEqual(sbom.match(/(?<="name": "@node-rs\/)\w+-linux[\w-]+/g), [
+    assert.deepEqual(sbom.match(/(?<="name": "@(?:node-rs|yuuang)\/)[\w-]+-linux[\w-]+/g), [
       `bcrypt-linux-${arch}-gnu`,
       `crc32-linux-${arch}-gnu`,
+      `ffi-rs-linux-${arch}-gnu`,
     ]);
   });
 }

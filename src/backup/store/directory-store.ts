@@ -8,6 +8,7 @@ import * as fs from "node:fs";
 import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { mkdirForService, touchForService } from "../../io/node/service-owner.ts";
 import { giveToHistoryOwner } from "./history-owner.ts";
 import { type ObjectStore, PARTIAL_SUFFIX, type StoredObject, type Upload } from "./object-store.ts";
 
@@ -73,6 +74,7 @@ export class DirectoryStore implements ObjectStore {
     const partial = key + PARTIAL_SUFFIX;
     await this.#at(partial, (path) => {
       makeDirectory(dirname(path));
+      touchForService(path, 0o600);
       fs.writeFileSync(path, "", { mode: 0o600 });
       // A backup must go on without CAP_CHOWN, and through a linked folder.
       ignoring(["EPERM", "EINVAL", "ENOTSUP", "ELOOP"], () => giveToHistoryOwner(this.#root, partial));
@@ -125,6 +127,7 @@ function append(path: string, bytes: Uint8Array): void {
 function makeDirectory(path: string): void {
   if (fs.existsSync(path)) return;
   makeDirectory(dirname(path));
+  mkdirForService(path, 0o700);
   fs.mkdirSync(path, { recursive: true, mode: 0o700 });
   syncDirectory(dirname(path));
 }

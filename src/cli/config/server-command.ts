@@ -40,6 +40,8 @@ export interface Outside {
   /** Throws the system's error. */
   readonly readFile: (path: string) => Uint8Array;
   readonly openLogger: (config: LoggingConfig) => LoggerResult;
+  /** Called before any file is created, the log included. */
+  readonly onDataDir?: (dataDir: string) => void;
   readonly defaultHost: () => DefaultHost;
   readonly stdout: (text: string) => void;
   readonly stderr: (text: string) => void;
@@ -220,6 +222,7 @@ function finish(outside: Context, draft: ConfigDraft, path: string | undefined):
     return exit(EXIT_REFUSED_FLAGS);
   }
   if (logging.kind === "refused") return refuse(outside, undefined, logging.reason);
+  outside.onDataDir?.(draft.dataDir || `${draft.name}.etcd`);
   const opened = outside.openLogger(logging.logging);
   if (!opened.ok) return refuse(outside, undefined, opened.reason);
   const { logger } = opened;

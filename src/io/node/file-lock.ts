@@ -18,6 +18,7 @@ import { FileError, type LockOptions } from "../file-system.ts";
 import type { Logger } from "../logger.ts";
 import { type ProgramEnd, type ProgramThread, runOnDescriptor } from "./descriptor-program.ts";
 import { codeOf, fileError } from "./file-error.ts";
+import { touchForService } from "./service-owner.ts";
 import { systemPath } from "./system-path.ts";
 
 export interface LockTarget extends Required<Pick<LockOptions, "shared" | "flockOnly">> {
@@ -244,6 +245,7 @@ async function readSmall(path: string): Promise<string | undefined> {
 
 async function writeSmall(path: string, text: string): Promise<void> {
   try {
+    touchForService(path, 0o600);
     await writeFile(systemPath(path), text, { mode: 0o600 });
   } catch (error) {
     throw fileError("lock", path, error as NodeJS.ErrnoException);

@@ -12,6 +12,7 @@ import { type FileEnvironment, NodeFile } from "./file.ts";
 import { fileError, isAbsent } from "./file-error.ts";
 import { freeBytes } from "./free-space.ts";
 import { replaceOpenFile } from "./replace-open-file.ts";
+import { mkdirForService, openForService } from "./service-owner.ts";
 import { systemPath } from "./system-path.ts";
 
 const FILE_MODE = 0o600;
@@ -46,6 +47,8 @@ export class NodeFileSystem implements FileSystem {
   }
 
   open(path: string, mode: OpenMode): Promise<File> {
+    const given = mode === "read" ? undefined : openForService(path, { flags: OPEN_FLAGS[mode], mode: FILE_MODE });
+    if (given !== undefined) return Promise.resolve(new NodeFile(path, given, this.#environment));
     return new Promise((resolve, reject) => {
       fs.open(systemPath(path), OPEN_FLAGS[mode], FILE_MODE, (error, fd) =>
         error ? reject(fileError("open", path, error)) : resolve(new NodeFile(path, fd, this.#environment)),
@@ -82,6 +85,7 @@ export class NodeFileSystem implements FileSystem {
   }
 
   async makeDirectory(path: string): Promise<void> {
+    mkdirForService(path, DIRECTORY_MODE);
     // Not by `recursive`: where a folder is there but takes no other (/proc), Node tries for ever.
     const parent = dirname(path);
     const above = parent === path ? undefined : await this.stat(parent);

@@ -1,6 +1,9 @@
 /** Where log lines go. Writing never waits: lines gather and are written at the end of the turn, off the main thread. */
-import { close, openSync, write, writeSync } from "node:fs";
+import { close, fstatSync, open, openSync, write, writeSync } from "node:fs";
+import { promisify } from "node:util";
 import { codeOf } from "./file-error.ts";
+import { trackLogFile } from "./log-reopening.ts";
+import { touchForService } from "./service-owner.ts";
 
 export interface LogSink {
   /** Takes one line; it may be written later. */
@@ -14,12 +17,15 @@ export interface LogSink {
 /** Lines beyond this many characters that wait for a slow reader are dropped, and counted. */
 const PENDING_MAX = 4 << 20;
 const RETRY_MS = 5;
+const FILE_MODE = 0o666;
 /** How long an exit waits for a write that the thread pool has in hand. */
 export const IN_FLIGHT_WAIT_MS = 20;
 
 /** Appends to an open descriptor: 1 and 2 for the standard streams, or a file of ours. */
 export class DescriptorSink implements LogSink {
-  readonly #descriptor: number;
+  #descriptor: number;
+  /** Earlier descriptors, to close once no write is in flight. */
+  readonly #replaced: number[] = [];
   readonly #owned: boolean;
   #pending: string;
   #inFlight: Buffer | undefined;
@@ -46,6 +52,17 @@ export class DescriptorSink implements LogSink {
     if (this.#scheduled) return;
     this.#scheduled = true;
     setImmediate(() => this.#flush());
+  }
+
+  /** Later writes go to `descriptor`, which the sink then owns. */
+  switchTo(descriptor: number): void {
+    this.#replaced.push(this.#descriptor);
+    this.#descriptor = descriptor;
+    if (this.#inFlight === undefined) this.#closeReplaced();
+  }
+
+  #closeReplaced(): void {
+    for (const descriptor of this.#replaced.splice(0)) close(descriptor, () => undefined);
   }
 
   flushSync(): void {
@@ -91,22 +108,23 @@ export class DescriptorSink implements LogSink {
       return;
     }
     this.#inFlight = Buffer.from(text);
-    this.#writeFrom(0);
+    this.#writeFrom(this.#descriptor, 0);
   }
 
-  #writeFrom(at: number): void {
+  #writeFrom(descriptor: number, at: number): void {
     const bytes = this.#inFlight!;
-    write(this.#descriptor, bytes, at, bytes.length - at, null, (error, written) => {
+    write(descriptor, bytes, at, bytes.length - at, null, (error, written) => {
       if (error && codeOf(error) === "EAGAIN") {
-        setTimeout(() => this.#writeFrom(at), RETRY_MS);
+        setTimeout(() => this.#writeFrom(descriptor, at), RETRY_MS);
         return;
       }
       // Other errors (the reader is gone, the disk is full) drop the lines: a server must not stop because of its log.
       if (!error && at + written < bytes.length) {
-        this.#writeFrom(at + written);
+        this.#writeFrom(descriptor, at + written);
         return;
       }
       this.#inFlight = undefined;
+      this.#closeReplaced();
       this.#flush();
     });
   }
@@ -120,7 +138,27 @@ export class DescriptorSink implements LogSink {
 
 /** A sink that appends to a file, created when absent. Throws the system's error when it cannot be opened. */
 export function fileSink(path: string): LogSink {
-  return new DescriptorSink(openSync(path, "a", 0o666), true);
+  touchForService(path, FILE_MODE);
+  const descriptor = openSync(path, "a", FILE_MODE);
+  const sink = new DescriptorSink(descriptor, true);
+  // Nobody rotates a pipe or a device, and opening one may block.
+  if (!fstatSync(descriptor).isFile()) return sink;
+  let isClosed = false;
+  const untrack = trackLogFile(async () => {
+    touchForService(path, FILE_MODE);
+    const reopened = await promisify(open)(path, "a", FILE_MODE);
+    if (isClosed) await promisify(close)(reopened);
+    else sink.switchTo(reopened);
+  });
+  return {
+    write: (line) => sink.write(line),
+    flushSync: () => sink.flushSync(),
+    close: () => {
+      isClosed = true;
+      untrack();
+      return sink.close();
+    },
+  };
 }
 
 /** Holds the whole thread: for exits only. */

@@ -18,7 +18,9 @@ import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import type { LogRotationConfig } from "../logger.ts";
 import { codeOf } from "./file-error.ts";
+import { trackLogFile } from "./log-reopening.ts";
 import { IN_FLIGHT_WAIT_MS, type LogSink, pause } from "./log-sink.ts";
+import { mkdirForService, touchForService, touchLike } from "./service-owner.ts";
 
 const MEGABYTE = 1024 * 1024;
 const DEFAULT_MEGABYTES = 100;
@@ -48,6 +50,9 @@ export class RotatingSink implements LogSink {
   /** Settles when everything written so far is on its way to the file. */
   #work: Promise<void> | undefined;
   #mill: Promise<void>;
+  /** Requests to reopen the file, which wait for the write in flight. */
+  readonly #reopenings: (() => Promise<void>)[];
+  #untrack: (() => void) | undefined;
 
   /** `wallNow` gives the time for the names of files set aside. */
   constructor(path: string, config: LogRotationConfig, wallNow: () => number) {
@@ -66,6 +71,8 @@ export class RotatingSink implements LogSink {
     this.#rotatedMs = -Infinity;
     this.#work = undefined;
     this.#mill = Promise.resolve();
+    this.#reopenings = [];
+    this.#untrack = undefined;
   }
 
   /** Opens the file now, to learn whether that works. Otherwise the first write does. */
@@ -93,7 +100,9 @@ export class RotatingSink implements LogSink {
     this.#pendingLength = 0;
     if (text === "") return;
     try {
+      mkdirForService(dirname(this.#path), 0o755);
       mkdirSync(dirname(this.#path), { recursive: true, mode: 0o755 });
+      touchForService(this.#path, 0o600);
       const descriptor = openSync(this.#path, "a", 0o600);
       writeSync(descriptor, text);
       closeSync(descriptor);
@@ -105,6 +114,8 @@ export class RotatingSink implements LogSink {
 
   async close(): Promise<void> {
     while (this.#work !== undefined) await this.#work;
+    this.#untrack?.();
+    this.#untrack = undefined;
     await this.#mill;
     await this.#file?.close();
     this.#file = undefined;
@@ -113,7 +124,8 @@ export class RotatingSink implements LogSink {
   /** Writes until nothing is pending. A failed write drops its lines, and the file stays open: a server must not stop because of its log. */
   async #drain(): Promise<void> {
     await new Promise((resolve) => setImmediate(resolve));
-    while (this.#pending.length > 0) {
+    while (this.#pending.length + this.#reopenings.length > 0) {
+      if (this.#reopenings.length > 0) await this.#reopenings.shift()!();
       this.#taken = this.#pending;
       this.#pending = [];
       this.#pendingLength = 0;
@@ -125,6 +137,25 @@ export class RotatingSink implements LogSink {
       }
     }
     this.#work = undefined;
+  }
+
+  #reopen(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#reopenings.push(() => this.#switchFile().then(resolve, reject));
+      this.#work ??= this.#drain();
+    });
+  }
+
+  /** Keeps the old file if the path cannot be opened. */
+  async #switchFile(): Promise<void> {
+    const old = this.#file;
+    // Nobody rotates a pipe or a device, and opening one may block.
+    if (old === undefined || !(await old.stat()).isFile()) return;
+    touchForService(this.#path, 0o600);
+    this.#file = await open(this.#path, "a", 0o600);
+    await old.close();
+    this.#size = (await this.#file.stat()).size;
+    if (this.#size === 0) this.#isTorn = false;
   }
 
   /** Writes `#taken`, which holds the unwritten lines if this throws. flushSync may empty it at any await. */
@@ -164,6 +195,7 @@ export class RotatingSink implements LogSink {
   }
 
   async #openExisting(bytes: number): Promise<void> {
+    this.#untrack ??= trackLogFile(() => this.#reopen());
     this.#startMill();
     const found = await statOr(this.#path);
     if (found === undefined) return this.#openNew();
@@ -183,9 +215,15 @@ export class RotatingSink implements LogSink {
   }
 
   async #openNew(): Promise<void> {
+    mkdirForService(dirname(this.#path), 0o755);
     await mkdir(dirname(this.#path), { recursive: true, mode: 0o755 });
     const found = await statOr(this.#path);
-    if (found !== undefined) await rename(this.#path, this.#backupPath());
+    if (found === undefined) touchForService(this.#path, 0o600);
+    else {
+      const backup = this.#backupPath();
+      await rename(this.#path, backup);
+      touchLike(this.#path, basename(backup));
+    }
     // Not emptied: a flush may have made it meanwhile.
     this.#file = await open(this.#path, "a", found === undefined ? 0o600 : found.mode & 0o777);
     this.#size = 0;
@@ -235,6 +273,7 @@ export class RotatingSink implements LogSink {
     for (const { name } of kept) {
       if (name.endsWith(".gz")) continue;
       const path = join(folder, name);
+      touchLike(`${path}.gz`, name);
       await pipeline(
         createReadStream(path),
         createGzip(),

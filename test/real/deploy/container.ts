@@ -140,7 +140,9 @@ function copyLibraries(program: string, root: string): string[] {
 /** The same for a build of Node and for the native add-ons. */
 export function copyNodeLibraries(node: string, root: string): string[] {
   const { resolve } = createRequire(import.meta.url);
-  const addons = ["crc32", "bcrypt"].map((name) => resolve(`@node-rs/${name}-linux-${process.arch}-gnu`));
+  const addons = ["@node-rs/crc32", "@node-rs/bcrypt", "@yuuang/ffi-rs"].map((name) =>
+    resolve(`${name}-linux-${process.arch}-gnu`),
+  );
   return [node, ...addons].flatMap((program) => copyLibraries(program, root));
 }
 

@@ -5,6 +5,7 @@ import { basename, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { ACCESS_KEY, SECRET_KEY } from "../../backup/test-credentials.ts";
 import { CertificateAuthority } from "../../support/certificate-authority.ts";
+import { notifySocket } from "../../support/notify-socket.ts";
 import { startAzurite } from "../azurite.ts";
 import { startMinio } from "../minio.ts";
 import { missing, mustRun, repository, run, temporaryFolder } from "../reference.ts";
@@ -170,7 +171,10 @@ describe("the release", { skip }, () => {
   test("runs the unit's command and example configuration with the unit's directories and system calls", async () => {
     const setting = (name: string): string[] =>
       new RegExp(`^${name}=(.*)`, "m").exec(shipped("contrib/systemd/etcd.service"))![1]!.split(" ");
+    const address = `@${folder.path}/notify`;
+    using systemd = await notifySocket(address);
     await using member = start(setting("ExecStart"), {
+      env: { NOTIFY_SOCKET: address },
       mounts: [
         { ...volume("/etc/etcd", { "etcd.yaml": shipped("contrib/systemd/etcd.yaml") }), readOnly: true },
         ...setting("StateDirectory").map((name) => volume(`/var/lib/${name}`)),
@@ -180,6 +184,7 @@ describe("the release", { skip }, () => {
     await member.untilBackedUp(`${CLIENT_URL}/metrics`);
     assert.equal(member.exec("etcdctl", "put", "a", "b"), "OK\n");
     assert.match(member.memoryMaps(), /memfd:crc32/);
+    assert.match(await systemd.heard, /^\d+ READY=1$/);
     assert.equal(member.tryExec("flock", "-n", "/var/lib/etcd/member/snap/db", "etcd", "--version").code, 1);
     assert.equal(await member.stop(), 0);
     assert.doesNotMatch(member.log(), /^[^{\n]|ExperimentalWarning/m);

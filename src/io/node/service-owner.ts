@@ -1,0 +1,121 @@
+/**
+ * A member that runs as a service user is sometimes started under sudo, and that user cannot open the files that root
+ * creates with mode 0600. So root gives them away as it creates them. Like the umask, this is a setting of the process,
+ * and its workers inherit it.
+ *
+ * That user can plant links and rename entries meanwhile. So root gives away only what it has just created, by its
+ * descriptor, and only in a directory where the user could have created it. This needs /proc.
+ *
+ * These functions never fail. Where they do nothing, the caller's own call creates the entry or reports the error.
+ */
+import * as fs from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { codeOf } from "./file-error.ts";
+import { systemPath } from "./system-path.ts";
+import { systemText } from "./system-text.ts";
+
+type Owner = Pick<fs.Stats, "uid" | "gid">;
+
+const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_RDONLY, O_WRONLY, S_IWGRP, S_IWOTH } = fs.constants;
+const ROOT = 0;
+const SETTING = "etcd-ts.service-owner";
+/** CAP_CHOWN and CAP_DAC_OVERRIDE. Without the second, as in many containers, root would lock itself out. */
+const CAPABILITIES = 0b11n;
+
+/** From now on, new files go to the owner of `member`, or to that of the data directory if it has no member yet. */
+export function keepOwnerOf(dataDir: string): void {
+  if (!mayGiveAway()) return;
+  const found =
+    attempt(() => fs.statSync(systemPath(join(dataDir, "member")))) ?? attempt(() => fs.statSync(systemPath(dataDir)));
+  const owner = found === undefined || found.uid === ROOT ? undefined : { uid: found.uid, gid: found.gid };
+  process.getBuiltinModule("node:worker_threads").setEnvironmentData(SETTING, owner as Owner);
+}
+
+/** Creates a file for the service's user, and returns its descriptor. Undefined if it exists, or stays root's. */
+export function openForService(path: string, { flags, mode }: Record<"flags" | "mode", number>): number | undefined {
+  return forService(path, (entry, owner) => createFile(entry, { flags, mode }, owner));
+}
+
+/** Creates an empty file for the service's user, unless it exists or stays root's. */
+export function touchForService(path: string, mode: number): void {
+  const fd = openForService(path, { flags: O_WRONLY, mode });
+  if (fd !== undefined) fs.closeSync(fd);
+}
+
+/** Creates a directory and its parents for the service's user, unless they exist or stay root's. */
+export function mkdirForService(path: string, mode: number): void {
+  if (serviceOwner() === undefined || fs.existsSync(systemPath(path))) return;
+  if (dirname(path) !== path) mkdirForService(dirname(path), mode);
+  forService(path, (entry, owner) => {
+    fs.mkdirSync(entry, { mode });
+    withDirectory(entry, O_NOFOLLOW, (pinned, fd) => {
+      // The name may be another directory's by now.
+      if (fs.readdirSync(pinned).length === 0) fs.fchownSync(fd, owner.uid, owner.gid);
+    });
+  });
+}
+
+/** Creates an empty file with the owner and mode of `sibling`, a name in the same directory. Only root does. */
+export function touchLike(path: string, sibling: string): void {
+  if (!mayGiveAway()) return;
+  attempt(() =>
+    withDirectory(systemPath(dirname(path)), 0, (pinned) => {
+      const model = fs.lstatSync(systemPath(join(pinned, sibling)));
+      if (!model.isFile()) return;
+      const entry = systemPath(join(pinned, basename(path)));
+      fs.closeSync(createFile(entry, { flags: O_WRONLY, mode: model.mode & 0o777 }, model));
+    }),
+  );
+}
+
+function serviceOwner(): Owner | undefined {
+  if (process.geteuid?.() !== ROOT) return undefined;
+  return process.getBuiltinModule("node:worker_threads").getEnvironmentData(SETTING) as Owner | undefined;
+}
+
+function mayGiveAway(): boolean {
+  if (process.geteuid?.() !== ROOT) return false;
+  const effective = /^CapEff:\s+([0-9a-f]+)$/m.exec(systemText("/proc/self/status") ?? "")?.[1] ?? 0;
+  return (BigInt(`0x${effective}`) & CAPABILITIES) === CAPABILITIES;
+}
+
+function forService<T>(path: string, create: (entry: fs.PathLike, owner: Owner) => T): T | undefined {
+  const owner = serviceOwner();
+  if (owner === undefined) return undefined;
+  return attempt(() =>
+    withDirectory(systemPath(dirname(path)), 0, (pinned, fd) =>
+      isWritableBy(owner, fs.fstatSync(fd)) ? create(systemPath(join(pinned, basename(path))), owner) : undefined,
+    ),
+  );
+}
+
+function isWritableBy(owner: Owner, { uid, gid, mode }: fs.Stats): boolean {
+  return uid === owner.uid || (mode & (gid === owner.gid ? S_IWGRP : S_IWOTH)) !== 0;
+}
+
+/** O_EXCL follows no link. */
+function createFile(entry: fs.PathLike, { flags, mode }: Record<"flags" | "mode", number>, owner: Owner): number {
+  const fd = fs.openSync(entry, flags | O_CREAT | O_EXCL, mode);
+  // Some file systems have no owners, or map root to another user.
+  attempt(() => fs.fchownSync(fd, owner.uid, owner.gid));
+  return fd;
+}
+
+/** `pinned` names the open directory, whatever is renamed meanwhile. */
+function withDirectory<T>(path: fs.PathLike, flags: number, use: (pinned: string, fd: number) => T): T {
+  const fd = fs.openSync(path, O_RDONLY | O_DIRECTORY | flags);
+  try {
+    return use(`/proc/self/fd/${fd}`, fd);
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+function attempt<T>(operation: () => T): T | undefined {
+  try {
+    return operation();
+  } catch (error) {
+    if (codeOf(error) === "") throw error;
+    return undefined;
+  }
+}
