@@ -33,12 +33,20 @@ test("snapshots in a shell", { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
     assert.equal((await reader.get("c"))?.value, "c".repeat(1 << 20));
   });
 
-  await t.test("a broken pipe or bad input fails and leaves no file", async () => {
+  await t.test("save releases the member before anybody reads the pipe, and needs no $TMPDIR", async () => {
+    const sent = `curl -s ${etcd.clientUrl}/metrics | grep -E 'handled_total.*"OK".*"Snapshot".* 2$' >/dev/null`;
+    const late = await shell(`ctl snapshot save - | { until ${sent}; do sleep 0.1; done; utl snapshot status -; }`);
+    assert.match(late.stdout, /^\w+, 4, 3, /);
+    assert.equal((await shell("TMPDIR=/absent ctl snapshot save - | utl snapshot status -")).stdout, late.stdout);
+  });
+
+  await t.test("a broken pipe or bad input fails and leaves no data", async () => {
     await assert.rejects(shell("ctl snapshot save - | true"), { code: 5, stderr: /stdout: broken pipe/ });
     await assert.rejects(shell("head -c 100000 db | ctl snapshot restore -"), { stderr: / stdin is truncated/ });
     await assert.rejects(shell("yes | ctl snapshot status -"), { stderr: /does not begin with an etcd snapshot/ });
     await assert.rejects(shell("true | ctl snapshot status -"), { stderr: /stdin is empty/ });
-    assert.deepEqual([readdirSync(cwd), readdirSync(env.TMPDIR)], [["data", "db", "tmp"], []]);
+    assert.deepEqual(readdirSync(cwd), ["data", "db", "tmp"]);
+    assert.match(readdirSync(env.TMPDIR).join(), /^etcdctl-failed-snapshots-\w+$/);
   });
 
   await t.test("a stream needs its checksum, and a file, as in etcd, does not", async () => {

@@ -1,6 +1,8 @@
 /** `etcdctl backup run`: scheduled snapshots through the client API, so it also works with stock etcd. */
+import { tmpdir } from "node:os";
 import { Archive } from "../../backup/archive/archive.ts";
 import { loadEncrypter } from "../../backup/archive/encryption.ts";
+import { ROOT } from "../../backup/archive/object-names.ts";
 import { lineageOf, withTwins } from "../../backup/lineage/lineage.ts";
 import { pointText } from "../../backup/moment.ts";
 import { openStore } from "../../backup/open-archive.ts";
@@ -19,13 +21,16 @@ import type { StatusResponse } from "../../client/admin/maintenance-client.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { sleep } from "../../io/clock.ts";
 import { withClosing } from "../../io/closing.ts";
+import { mayFitCompressed } from "../../io/node/free-space.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
+import { ATTEMPT_PAUSE_MS, SnapshotAttempts } from "../../net/transport/client/snapshot-limits.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { withClient } from "../etcdctl/connection/flag-client.ts";
 import { processSurroundings } from "../etcdutl/process-surroundings.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
+import { withPauseAfterFailures } from "./snapshot-pause.ts";
 
 const RETRY_MS = 60_000;
 /** A download that receives nothing for this long fails, so that the schedule goes on. */
@@ -94,15 +99,25 @@ async function saveForever(schedule: Schedule, everyMs: number): Promise<never> 
 
 async function saveOnce(schedule: Schedule): Promise<void> {
   const { environment, archive, writer, policy, format, stdout, stderr } = schedule;
-  const { history, base } = await withTemporaryDirectory((directory) =>
-    withProgress(environment.clock, async (show) => {
-      const step = (verb: string) => (bytes: number) => show(`${verb}: ${humanBytes(bytes)}`);
-      const snapshot = await download(schedule, `${directory}/db`, step("downloading"));
-      const saved = await uploadSnapshot(environment, writer, snapshot, step("uploading"));
-      await archive.checkBase(saved.base, step("reading back"));
-      return saved;
-    }),
-  );
+  const transfer = (begin: () => void) =>
+    withTemporaryDirectory((directory) =>
+      withProgress(environment.clock, async (show) => {
+        const step = (verb: string) => (bytes: number) => show(`${verb}: ${humanBytes(bytes)}`);
+        const member = await mostCurrentMember(schedule);
+        if (!(await mayFitCompressed(directory, member.dbSize)))
+          throw new ToolError(
+            `a snapshot of ${humanBytes(member.dbSize)} does not fit into ${tmpdir()}: no space left on device`,
+          ).withHint("set TMPDIR to a directory with more free space.");
+        // A store that does not respond is found out before the cluster has sent anything.
+        await archive.store.folders(ROOT);
+        begin();
+        const snapshot = await download(schedule, member, `${directory}/db`, step("downloading"));
+        const saved = await uploadSnapshot(environment, writer, snapshot, step("uploading"));
+        await archive.checkBase(saved.base, step("reading back"));
+        return saved;
+      }),
+    );
+  const { history, base } = await withPauseAfterFailures(environment.clock, schedule.endpoints, transfer);
   const { samples: _samples, ...shown } = base;
   stdout(format({ history, ...shown }, [`Saved and verified ${pointText(base)}, ${humanBytes(base.bytes)}`]));
   const lineage = lineageOf(await writer.outlines(history).catch(() => []));
@@ -119,27 +134,36 @@ async function saveOnce(schedule: Schedule): Promise<void> {
 }
 
 async function download(
-  schedule: Schedule,
+  { client, environment: { clock, fileSystem } }: Schedule,
+  { endpoint, header, version, dbSize }: StatusResponse & { endpoint: string },
   path: string,
   onBytes: (received: number) => void,
 ): Promise<FetchedSnapshot> {
-  const { clock, fileSystem } = schedule.environment;
-  const { endpoint, header, version } = await mostCurrentMember(schedule);
-  const abort = new AbortController();
-  const stall = setTimeout(() => abort.abort(), STALL_MS);
-  let timeMs = 0;
-  async function* chunks(): AsyncGenerator<Uint8Array> {
-    let received = 0;
-    for await (const chunk of schedule.client.maintenance.snapshot({ endpoint, signal: abort.signal })) {
-      timeMs ||= Math.floor(clock.wallNow());
-      stall.refresh();
-      received += chunk.length;
-      onBytes(received);
-      yield chunk;
+  const attempts = new SnapshotAttempts(clock, dbSize);
+  for (let heardMs = clock.now(); ; await sleep(clock, ATTEMPT_PAUSE_MS)) {
+    const abort = new AbortController();
+    const timeoutMs = attempts.begin(() => abort.abort());
+    let timeMs = 0;
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      let received = 0;
+      for await (const chunk of client.maintenance.snapshot({ endpoint, timeoutMs, signal: abort.signal })) {
+        timeMs ||= Math.floor(clock.wallNow());
+        heardMs = clock.now();
+        attempts.received(chunk.length);
+        received += chunk.length;
+        onBytes(received);
+        yield chunk;
+      }
+    }
+    try {
+      await writeChunks(fileSystem, path, withoutChecksum(chunks()));
+      attempts.end();
+      return { path, timeMs, clusterId: header!.clusterId, memberId: header!.memberId, etcdVersion: version };
+    } catch (error) {
+      if (!attempts.end() || clock.now() - heardMs >= STALL_MS) throw error;
+      await client.maintenance.disconnect(endpoint);
     }
   }
-  await writeChunks(fileSystem, path, withoutChecksum(chunks())).finally(() => clearTimeout(stall));
-  return { path, timeMs, clusterId: header!.clusterId, memberId: header!.memberId, etcdVersion: version };
 }
 
 /** Learners serve no snapshots, and a member without a leader may be far behind. */

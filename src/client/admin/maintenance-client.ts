@@ -1,6 +1,7 @@
 /** Looking after members: status, hash, snapshot, defragmentation, alarms, leader, downgrade (clientv3 Maintenance). */
 
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import { onlyAttemptTimeoutMs, RECEIVER_STALL_MS } from "../../net/transport/client/snapshot-limits.ts";
 import {
   FOLLOW_PROMOTE,
   FOLLOW_RESET,
@@ -25,10 +26,12 @@ import { RESOURCE_METRICS } from "../../proto/resource-metrics-method.ts";
 import { checkedId, chosen } from "../argument-checks.ts";
 import type { CallOptions, Pin } from "../connection/call-options.ts";
 import type { Caller } from "../connection/caller.ts";
-import { replies } from "../connection/reply-stream.ts";
+import { type ReplyOptions, replies } from "../connection/reply-stream.ts";
 
 export type { AlarmMember, HashKVResponse, StatusResponse } from "../../proto/generated/rpc.ts";
 export { AlarmType } from "../../proto/generated/rpc.ts";
+
+const SIZE_TIMEOUT_MS = 1000;
 
 /** Most of these are about one member: `endpoint` says which, as it stands in the client's endpoints; absent: the next in turn. */
 export interface MemberOptions extends CallOptions {
@@ -99,16 +102,32 @@ export class MaintenanceClient {
     return await this.#caller.unary(MaintenanceService.defragment, {}, "write", options, this.#pin(options));
   }
 
-  /** The member's database in pieces, as `etcdctl snapshot save` writes it: the last 32 bytes are the SHA-256 of what is before. */
+  /**
+   * The member's database in pieces, as `etcdctl snapshot save` writes it: the last 32 bytes are the SHA-256 of what is before.
+   *
+   * An open snapshot holds up the member's defragmentation, and with it its writes. So without `timeoutMs`, it fails with
+   * kind `CallTimeout` when nothing is read for a minute, or after ten minutes plus the time that it takes at 20 kB/s.
+   */
   async *snapshot(options: MemberOptions = {}): AsyncGenerator<Uint8Array, void, void> {
-    const answers = replies(
-      this.#caller,
-      MaintenanceService.snapshot,
-      {},
-      { ...options, waits: true },
-      this.#pin(options),
-    );
+    const pin = this.#pin(options);
+    const limits = options.timeoutMs === undefined ? await this.#snapshotLimits(options) : undefined;
+    const answers = replies(this.#caller, MaintenanceService.snapshot, {}, { ...options, waits: true, limits }, pin);
     for await (const { blob } of answers) yield blob;
+  }
+
+  /**
+   * Drops the connection to an endpoint, with all that is on its way. The next call dials again.
+   * @internal
+   */
+  async disconnect(endpoint: string): Promise<void> {
+    (await this.#caller.pool.channelTo(endpoint)).close();
+  }
+
+  /** If the status fails, the snapshot reports why, or works without it. */
+  async #snapshotLimits(options: MemberOptions): Promise<ReplyOptions["limits"]> {
+    const timeoutMs = Math.min(SIZE_TIMEOUT_MS, this.#caller.timeoutMs || SIZE_TIMEOUT_MS);
+    const status = await this.status({ ...options, timeoutMs }).catch(() => undefined);
+    return { timeoutMs: onlyAttemptTimeoutMs(status?.dbSize), stallMs: RECEIVER_STALL_MS };
   }
 
   /** The alarms that are raised. */

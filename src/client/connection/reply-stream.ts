@@ -5,6 +5,7 @@
 
 import { ownBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import type { Timer } from "../../io/clock.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
 import type { Init, MethodInfo } from "../../proto/message-codec.ts";
@@ -65,6 +66,8 @@ export async function channelAfterLogin(caller: Caller, failed: GrpcChannel | un
 export interface ReplyOptions extends CallOptions {
   /** While no endpoint can be reached it tries again, as calls with one reply do. Not with a pin. */
   readonly waits?: boolean;
+  /** For a stream that costs the server while it is open: its deadline, and how long the reader may keep one reply. */
+  readonly limits?: { readonly timeoutMs: number; readonly stallMs: number } | undefined;
 }
 
 /** Opens a server stream on the next connection. The iterator rejects with EtcdError. */
@@ -76,6 +79,7 @@ export async function* replies<Q extends object, R extends object>(
   pin?: Pin,
 ): AsyncGenerator<R, void, void> {
   const { tokens } = caller;
+  const { limits } = options;
   const connect = async (signal: AbortSignal | undefined): Promise<GrpcChannel> => {
     if (tokens?.isMissing === true) await tokens.renew();
     return await (typeof pin === "function" ? pin() : (pin ?? channelFor(caller, signal)));
@@ -87,8 +91,9 @@ export async function* replies<Q extends object, R extends object>(
     );
     const token = tokens?.token;
     const stream = new ReplyStream(caller, options.signal);
-    stream.open(connection, method.path, method.request.encode(request), options.timeoutMs);
+    stream.open(connection, method.path, method.request.encode(request), options.timeoutMs ?? limits?.timeoutMs);
     let begun = false;
+    let stall: Timer | undefined;
     if (renewals < RENEWALS_MAX)
       void reopenAfterLogin(caller, connection, {
         isSilent: () => stream.isSilent,
@@ -100,13 +105,16 @@ export async function* replies<Q extends object, R extends object>(
         begun = true;
         const response = decodedReply(method.response, ownBytes(reply));
         if (response instanceof EtcdError) throw response;
+        stall = limits && caller.clock.setTimer(limits.stallMs, () => stream.giveUp(limits.stallMs));
         yield response;
+        stall?.cancel();
       }
       return;
     } catch (error) {
       if (begun || tokens === undefined || renewals === RENEWALS_MAX || !isStaleToken(asEtcdError(error))) throw error;
       tokens.forget(token);
     } finally {
+      stall?.cancel();
       stream.cancel();
     }
   }
@@ -187,6 +195,12 @@ class ReplyStream implements CallListener {
   closeWith(error: EtcdError): void {
     this.#error ??= error;
     this.cancel();
+  }
+
+  /** If the server has sent everything, the reader may take its time. */
+  giveUp(stallMs: number): void {
+    const message = `the stream was given up, since nothing was read from it for ${stallMs / 1000} s`;
+    if (!this.#ended) this.closeWith(new EtcdError("CallTimeout", GrpcCode.DeadlineExceeded, message));
   }
 
   /** The next message, undefined at the end. */

@@ -11,8 +11,9 @@ import { SILENT_LOGGER } from "../../io/logger.ts";
 import { DATABASE_STALL_MS } from "../../net/peer/database-copies.ts";
 import { requestDatabase } from "../../net/peer/database-request.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
-import type { CallStatus } from "../../net/transport/client/grpc-client-call.ts";
+import type { CallListener, CallStatus } from "../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { onlyAttemptTimeoutMs } from "../../net/transport/client/snapshot-limits.ts";
 import { MaintenanceService, SnapshotResponse, StatusResponse } from "../../proto/generated/rpc.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
 import { withJoinChannel } from "../join/grpc-cluster-admin.ts";
@@ -77,7 +78,7 @@ function withSnapshotCall<T>(
         const status = await channel.unary(MaintenanceService.status.path, NO_BYTES, { timeoutMs });
         const { header, dbSize } = StatusResponse.decode(status);
         if (header?.clusterId !== clusterId) throw new RepairRefusal(`${endpoint} leads to another cluster`);
-        return await use({ sizeBytes: dbSize, chunks: () => snapshotChunks(channel, outside.clock) });
+        return await use({ sizeBytes: dbSize, chunks: () => snapshotChunks(channel, outside.clock, dbSize) });
       },
     ),
   );
@@ -95,12 +96,12 @@ export async function untilClosed<T>(closed: AbortSignal, close: () => void, run
   }
 }
 
-async function* snapshotChunks(channel: GrpcChannel, clock: Clock): AsyncGenerator<Uint8Array> {
+async function* snapshotChunks(channel: GrpcChannel, clock: Clock, sizeBytes: number): AsyncGenerator<Uint8Array> {
   const queue: Uint8Array[] = [];
   let queuedBytes = 0;
   let end: CallStatus | undefined;
   let arrival: Settlement<void> | undefined;
-  const call = channel.open(MaintenanceService.snapshot.path, {
+  const listener: CallListener = {
     onMessage(message) {
       const { blob } = SnapshotResponse.decode(message);
       queue.push(blob);
@@ -112,20 +113,25 @@ async function* snapshotChunks(channel: GrpcChannel, clock: Clock): AsyncGenerat
       end = status;
       arrival?.resolve();
     },
-  });
+  };
+  const call = channel.open(MaintenanceService.snapshot.path, listener, { timeoutMs: onlyAttemptTimeoutMs(sizeBytes) });
   call.sendLast(NO_BYTES);
   while (queue.length > 0 || end === undefined) {
-    if (queue.length === 0) {
-      arrival = settlement();
-      const timer = clock.setTimer(DATABASE_STALL_MS, () => call.cancel("the snapshot has stalled"));
-      await arrival.promise;
+    // Also while this member's disk hangs: the call pins the peer's database.
+    const timer = clock.setTimer(DATABASE_STALL_MS, () => call.cancel("the snapshot has stalled"));
+    try {
+      if (queue.length === 0) {
+        arrival = settlement();
+        await arrival.promise;
+        continue;
+      }
+      const chunk = Buffer.concat(queue.splice(0));
+      queuedBytes = 0;
+      if (end === undefined) call.resumeReceiving();
+      yield chunk;
+    } finally {
       timer.cancel();
-      continue;
     }
-    const chunk = Buffer.concat(queue.splice(0));
-    queuedBytes = 0;
-    if (end === undefined) call.resumeReceiving();
-    yield chunk;
   }
   if (end.code !== GrpcCode.OK) throw new GrpcError(end);
 }

@@ -162,12 +162,20 @@ export class Connection {
     listener: CallListener,
     deadline: Deadline,
     metadata?: Readonly<Record<string, string>>,
+    /** Ends the stream earlier than `deadline`, and changes nothing else. */
+    timeoutMs?: number,
   ): Promise<GrpcClientCall> {
     const channel = await this.#channelForToken(deadline, "stream");
+    const end = timeoutMs === undefined ? deadline : Math.min(deadline ?? Infinity, this.clock.now() + timeoutMs);
     const open = (hearing: CallListener): GrpcClientCall =>
-      channel.open(path, hearing, this.#callOptions(path, deadline, metadata));
+      channel.open(path, hearing, this.#callOptions(path, end, metadata));
     if (deadline !== undefined || !this.#login.isTokenInDoubt) return open(listener);
     return openUntilLogin(open, listener, () => this.#login.replaceToken());
+  }
+
+  /** The next call dials again. */
+  disconnect(): void {
+    this.#endpoints.disconnect();
   }
 
   close(): void {

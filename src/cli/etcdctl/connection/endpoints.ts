@@ -88,9 +88,14 @@ export class Endpoints {
     for (const endpoint of this.#endpoints) this.#dial(endpoint);
   }
 
+  /** The next call dials again. */
+  disconnect(): void {
+    for (const endpoint of this.#endpoints) endpoint.channel?.close();
+  }
+
   close(): void {
     this.#closed = true;
-    for (const endpoint of this.#endpoints) endpoint.channel?.close();
+    this.disconnect();
     this.#pauses.end();
   }
 

@@ -12,6 +12,7 @@ import type { IncrementalSync } from "../../../../io/incremental-sync.ts";
 import { fileErrorText } from "../../../../io/node/file-error.ts";
 import type { GrpcClientCall } from "../../../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../../../net/transport/client/grpc-error.ts";
+import { ATTEMPT_PAUSE_MS, type SnapshotLimits } from "../../../../net/transport/client/snapshot-limits.ts";
 import { MaintenanceService, SnapshotRequest, SnapshotResponse } from "../../../../proto/generated/rpc.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { ClientError, clientError, deadlineExceeded } from "../../connection/client-error.ts";
@@ -31,11 +32,15 @@ export interface DownloadLimits {
   readonly deadline: Deadline;
   /** For connecting and retrying. */
   readonly startBy: Deadline;
+  /** The same for a later attempt. */
+  readonly restartBy: () => Deadline;
 }
 
 /** A file or stdout. A write may be partial. */
 export interface DownloadTarget {
-  writev(chunks: readonly Uint8Array[]): Promise<{ bytesWritten: number }>;
+  writev(chunks: readonly Uint8Array[], at: number): Promise<{ bytesWritten: number }>;
+  /** Before the snapshot begins again. */
+  truncate?(): Promise<void>;
 }
 
 /** How `snapshot save` ends without a snapshot. */
@@ -43,12 +48,17 @@ export function refusal(reason: string): CommandExit {
   return new CommandExit(ExitCode.Interrupted, reason);
 }
 
+export function unwritten(path: string, error: unknown): CommandExit {
+  if (error instanceof CommandExit) return error;
+  return refusal(`could not write snapshot: write ${path}: ${fileErrorText(error)}`);
+}
+
 /** One snapshot stream into one file. */
 export class SnapshotDownload {
   readonly #file: DownloadTarget;
   readonly #path: string;
   readonly #syncs: IncrementalSync;
-  readonly #hash: ReturnType<typeof createHash>;
+  #hash: ReturnType<typeof createHash>;
   readonly #progress: Progress;
   #queue: Uint8Array[];
   #queueBytes: number;
@@ -57,6 +67,7 @@ export class SnapshotDownload {
   #paused: boolean;
   #failure: CommandExit | undefined;
   #remainingBytes: number;
+  #writtenBytes: number;
   /** The last 32 bytes so far: not part of what the checksum covers. */
   #tail: Uint8Array;
   bytes: number;
@@ -76,35 +87,67 @@ export class SnapshotDownload {
     this.#paused = false;
     this.#failure = undefined;
     this.#remainingBytes = 0;
+    this.#writtenBytes = 0;
     this.#tail = new Uint8Array(0);
     this.bytes = 0;
     this.version = "";
   }
 
   /** Until something has come it may begin again: a server that goes away may be back soon. */
-  async run(connection: Connection, { deadline, startBy }: DownloadLimits): Promise<void> {
+  async run(connection: Connection, limits: DownloadLimits, attempts: SnapshotLimits): Promise<void> {
+    const { deadline } = limits;
+    let { startBy } = limits;
     for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
       await connection.ready(startBy);
-      const failure = await this.#receive(connection, deadline);
+      let failure: ClientError | undefined;
+      try {
+        failure = await this.#receive(connection, deadline, attempts);
+        attempts.end();
+      } catch (error) {
+        if (!attempts.end() || this.#failure !== undefined || hasPassed(deadline, clock)) throw error;
+        connection.disconnect();
+        await sleep(clock, Math.min(ATTEMPT_PAUSE_MS, (deadline ?? Number.POSITIVE_INFINITY) - clock.now()));
+        await this.#discard();
+        startBy = deadline ?? limits.restartBy();
+        continue;
+      }
       if (failure === undefined) return;
       await sleep(clock, Math.max(0, Math.min(pauseMs, (startBy ?? Number.POSITIVE_INFINITY) - clock.now())));
       if (hasPassed(startBy, clock)) throw deadline === undefined ? failure : deadlineExceeded();
     }
   }
 
+  async #discard(): Promise<void> {
+    await this.#file.truncate?.().catch((error: unknown) => Promise.reject(unwritten(this.#path, error)));
+    this.#hash = createHash("sha256");
+    this.#tail = new Uint8Array(0);
+    this.#paused = false;
+    this.bytes = this.#writtenBytes = 0;
+  }
+
   /** Resolves to the error when the server went away before anything came. */
-  async #receive(connection: Connection, deadline: Deadline): Promise<ClientError | undefined> {
+  async #receive(
+    connection: Connection,
+    deadline: Deadline,
+    attempts: SnapshotLimits,
+  ): Promise<ClientError | undefined> {
     const { promise, resolve, reject } = settlement<void>();
+    const timeoutMs = attempts.begin(() => this.#call?.cancel());
     this.#call = await connection.open(
       MaintenanceService.snapshot.path,
       {
-        onMessage: (bytes) => this.#take(SnapshotResponse.decode(bytes)),
+        onMessage: (bytes) => {
+          attempts.received(bytes.length);
+          this.#take(SnapshotResponse.decode(bytes));
+        },
         onEnd: (status) => {
           if (status.code === GrpcCode.OK) resolve();
           else reject(clientError(new GrpcError(status), deadline !== undefined));
         },
       },
       deadline,
+      undefined,
+      timeoutMs,
     );
     this.#call.sendLast(SnapshotRequest.encode({}));
     try {
@@ -154,7 +197,7 @@ export class SnapshotDownload {
         this.#queue = [];
         this.#queueBytes = 0;
         for (const chunk of chunks) this.#digest(chunk);
-        await writeAll(this.#file, chunks);
+        this.#writtenBytes += await writeAll(this.#file, chunks, this.#writtenBytes);
         await this.#syncs.wrote(bytes);
         if (this.#paused) {
           this.#paused = false;
@@ -162,10 +205,7 @@ export class SnapshotDownload {
         }
       }
     } catch (error) {
-      this.#failure =
-        error instanceof CommandExit
-          ? error
-          : refusal(`could not write snapshot: write ${this.#path}: ${fileErrorText(error)}`);
+      this.#failure = unwritten(this.#path, error);
       this.#queue = [];
       this.#call?.cancel();
     } finally {
@@ -188,15 +228,14 @@ export class SnapshotDownload {
   }
 }
 
-async function writeAll(file: DownloadTarget, chunks: readonly Uint8Array[]): Promise<void> {
-  const { bytesWritten } = await file.writev(chunks);
-  let skip = bytesWritten;
+/** Resolves to the number of bytes. */
+export async function writeAll(file: DownloadTarget, chunks: readonly Uint8Array[], start: number): Promise<number> {
+  const { bytesWritten } = await file.writev(chunks, start);
+  let offset = 0;
   for (const chunk of chunks) {
-    if (skip >= chunk.length) {
-      skip -= chunk.length;
-      continue;
-    }
-    for (let at = skip; at < chunk.length; ) at += (await file.writev([chunk.subarray(at)])).bytesWritten;
-    skip = 0;
+    for (let at = Math.max(0, bytesWritten - offset); at < chunk.length; )
+      at += (await file.writev([chunk.subarray(at)], start + offset + at)).bytesWritten;
+    offset += chunk.length;
   }
+  return offset;
 }

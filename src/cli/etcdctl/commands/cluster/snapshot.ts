@@ -4,6 +4,7 @@
  */
 import { constants } from "node:fs";
 import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { isatty } from "node:tty";
 import { withClosing } from "../../../../io/closing.ts";
@@ -11,26 +12,50 @@ import { IncrementalSync, SYNC_STEP_BYTES } from "../../../../io/incremental-syn
 import { runOnDescriptor } from "../../../../io/node/descriptor-program.ts";
 import { fileErrorText, isAbsent } from "../../../../io/node/file-error.ts";
 import { NodeFileSystem } from "../../../../io/node/file-system.ts";
+import { mayFitCompressed } from "../../../../io/node/free-space.ts";
 import { systemPath } from "../../../../io/node/system-path.ts";
+import {
+  onlyAttemptTimeoutMs,
+  RECEIVER_STALL_MS,
+  SnapshotAttempts,
+} from "../../../../net/transport/client/snapshot-limits.ts";
+import { MaintenanceService } from "../../../../proto/generated/rpc.ts";
+import { withPauseAfterFailures } from "../../../backup/snapshot-pause.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { TERMINAL_REFUSAL, writeStdout } from "../../../print/binary-output.ts";
 import { writeError, writeOut } from "../../../print/output.ts";
-import type { Connection } from "../../connection/connection.ts";
+import type { Connection, ConnectionConfig } from "../../connection/connection.ts";
 import {
   badArgs,
   clientSettings,
+  clock,
   commandDeadline,
   connect,
   connectDeadline,
   failed,
 } from "../../connection/session.ts";
 import { promptOnStderr } from "../../terminal/stdin.ts";
-import { type DownloadLimits, refusal, SHA256_BYTES, SnapshotDownload } from "./snapshot-download.ts";
+import {
+  type DownloadLimits,
+  refusal,
+  SHA256_BYTES,
+  SnapshotDownload,
+  unwritten,
+  writeAll,
+} from "./snapshot-download.ts";
+import { SnapshotSpool } from "./snapshot-spool.ts";
 
 const SECTOR_BYTES = 512;
 /** statfs(2) on Linux. */
 const FUSE_SUPER_MAGIC = 0x65735546;
+const STATUS_TIMEOUT_MS = 2000;
+
+interface Source extends DownloadLimits {
+  readonly connection: Connection;
+  /** To be called before the snapshot is asked for. */
+  readonly begin: () => void;
+}
 
 export async function runSnapshotSave(invocation: Invocation): Promise<void> {
   if (invocation.args.length !== 1) throw badArgs("snapshot save expects one argument <filename>");
@@ -41,32 +66,52 @@ export async function runSnapshotSave(invocation: Invocation): Promise<void> {
   else promptOnStderr();
   const settings = await clientSettings(invocation);
   const config = settings.config();
-  // Without --command-timeout a snapshot may take as long as it takes.
-  const deadline = invocation.flags.changed("command-timeout") ? commandDeadline(invocation) : undefined;
   if (config.endpoints.length !== 1)
     throw new CommandExit(
       ExitCode.Interrupted,
       `snapshot must be requested to one selected node, not multiple [${config.endpoints.join(" ")}]`,
       "give --endpoints one member; each has all the data.",
     );
+  const version = await withPauseAfterFailures(clock, config.endpoints, (begin) =>
+    withConnection(invocation, config, (connection, limits) => {
+      const source = { ...limits, connection, begin };
+      return isPiped ? pipe(source) : save(source, path);
+    }),
+  );
+  const report = isPiped ? writeError : writeOut;
+  report(isPiped ? "Snapshot written to stdout\n" : `Snapshot saved at ${path}\n`);
+  if (version !== "") report(`Server version ${version}\n`);
+}
+
+async function withConnection(
+  invocation: Invocation,
+  config: ConnectionConfig,
+  use: (connection: Connection, limits: DownloadLimits) => Promise<string>,
+): Promise<string> {
+  // Without --command-timeout a snapshot may take as long as it takes.
+  const deadline = invocation.flags.changed("command-timeout") ? commandDeadline(invocation) : undefined;
   let connection: Connection;
   try {
     connection = await connect({ ...config, redialsSlowly: true });
   } catch (error) {
     throw error instanceof CommandExit ? new CommandExit(ExitCode.Interrupted, error.reason) : error;
   }
-  let version: string;
   try {
-    const limits = { deadline, startBy: deadline ?? connectDeadline(invocation) };
-    version = await (isPiped ? pipe(connection, limits) : save(connection, path, limits));
+    const restartBy = () => deadline ?? connectDeadline(invocation);
+    return await use(connection, { deadline, startBy: restartBy(), restartBy });
   } catch (error) {
     throw failed(error, ExitCode.Interrupted);
   } finally {
     connection.close();
   }
-  const report = isPiped ? writeError : writeOut;
-  report(isPiped ? "Snapshot written to stdout\n" : `Snapshot saved at ${path}\n`);
-  if (version !== "") report(`Server version ${version}\n`);
+}
+
+/** Undefined if the member does not say. Whatever is wrong then, the Snapshot call reports it. */
+async function databaseBytes({ connection, startBy, deadline }: Source): Promise<number | undefined> {
+  await connection.ready(startBy);
+  const by = Math.min(deadline ?? Number.POSITIVE_INFINITY, clock.now() + STATUS_TIMEOUT_MS);
+  const status = await connection.call(MaintenanceService.status, {}, by, { repeatable: false }).catch(() => undefined);
+  return status?.dbSize;
 }
 
 /** Go says of a directory in the way that it exists. */
@@ -105,21 +150,71 @@ function requireChecksum(download: SnapshotDownload): void {
 }
 
 /** DIVERGES: etcdctl saves to a file named "-". */
-async function pipe(connection: Connection, limits: DownloadLimits): Promise<string> {
+async function pipe(source: Source): Promise<string> {
+  const sizeBytes = await databaseBytes(source);
+  const spool = sizeBytes === undefined ? undefined : await SnapshotSpool.open(sizeBytes);
+  source.begin();
+  if (spool === undefined) return await pipeDirectly(source, sizeBytes);
+  return await withClosing(spool, async () => {
+    const syncs = new IncrementalSync(() => spool.file.datasync().catch(unsynced));
+    const download = new SnapshotDownload(spool, tmpdir(), syncs);
+    await withClosing(syncs, () => download.run(source.connection, source, new SnapshotAttempts(clock, sizeBytes!)));
+    requireChecksum(download);
+    try {
+      for await (const chunk of spool.chunks()) await writeAll({ writev: writeStdout }, [chunk], 0);
+    } catch (error) {
+      throw unwritten("stdout", error);
+    }
+    return download.version;
+  });
+}
+
+/** What was written cannot be taken back, so there is only one attempt. */
+async function pipeDirectly(source: Source, sizeBytes: number | undefined): Promise<string> {
+  let giveUp = (): void => undefined;
+  let hasStalled = false;
+  // One chunk at a time, so that a slow reader shows its progress.
+  const writev = async (chunks: readonly Uint8Array[]): Promise<{ bytesWritten: number }> => {
+    const timer = clock.setTimer(RECEIVER_STALL_MS, () => {
+      hasStalled = true;
+      giveUp();
+    });
+    let written = { bytesWritten: 0 };
+    try {
+      while (written.bytesWritten === 0) written = await writeStdout(chunks.slice(0, 1));
+      return written;
+    } finally {
+      timer.cancel();
+    }
+  };
+  const begin = (cancel: () => void): number => {
+    giveUp = cancel;
+    return onlyAttemptTimeoutMs(sizeBytes);
+  };
   const noSyncs = new IncrementalSync(() => Promise.resolve(), Number.POSITIVE_INFINITY);
-  const download = new SnapshotDownload({ writev: writeStdout }, "stdout", noSyncs);
-  await download.run(connection, limits);
+  const download = new SnapshotDownload({ writev }, "stdout", noSyncs);
+  await download
+    .run(source.connection, source, { begin, received: () => undefined, end: () => false })
+    .catch((error) => {
+      throw hasStalled
+        ? refusal(`could not write snapshot: stdout took nothing for ${RECEIVER_STALL_MS / 1000} s`)
+        : error;
+    });
   requireChecksum(download);
   return download.version;
 }
 
-async function save(connection: Connection, path: string, limits: DownloadLimits): Promise<string> {
+async function save(source: Source, path: string): Promise<string> {
   const partPath = `${path}.part`;
   const file = await openPart(partPath);
   const syncs = new IncrementalSync(() => file.datasync().catch(unsynced), await syncStepBytes(partPath));
   const download = new SnapshotDownload(file, partPath, syncs);
   try {
-    await withClosing(syncs, () => download.run(connection, limits));
+    const sizeBytes = (await databaseBytes(source)) ?? 0;
+    if (!(await mayFitCompressed(partPath, sizeBytes)))
+      throw refusal(`could not write snapshot: write ${partPath}: no space left on device`);
+    source.begin();
+    await withClosing(syncs, () => download.run(source.connection, source, new SnapshotAttempts(clock, sizeBytes)));
     requireChecksum(download);
     await file.sync().catch(unsynced);
     await rename(systemPath(partPath), systemPath(path)).catch((error: unknown) => {

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SimulatedClock } from "../../../../test/sim/clock.ts";
+import { onlyAttemptTimeoutMs, SnapshotAttempts } from "./snapshot-limits.ts";
+
+const STEP_MS = 500;
+
+/** Downloads until an attempt succeeds. `bytesPerSecond` gets the milliseconds and the number of the attempt. */
+async function attemptsFor(sizeBytes: number, bytesPerSecond: (ms: number, attempt: number) => number) {
+  const clock = new SimulatedClock();
+  const limits = new SnapshotAttempts(clock, sizeBytes);
+  const attempts: { timeoutMs: number; tookMs: number }[] = [];
+  while (attempts.length < 10) {
+    let [isGivenUp, bytes, tookMs] = [false, 0, 0];
+    const timeoutMs = limits.begin(() => {
+      isGivenUp = true;
+    });
+    for (; bytes < sizeBytes && !isGivenUp && tookMs < timeoutMs; tookMs += STEP_MS) {
+      await clock.run(STEP_MS);
+      const chunk = (bytesPerSecond(tookMs, attempts.length) * STEP_MS) / 1000;
+      if (chunk > 0) limits.received(chunk);
+      bytes += chunk;
+    }
+    attempts.push({ timeoutMs, tookMs });
+    const isRepeated = limits.end();
+    if (bytes >= sizeBytes) return attempts;
+    assert.ok(isRepeated);
+  }
+  return assert.fail("the snapshot is never saved");
+}
+
+test("a download that meets its deadline needs one attempt, and a slower one two", async () => {
+  assert.deepEqual(await attemptsFor(100e6, () => 2.6e6), [{ timeoutMs: 40_000, tookMs: 38_500 }]);
+  assert.equal((await attemptsFor(100e6, () => 2.4e6)).length, 2);
+});
+
+test("a slow link loses only the first seconds, and gets a deadline that fits it", async () => {
+  const [first, second, ...others] = await attemptsFor(50e6, () => 50e3);
+  assert.ok(first!.tookMs <= 6000);
+  assert.deepEqual([second, others], [{ timeoutMs: 2_000_000, tookMs: 1_000_000 }, []]);
+});
+
+test("a link that becomes slow near the end still gets the snapshot", async () => {
+  const attempts = await attemptsFor(100e6, (ms, attempt) => (attempt === 0 && ms < 9000 ? 10e6 : 200e3));
+  assert.ok(attempts.length <= 3);
+});
+
+test("a stall ends an attempt after 30 s, and does not count as a slow link", async () => {
+  const [first, second] = await attemptsFor(8e9, (ms, attempt) => (attempt === 0 && ms >= 2000 ? 0 : 100e6));
+  assert.deepEqual([first!.tookMs, second!.timeoutMs], [32_000, 2 * first!.timeoutMs]);
+});
+
+test("a disk that stands still for 45 s in every attempt still gets the snapshot", async () => {
+  assert.equal((await attemptsFor(100e6, (ms) => (ms > 1000 && ms < 46_000 ? 0 : 50e6))).length, 2);
+});
+
+test("a failure within the limits is not repeated", () => {
+  const limits = new SnapshotAttempts(new SimulatedClock(), 1e6);
+  limits.begin(() => assert.fail());
+  assert.equal(limits.end(), false);
+});
+
+test("the deadline of an only attempt fits a timer", () => {
+  assert.deepEqual([20e6, 1e12].map(onlyAttemptTimeoutMs), [1_600_000, 2 ** 31 - 1]);
+});
