@@ -9,6 +9,8 @@ metadata:
     component: etcd-follower
 spec:
   hostNetwork: true
+  # The kubelet resolves no class for a static pod.
+  priority: 2000001000
   priorityClassName: system-node-critical
   securityContext:
     seccompProfile:
@@ -18,19 +20,21 @@ spec:
       image: localhost/etcd-ts/etcd:3.7.5-0
       command:
         - etcd
-        # With several control-plane nodes, list https://ADDRESS:2379 of each, separated by commas.
-        - --follow=https://127.0.0.1:2379
+        # kubeadm's etcd listens on one of these, by the node's IP version. With several control-plane nodes, list
+        # https://ADDRESS:2379 of each instead, separated by commas.
+        - --follow=https://127.0.0.1:2379,https://[::1]:2379
         # Mount another disk or a network file system there, or name a bucket: s3://BUCKET/PREFIX?region=REGION
         - --backup-url=file:///var/backups/etcd-follower
         # At least the quota of the source. etcd's default is 2 GiB.
         - --quota-backend-bytes=8589934592
-        - --name=follower
+        - --name=standby
         - --data-dir=/var/lib/etcd-follower
-        # On IPv6, write [$(NODE_IP)].
-        - --listen-client-urls=https://127.0.0.1:12379,https://$(NODE_IP):12379
-        - --advertise-client-urls=https://$(NODE_IP):12379
-        - --listen-peer-urls=https://$(NODE_IP):12380
-        - --initial-advertise-peer-urls=https://$(NODE_IP):12380
+        # All addresses, of IPv6 too. The kubelet may not know the node's own while the API server is down.
+        - --listen-client-urls=https://0.0.0.0:12379
+        - --listen-peer-urls=https://0.0.0.0:12380
+        # If other nodes cannot resolve this name, write the node's address before the first start.
+        - --advertise-client-urls=https://$(NODE_NAME):12379
+        - --initial-advertise-peer-urls=https://$(NODE_NAME):12380
         - --listen-metrics-urls=http://127.0.0.1:12381
         # The copy has every Secret, so it admits the same clients and peers as the source.
         - --client-cert-auth=true
@@ -44,10 +48,10 @@ spec:
         - --join-cert=/etc/kubernetes/pki/etcd/healthcheck-client.crt
         - --join-key=/etc/kubernetes/pki/etcd/healthcheck-client.key
       env:
-        - name: NODE_IP
+        - name: NODE_NAME
           valueFrom:
             fieldRef:
-              fieldPath: status.podIP
+              fieldPath: spec.nodeName
       resources:
         requests:
           cpu: 100m
@@ -69,7 +73,7 @@ spec:
         periodSeconds: 10
         timeoutSeconds: 10
         failureThreshold: 12
-      # Ready means that it has a copy. `etcdctl follow status` says how old that is.
+      # Ready means that it has a copy, and has not stopped. `etcdctl follow status` says how old the copy is.
       readinessProbe:
         httpGet: { host: 127.0.0.1, port: 12381, path: /readyz }
         periodSeconds: 2

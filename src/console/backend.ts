@@ -2,6 +2,7 @@
 
 import { type History, listArchive } from "../backup/archive/catalog.ts";
 import { monotonicSpans, type Period } from "../backup/archive/coverage.ts";
+import { withOutages } from "../backup/archive/outages.ts";
 import { openArchive } from "../backup/open-archive.ts";
 import { originTexts } from "../backup/restore/history-choice.ts";
 import type { ToolEnvironment } from "../backup/tool-environment.ts";
@@ -129,11 +130,18 @@ export class Backend {
   async backups(): Promise<Backups> {
     const { url, identityFiles } = this.#backup();
     const archive = await openArchive(url);
-    const { histories, problems, lineage } = await listArchive(archive).finally(() => archive.close());
+    const { histories, problems, lineage } = await listArchive(archive)
+      .then(async (catalog) => ({
+        ...catalog,
+        histories: await Promise.all(catalog.histories.map((each) => withOutages(archive, each))),
+      }))
+      .finally(() => archive.close());
     const identities = identityFiles.map((file) => `--identity=${file}`);
     const restoreCommand = changing`etcdutl backup restore ${url} ${identities}`;
-    const described = histories.map((history) => ({
+    const described = histories.map(({ outages = [], ...history }) => ({
       ...history,
+      // The page picks by time, so an outage is a gap to it.
+      gaps: [...history.gaps, ...outages].sort((a, b) => a.from.index - b.from.index),
       periods: history.periods.map((period) => shownPeriod(period, history)),
       origin: originTexts(lineage, history.id).join("; "),
     }));

@@ -188,6 +188,10 @@ export interface Follow {
   source: readonly string[];
   /** The URL in use; empty without a connection. */
   endpoint: string;
+  sourceClusterId: string;
+  revision: number;
+  /** While one is received. */
+  snapshot?: { receivedBytes: number; totalBytes: number };
   sourceRevision: number;
   lagSeconds: number;
   revisionsCopied: number;

@@ -5,7 +5,7 @@ import { checkHashes, checkVersions } from "./checks/agreement.ts";
 import { checkLag, checkQuorum, checkUnstarted } from "./checks/consensus.ts";
 import { checkDamage } from "./checks/damage.ts";
 import { checkBackup, checkCertificates } from "./checks/expiry.ts";
-import { checkFollow } from "./checks/follow.ts";
+import { checkFollow, isTakingSnapshot, lacksCopy } from "./checks/follow.ts";
 import { checkDisks, checkPeerLatency } from "./checks/latency.ts";
 import { checkMemory } from "./checks/memory.ts";
 import { checkPeers } from "./checks/peers.ts";
@@ -76,13 +76,16 @@ const CHECKS: Readonly<Record<string, Check>> = {
   backup: checkBackup,
 };
 
+const CHECKS_WITHOUT_COPY = ["follow", "reachability", "damage", "memory", "certificates"];
+
 const plainEtcdctl: Etcdctl = (url, user) => ["etcdctl", `--endpoints=${url}`, ...(user ? [`--user=${user}`] : [])];
 
 export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Report {
   const findings: (Finding & { check: string })[] = [];
   const applicable = responding(survey).some(isFollower) ? { follow: checkFollow, ...CHECKS } : CHECKS;
   const checks = Object.entries(applicable).map(([name, check]): CheckReport => {
-    const results = [...check(survey, etcdctl)];
+    const reason = standbyReason(survey, name);
+    const results = reason === undefined ? [...check(survey, etcdctl)] : [{ skipped: reason }];
     const found = results.filter((result) => "code" in result);
     const skipped = [...new Set(results.flatMap((result) => ("skipped" in result ? result.skipped : [])))];
     findings.push(...found.map((finding) => ({ check: name, ...finding })));
@@ -100,6 +103,13 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Repor
     findings,
     checks,
   };
+}
+
+/** Why a check says nothing about a standby now. It has no leader while it installs a snapshot. */
+function standbyReason(survey: Survey, check: string): string | undefined {
+  const members = responding(survey);
+  if (members.some(lacksCopy) && !CHECKS_WITHOUT_COPY.includes(check)) return "the standby has no copy yet";
+  return check === "quorum" && members.some(isTakingSnapshot) ? "the standby is taking a snapshot" : undefined;
 }
 
 /** An invalid certificate comes first, since it causes failed handshakes and lost quorums. */

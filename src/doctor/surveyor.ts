@@ -10,7 +10,7 @@ import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
 import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
 import { examined, withProxy } from "../net/transport/client/failure-evidence.ts";
-import { type FollowStatus, STOPPED_PREFIX } from "../proto/follow-methods.ts";
+import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../proto/follow-methods.ts";
 import type { StatusResponse } from "../proto/generated/rpc.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import { withLeaderContact } from "./leader-contact.ts";
@@ -159,14 +159,15 @@ export class Surveyor {
     for (const member of list.ok ? list.value : []) this.#visitMember(member, round);
     // A damaged member refuses reads, although it takes part in Raft.
     const isDamaged = status.ok && status.value.errors.some((text) => text.startsWith(DAMAGED_PREFIX));
-    const canRead = status.ok && status.value.leader !== 0n && !status.value.isLearner && !isDamaged;
+    const lacksCopy = status.ok && status.value.errors.includes(NO_COPY);
+    const canRead = status.ok && status.value.leader !== 0n && !status.value.isLearner && !isDamaged && !lacksCopy;
     const read = canRead ? await this.#call(url, readLinearizably) : undefined;
     const [scraped, port] = await sockets;
     const metrics = status.ok ? await this.#withHiddenNames(url, scraped) : scraped;
     const samples = metrics.ok ? metrics.value : undefined;
     // Other members are not asked: etcd would count the unknown call as an error.
     const hasStopped = status.ok && status.value.errors.some((text) => text.startsWith(STOPPED_PREFIX));
-    const isFollower = hasStopped || samples?.has("etcd_ts_follow_state") === true;
+    const isFollower = hasStopped || lacksCopy || samples?.has("etcd_ts_follow_state") === true;
     return {
       ...(isFollower && { follow: status.ok ? await this.#followStatus(url) : status }),
       url,

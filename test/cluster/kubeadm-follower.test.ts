@@ -30,7 +30,7 @@ async function stopPod(manifest: string, commandLine: string): Promise<void> {
 /** Returns the output of `follow status`. */
 async function untilStopped(): Promise<string> {
   const metric = `curl --fail http://127.0.0.1:12381/metrics | grep -F 'state="stopped"} 1'`;
-  await node.until([metric, "curl --fail http://127.0.0.1:12381/readyz"], LIMIT_MS);
+  await node.until([metric, "curl http://127.0.0.1:12381/readyz | grep 'has stopped'"], LIMIT_MS);
   return (await node.run(STATUS)).stdout;
 }
 

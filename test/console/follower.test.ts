@@ -26,6 +26,33 @@ async function doctor(url: string): Promise<Report> {
 const findingsOf = async (url: string): Promise<Report["findings"]> =>
   (await doctor(url)).findings.filter(({ check }) => check !== "disk-latency");
 
+/** Two that liveness probes use, and two for readiness. */
+const probes = (url: string): Promise<number[]> =>
+  Promise.all(
+    ["livez", "health?serializable=true", "readyz", "health"].map(
+      async (page) => (await fetch(`${url}/${page}`)).status,
+    ),
+  );
+
+test("a standby without a copy says so, serves no keys, and cannot be promoted", async (t) => {
+  const [sourcePort, port] = [await freePort(), await freePort()];
+  const url = `http://127.0.0.1:${port}`;
+  const starting = startEtcd({ port, config: { follow: [`http://127.0.0.1:${sourcePort}`] } });
+  await using client = new EtcdClient({ endpoints: [url], attemptsMax: 1 });
+  await until(async () => (await client.maintenance.followStatus().catch(() => null))?.state === "copying");
+  assert.deepEqual(await probes(url), [200, 200, 503, 503]);
+  await assert.rejects(client.get("a"), /no copy to serve yet/);
+  await assert.rejects(client.maintenance.followPromote({ force: true }), /no copy to serve yet/);
+  assert.deepEqual(
+    (await findingsOf(url)).map(({ summary }) => summary),
+    ["standby default has no copy yet"],
+  );
+  await using _source = await startEtcd({ port: sourcePort });
+  const standby = await starting;
+  t.after(() => standby.close());
+  assert.deepEqual(await probes(url), [200, 200, 200, 200]);
+});
+
 test("doctor and the console show a follower until it is promoted", async (t) => {
   const port = await freePort();
   let source = await startEtcd({ port });
@@ -64,6 +91,8 @@ test("doctor and the console show a follower until it is promoted", async (t) =>
 
   await source.close();
   await reaches("connecting");
+  assert.deepEqual(await probes(url), [200, 200, 200, 200]);
+  assert.equal(await client.get("health"), undefined);
   assert.deepEqual(
     (await findingsOf(url)).map(({ code, severity }) => [code, severity]),
     [["follower-disconnected", "warning"]],
@@ -71,6 +100,9 @@ test("doctor and the console show a follower until it is promoted", async (t) =>
 
   source = await startEtcd({ port });
   await reaches("stopped");
+  assert.deepEqual(await probes(url), [200, 200, 503, 503]);
+  await assert.rejects(client.get("health"), /has stopped/);
+  assert.equal((await client.get("a"))?.value, "2");
   const [stopped, ...others] = await findingsOf(url);
   assert.deepEqual([stopped!.code, stopped!.severity, others], ["follower-stopped", "critical", []]);
   assert.deepEqual(

@@ -36,6 +36,8 @@ export interface History {
   readonly gaps: readonly Period[];
   /** Where the clock went back: from the last point before each step to the first one after it. */
   readonly clockSteps: readonly Period[];
+  /** Where an outage of a standby may begin (`outages.ts`). Absent if there is no such place. */
+  readonly outageStarts?: readonly Point[];
   /** The newest state that any object speaks of, restorable or not. */
   readonly end: Point;
   /** Missing and damaged objects, as far as names and manifests show them. */
@@ -177,6 +179,7 @@ async function listHistory(archive: Archive, id: string, listing: Listing): Prom
       periods,
       gaps,
       clockSteps: coverage.clockSteps,
+      ...(coverage.outageStarts.length === 0 ? {} : { outageStarts: coverage.outageStarts }),
       end,
       problems: damage.map(({ problem }) => problem),
       isEndDamaged: damage.some(({ index }) => index > (last?.index ?? -1)),

@@ -1,5 +1,6 @@
 /** Computes a history's restorable periods from object names. Memory grows with the gaps, not with the segments. */
 import {
+  announcesOutage,
   comparePositions,
   isMerged,
   isStepBack,
@@ -27,12 +28,14 @@ interface Run {
 export class Coverage {
   /** Where the times of the log go back: from the last point before the step to the first one after it. */
   readonly clockSteps: Period[] = [];
+  readonly outageStarts: Point[] = [];
   readonly #runs: Run[] = [];
 
   /** Takes the segments in key order. They may overlap. */
   add(segment: SegmentName): void {
     let { afterIndex, startIndex, timeMs, revision } = segment;
     const { end } = this;
+    if (end !== undefined && announcesOutage(segment, end)) this.outageStarts.push(pointOf(segment));
     // The clock did not go back within a merged segment, whatever a delayed upload of another writer says.
     while (isMerged(segment) && (this.clockSteps.at(-1)?.to.index ?? -1) > afterIndex) this.clockSteps.pop();
     const hasStepped = end !== undefined && !isMerged(segment) && isStepBack({ previousMs: end.timeMs, timeMs });

@@ -154,3 +154,8 @@ export function parseSegmentKey(history: string, key: string): SegmentName | und
   };
   return segmentKey(history, name) === key ? name : undefined;
 }
+
+/** A heartbeat 1 ms after the segment before it: that is how a standby says that an outage follows (`outages.ts`). */
+export function announcesOutage(name: SegmentName, previous: Position): boolean {
+  return name.afterIndex === name.index && name.index === previous.index && name.timeMs === previous.timeMs + 1;
+}

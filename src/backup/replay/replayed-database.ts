@@ -7,6 +7,7 @@
  */
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { versionLessThan } from "../../base/text/semver.ts";
 import { AlarmStore } from "../../core/alarm/alarm-store.ts";
 import { Applier } from "../../core/apply/applier.ts";
 import { loadConsistentIndex, saveConfState, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
@@ -27,6 +28,7 @@ import { revisionKey } from "../../core/mvcc/revision-key.ts";
 import type { Store, StoreParts } from "../../core/mvcc/store.ts";
 import { StoreRestore } from "../../core/mvcc/store-restore.ts";
 import { type Entry, EntryType } from "../../core/raft/types.ts";
+import { detectStorageVersion, migrateStorage, storageVersionToSet } from "../../core/version/storage-version.ts";
 import { inTurns } from "../../io/clock.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
 import { ConfChange } from "../../proto/generated/raft.ts";
@@ -255,10 +257,19 @@ export class ReplayedDatabase {
       if (this.store.compaction !== undefined)
         writeScheduledCompact(backend, readCompactionMarks(backend).finished ?? 0);
       saveConsistentIndex(backend, this.#index, this.#term);
+      if (!this.#isSameCluster) this.#followDowngrade();
       backend.endBatch();
     } finally {
       await backend.close();
     }
+  }
+
+  /** A member does this outside its log. Without it, the release that the cluster went back to refuses the file. */
+  #followDowngrade(): void {
+    const current = detectStorageVersion(this.backend);
+    const target = storageVersionToSet(this.#cluster.version, current);
+    if (target !== undefined && current !== undefined && versionLessThan(target, current))
+      migrateStorage(this.backend, target, undefined);
   }
 }
 

@@ -2,10 +2,11 @@
  * Chooses the segments to merge, from their names. Pure.
  *
  * A segment is merged only if it plainly continues the object before it. So the first segment after a gap, a change of
- * writer, a first base or a step of the clock stays, and the names go on showing the same restorable periods.
+ * writer, a first base or a step of the clock stays, as does the announcement of an outage, and the names go on
+ * showing the same restorable periods.
  */
 import type { StoredSegment } from "../archive/merged-segment.ts";
-import { comparePositions, isMerged, type Position, shipperOf } from "../archive/object-names.ts";
+import { announcesOutage, comparePositions, isMerged, type Position, shipperOf } from "../archive/object-names.ts";
 
 export interface MergeLimits {
   readonly segmentsMax: number;
@@ -59,6 +60,7 @@ function continues(name: StoredSegment, previous: StoredSegment): boolean {
     name.revision >= previous.revision &&
     name.startIndex === previous.startIndex &&
     name.isRestorable === previous.isRestorable &&
-    name.writer === shipperOf(previous)
+    name.writer === shipperOf(previous) &&
+    !announcesOutage(name, previous)
   );
 }

@@ -15,3 +15,9 @@ function halfToEven(value: number): number {
   const rest = value - down;
   return rest > 0.5 || (rest === 0.5 && down % 2 === 1) ? down + 1 : down;
 }
+
+/** "3.0 MB of 10 MB (30%)". */
+export function progressText({ receivedBytes, totalBytes }: Record<"receivedBytes" | "totalBytes", number>): string {
+  const percent = Math.floor((100 * receivedBytes) / Math.max(1, totalBytes));
+  return `${humanBytes(receivedBytes)} of ${humanBytes(totalBytes)} (${percent}%)`;
+}

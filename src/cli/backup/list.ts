@@ -1,6 +1,8 @@
 /** `etcdutl backup list`. */
-import { type History, listNamed } from "../../backup/archive/catalog.ts";
+import { listNamed } from "../../backup/archive/catalog.ts";
 import type { Period } from "../../backup/archive/coverage.ts";
+import { comparePositions } from "../../backup/archive/object-names.ts";
+import { type TimedHistory, withOutages } from "../../backup/archive/outages.ts";
 import type { Lineage } from "../../backup/lineage/lineage.ts";
 import { pointText } from "../../backup/moment.ts";
 import { originTexts } from "../../backup/restore/history-choice.ts";
@@ -16,10 +18,11 @@ const ENCRYPTION_TEXTS = { all: "encrypted", partial: "partly in plaintext", non
 export async function list({ environment, stdout }: CommandSurroundings, { args, flags }: Invocation): Promise<void> {
   const format = resultFormat(flags);
   const name = historyOf(flags);
-  const catalog = await withArchive(args[0]!, flags, (archive) =>
-    withProgress(environment.clock, (show) => listNamed(archive, name, show)),
-  );
-  const histories = name === undefined ? catalog.histories : selectHistories(catalog, name);
+  const { catalog, histories } = await withArchive(args[0]!, flags, async (archive) => {
+    const catalog = await withProgress(environment.clock, (show) => listNamed(archive, name, show));
+    const named = name === undefined ? catalog.histories : selectHistories(catalog, name);
+    return { catalog, histories: await Promise.all(named.map((history) => withOutages(archive, history))) };
+  });
   const { lineage, ...listing } = catalog;
   const lines = [
     ...histories.flatMap((history) => [...historyLines(history), ...lineageLines(lineage, history.id)]),
@@ -38,16 +41,21 @@ function lineageLines(lineage: Lineage, id: string): string[] {
   return texts.length === 0 ? [] : [`  lineage     ${texts.join("; ")}`];
 }
 
-function historyLines(history: History): string[] {
-  const { id, clusterId, kind, bytes, objects, bases, periods, gaps, clockSteps, problems } = history;
+function historyLines(history: TimedHistory): string[] {
+  const { id, clusterId, kind, bytes, objects, bases, periods, gaps, outages = [], clockSteps, problems } = history;
   const encryption = ENCRYPTION_TEXTS[history.encryption];
-  const rows = periods.flatMap((period, i) => {
-    if (kind === "snapshots") return `  snapshot    ${pointText(period.from)}, ${humanBytes(bases[i]!.bytes)}`;
-    return [
-      `  restorable  ${periodText(period)}`,
-      ...gaps.slice(i, i + 1).map((gap) => `  gap         ${periodText(gap)}`),
-    ];
-  });
+  const stretches = [
+    ...periods.map((period) => ({ ...period, text: `  restorable  ${periodText(period)}` })),
+    ...outages.map((outage) => ({
+      ...outage,
+      text: `  outage      ${periodText(outage)}; only --to-revision is exact`,
+    })),
+    ...gaps.map((gap) => ({ ...gap, text: `  gap         ${periodText(gap)}` })),
+  ];
+  const rows =
+    kind === "snapshots"
+      ? periods.map(({ from }, i) => `  snapshot    ${pointText(from)}, ${humanBytes(bases[i]!.bytes)}`)
+      : stretches.sort((a, b) => comparePositions(a.from, b.from)).map(({ text }) => text);
   return [
     `History ${id}`,
     `  cluster ${clusterId}, ${humanBytes(bytes)}, objects: ${objects}, bases: ${bases.length}, ${encryption}`,

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type FollowStatus, STOPPED_PREFIX } from "../../proto/follow-methods.ts";
+import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../../proto/follow-methods.ts";
 import { StatusResponse } from "../../proto/generated/rpc.ts";
 import { stateFromStatus } from "../member-state.ts";
 import { parseMetrics } from "../metrics.ts";
+import { reportText } from "../printer.ts";
 import { diagnose, type Report } from "../report.ts";
 import { type EndpointSurvey, type Failure, failure, type MemberState } from "../survey.ts";
 
@@ -106,4 +107,17 @@ test("among the endpoints, neither a follower nor its source is to be stopped", 
   assert.match(advice(report(endpoint(undefined), endpoint(undefined, "", foreign))), /Stop it/);
   assert.match(advice(report(endpoint({}), endpoint(undefined, "", foreign))), /^A standby is a cluster of its own/);
   assert.match(advice(report(endpoint(undefined), endpoint({}, "", foreign))), /^A standby is a cluster of its own/);
+});
+
+test("during a first copy doctor shows the progress, and advises no recovery", () => {
+  const snapshot = { receivedBytes: 3e6, totalBytes: 1e7 };
+  const copying = report(endpoint({ state: "copying", snapshot }, "", { hasLeader: false, errors: [NO_COPY] }));
+  assert.deepEqual(
+    copying.findings.map(({ summary, evidence }) => [summary, evidence]),
+    [["standby copy is taking its first copy", ["it has received 3.0 MB of 10 MB (30%) of a snapshot"]]],
+  );
+  assert.match(reportText(copying), /^copy +1 +standby /m);
+  assert.deepEqual(codes(endpoint({ state: "connecting", snapshot }, "", { hasLeader: false })), [
+    "follower-disconnected",
+  ]);
 });

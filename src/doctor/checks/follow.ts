@@ -1,6 +1,7 @@
 /** Members with --follow: whether their copy keeps up with its source. */
+import { progressText } from "../../base/text/human-bytes.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
-import { type FollowStatus, STOPPED_PREFIX } from "../../proto/follow-methods.ts";
+import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../../proto/follow-methods.ts";
 import { isFollower, metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results } from "../finding.ts";
 import { activeLabels, metricValue } from "../metrics.ts";
@@ -9,7 +10,7 @@ import type { RespondingMember, Survey } from "../survey.ts";
 /** As the alert rule. */
 const LAG_SECONDS_MAX = 30;
 
-type Progress = Pick<FollowStatus, "problem" | "lagSeconds"> & { readonly state: string };
+type Progress = Pick<FollowStatus, "problem" | "lagSeconds" | "snapshot"> & { readonly state: string };
 
 export function* checkFollow(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of responding(survey).filter(isFollower)) {
@@ -17,7 +18,7 @@ export function* checkFollow(survey: Survey, etcdctl: Etcdctl): Results {
     if (!follow.ok) yield { skipped: `${nameOf(member)} does not give its follow status: ${follow.reason}` };
     const progress = progressOf(member);
     if (progress === undefined) continue;
-    const facts = follow.ok ? factsOf(follow.value) : [];
+    const facts = follow.ok && follow.value.state !== "copying" ? factsOf(follow.value) : [];
     const finding = findingOf(member, progress, etcdctl(member.endpoint.url));
     if (finding !== undefined) yield { ...finding, memberId: member.id, evidence: [...finding.evidence, ...facts] };
     else yield { note: [`${nameOf(member)} is a read-only standby`, ...facts].join("; ") };
@@ -35,6 +36,14 @@ export function progressOf(member: RespondingMember): Progress | undefined {
   return state === undefined ? undefined : { state, problem: problem ?? "", lagSeconds };
 }
 
+export function lacksCopy(member: RespondingMember): boolean {
+  return member.state.errors.includes(NO_COPY) || progressOf(member)?.state === "copying";
+}
+
+export function isTakingSnapshot(member: RespondingMember): boolean {
+  return progressOf(member)?.snapshot !== undefined;
+}
+
 function factsOf(status: FollowStatus): string[] {
   const { lastEqual: equal } = status;
   const method = equal?.hash === undefined ? "keys and values" : `hash ${equal.hash}`;
@@ -49,9 +58,12 @@ function factsOf(status: FollowStatus): string[] {
 }
 
 function findingOf(member: RespondingMember, progress: Progress, etcdctl: readonly string[]): Finding | undefined {
-  const { state, problem, lagSeconds } = progress;
+  const { state, problem, lagSeconds, snapshot } = progress;
   const name = `standby ${nameOf(member)}`;
-  const evidence = problem === "" ? [] : [problem];
+  const evidence = [
+    ...(problem === "" ? [] : [problem]),
+    ...(snapshot === undefined ? [] : [`it has received ${progressText(snapshot)} of a snapshot`]),
+  ];
   const warning = (code: string, summary: string, advice: string): Finding => ({
     code,
     severity: "warning",
@@ -78,7 +90,11 @@ function findingOf(member: RespondingMember, progress: Progress, etcdctl: readon
       ],
     };
   if (state === "copying")
-    return warning("follower-disconnected", `${name} has no copy yet`, "It serves clients once it has a snapshot.");
+    return warning(
+      "follower-disconnected",
+      snapshot === undefined ? `${name} has no copy yet` : `${name} is taking its first copy`,
+      "It serves clients once it has a snapshot.",
+    );
   if (state === "connecting")
     return warning(
       "follower-disconnected",

@@ -12,6 +12,9 @@ import type { HistoryTracker, Tip } from "./history-tracker.ts";
 import type { LineageKeeper } from "./lineage-keeper.ts";
 import type { RunningTime } from "./running-time.ts";
 
+/** A shorter one is not listed. A restore to such a time still warns. */
+const OUTAGE_MS_MIN = 5000;
+
 interface Neighbours {
   readonly tracker: HistoryTracker;
   readonly bases: BaseKeeper;
@@ -43,10 +46,20 @@ export class SegmentShipper {
     for (let tip = this.#tracker.knownTip; tip.index < lastIndex; tip = this.#tracker.knownTip) {
       const entries = await log.read(tip.index + 1, tuning.segmentBytes);
       if (entries.length === 0) return false;
-      const marks = log.marks.between(tip, entries.at(-1)!.index);
-      await this.#put(tip, entries.slice(0, marks.at(-1)!.index - tip.index), marks);
+      const all = log.marks.between(tip, entries.at(-1)!.index);
+      const resumesAt = (mark: Mark, i: number): boolean => this.#endsOutage(mark, all[i - 1] ?? tip);
+      if (resumesAt(all[0]!, 0)) await this.#put(tip, [], [{ ...pointOf(tip), timeMs: tip.timeMs + 1 }]);
+      const next = all.findIndex((mark, i) => i > 0 && resumesAt(mark, i));
+      const marks = next < 0 ? all : all.slice(0, next);
+      await this.#put(this.#tracker.knownTip, entries.slice(0, marks.at(-1)!.index - tip.index), marks);
     }
     return true;
+  }
+
+  /** Such a mark begins a segment, after a heartbeat that announces it (`announcesOutage`). */
+  #endsOutage(mark: Mark, previous: Mark): boolean {
+    const isStandby = this.#parts.member.follower !== undefined;
+    return isStandby && mark.isLate === true && mark.timeMs - previous.timeMs >= OUTAGE_MS_MIN;
   }
 
   /** Whether the archive's last time no longer fits the clock. A heartbeat is then due at once. */

@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import type { Follow } from "../../protocol.ts";
 import { Stat } from "../components/layout.tsx";
-import { dateTimeText, durationText, numberText } from "../format.ts";
+import { bytesText, dateTimeText, durationText, numberText, percentText } from "../format.ts";
 
 const STATES = {
   following: { tone: "good", text: "Following" },
@@ -13,16 +13,22 @@ const STATES = {
 } as const;
 
 export function Following(follow: Follow): VNode {
-  const { lagSeconds, lastEqual: equal } = follow;
+  const { lagSeconds, lastEqual: equal, snapshot } = follow;
   const { tone, text } = STATES[follow.state];
   return (
     <div class="stats">
-      <Stat label="Read-only standby" value={text} tone={tone}>
+      <Stat label="State" value={text} tone={tone}>
         Source {terminalText(follow.endpoint || follow.source.join(", "))}
       </Stat>
-      <Stat label="Lag" value={lagSeconds < 10 ? `${lagSeconds.toFixed(1)} s` : durationText(lagSeconds)}>
-        Source last seen at revision {follow.sourceRevision}
-      </Stat>
+      {snapshot === undefined ? (
+        <Stat label="Lag" value={lagSeconds < 10 ? `${lagSeconds.toFixed(1)} s` : durationText(lagSeconds)}>
+          Source last seen at revision {follow.sourceRevision}
+        </Stat>
+      ) : (
+        <Stat label="Snapshot" value={percentText(snapshot.receivedBytes / Math.max(1, snapshot.totalBytes))}>
+          {bytesText(snapshot.receivedBytes)} of {bytesText(snapshot.totalBytes)} received
+        </Stat>
+      )}
       <Stat label="Revisions copied" value={numberText(follow.revisionsCopied)}>
         Since the member started
       </Stat>

@@ -20,6 +20,7 @@ const OUT_OF_REACH = "not reachable from here";
 const TONES: Readonly<Record<string, Tone>> = {
   leader: "info",
   follower: "plain",
+  standby: "info",
   [OUT_OF_REACH]: "plain",
   learner: "warn",
   unstarted: "warn",
@@ -116,6 +117,7 @@ export function Members(overview: Overview): VNode {
 
 function rolesOf({ member, process }: Row, leaderId: string | undefined): string[] {
   if (process !== undefined && process.state !== "running") return [process.state];
+  if (member?.follow !== undefined) return ["standby"];
   if (member?.role !== "unreachable") return [member?.role ?? "starting"];
   if (member.isAvailable !== false) return member.id === leaderId ? ["leader", OUT_OF_REACH] : [OUT_OF_REACH];
   return [leaderId === undefined ? "unreachable" : "down"];

@@ -55,6 +55,7 @@ function Summary(overview: Overview): VNode {
   const { members, quorum, findings, leaderId } = overview.health;
   const { tone, text } = verdictOf(overview);
   const leader = members.find(({ id }) => id === leaderId);
+  const standby = members.find(({ follow }) => follow !== undefined)?.follow;
   const sizeBytes = Math.max(0, ...members.map(({ state }) => state?.sizeBytes ?? 0));
   const quotaBytes = quotaOf(members);
   return (
@@ -62,27 +63,40 @@ function Summary(overview: Overview): VNode {
       <Stat label="Status" value={text} tone={tone}>
         {findings.length === 0 ? "No findings" : counted(findings.length, "finding")}
       </Stat>
-      <Stat
-        label="Leader"
-        value={leader ? memberName(leader) : overview.availability === "no-quorum" ? "None" : "Unknown"}
-      >
-        {leader?.state
-          ? `Revision ${leader.state.revision}`
-          : leader
-            ? "Not reachable from here"
-            : "No leader responds"}
-      </Stat>
-      <Stat
-        label="Can still take"
-        value={quorum ? counted(Math.max(0, quorum.tolerance), "failure") : "Unknown"}
-        tone={quorum && quorum.tolerance < 1 && quorum.voters > 1 ? "bad" : "plain"}
-      >
-        {quorum
-          ? `${quorum.available} of ${counted(quorum.voters, "voter")} serving`
-          : members.some(({ role }) => role === "unreachable")
-            ? "Not visible from here"
-            : "No member list"}
-      </Stat>
+      {standby === undefined ? (
+        <>
+          <Stat
+            label="Leader"
+            value={leader ? memberName(leader) : overview.availability === "no-quorum" ? "None" : "Unknown"}
+          >
+            {leader?.state
+              ? `Revision ${leader.state.revision}`
+              : leader
+                ? "Not reachable from here"
+                : "No leader responds"}
+          </Stat>
+          <Stat
+            label="Can still take"
+            value={quorum ? counted(Math.max(0, quorum.tolerance), "failure") : "Unknown"}
+            tone={quorum && quorum.tolerance < 1 && quorum.voters > 1 ? "bad" : "plain"}
+          >
+            {quorum
+              ? `${quorum.available} of ${counted(quorum.voters, "voter")} serving`
+              : members.some(({ role }) => role === "unreachable")
+                ? "Not visible from here"
+                : "No member list"}
+          </Stat>
+        </>
+      ) : (
+        <>
+          <Stat label="Role" value="Standby">
+            Takes no writes until it is promoted
+          </Stat>
+          <Stat label="Copy" value={standby.state === "copying" ? "None yet" : `Revision ${standby.revision}`}>
+            {standby.sourceClusterId === "0" ? "The source has not responded" : `Of cluster ${standby.sourceClusterId}`}
+          </Stat>
+        </>
+      )}
       <Stat label="Database" value={sizeBytes > 0 ? bytesText(sizeBytes) : "Unknown"}>
         {quotaBytes
           ? `${percentText(sizeBytes / quotaBytes)} of the ${bytesText(quotaBytes)} quota`

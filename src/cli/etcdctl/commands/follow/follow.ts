@@ -1,5 +1,6 @@
 /** Runs `etcdctl follow status`, `promote` and `reset`. The member decides; this only asks and prints. */
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
+import { progressText } from "../../../../base/text/human-bytes.ts";
 import { changing, reading } from "../../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../../base/text/shell-quote.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
@@ -32,7 +33,8 @@ export function runStatus(invocation: Invocation): Promise<void> {
 }
 
 export function runPromote(invocation: Invocation): Promise<void> {
-  return withFollower(invocation, async ({ maintenance, etcdctl, isJson }) => {
+  return withFollower(invocation, async ({ maintenance, status, etcdctl, isJson }) => {
+    requireCopy(status);
     const result = await maintenance.followPromote({
       force: invocation.flags.bool("force"),
       timeoutMs: COMMAND_TIMEOUT_MS,
@@ -48,6 +50,7 @@ export function runPromote(invocation: Invocation): Promise<void> {
 
 export function runReset(invocation: Invocation): Promise<void> {
   return withFollower(invocation, async ({ maintenance, status, etcdctl }) => {
+    requireCopy(status);
     await maintenance.followReset({ timeoutMs: COMMAND_TIMEOUT_MS });
     print([
       `The standby restarts. It moves its copy of revision ${status.revision} to set-aside in its data directory,`,
@@ -55,6 +58,10 @@ export function runReset(invocation: Invocation): Promise<void> {
       `  ${shellCommand(reading`${etcdctl} follow status`)}`,
     ]);
   });
+}
+
+function requireCopy({ state }: FollowStatus): void {
+  if (state === "copying") throw new CommandExit(ExitCode.Error, "this standby has no copy yet");
 }
 
 function withFollower(invocation: Invocation, use: (target: Target) => Promise<void>): Promise<void> {
@@ -87,6 +94,7 @@ function statusLines(status: FollowStatus, etcdctl: readonly string[]): string[]
     `Lag:         ${status.lagSeconds.toFixed(1)} s`,
     `Copied:      ${status.revisionsCopied} revisions and ${status.snapshotsCopied} snapshots since the start`,
     `Last equal:  ${equal ? `revision ${equal.revision}, ${method}, at ${new Date(equal.timeMs).toISOString()}` : "not since the start"}`,
+    ...(status.snapshot === undefined ? [] : [`Snapshot:    ${progressText(status.snapshot)} received`]),
   ];
   if (state !== "stopped") return lines;
   return [

@@ -1,0 +1,60 @@
+/** What the archive of a standby says about its outages. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { listArchive } from "../../../src/backup/archive/catalog.ts";
+import { withOutages } from "../../../src/backup/archive/outages.ts";
+import { RequestField } from "../../../src/core/apply/raft-request.ts";
+import { CompactionRequest } from "../../../src/proto/generated/rpc.ts";
+import { FollowWorld } from "./follow-world.ts";
+
+/** Cuts the standby off while the source writes, and returns the listing, and the periods that hold the time of a write. */
+async function afterOutage(during: (world: FollowWorld) => Promise<void>) {
+  const world = await FollowWorld.start(1, { ships: true });
+  await world.world.run(5000);
+  world.isCut = true;
+  await world.world.run(4000);
+  for (const key of ["x", "y", "z"]) await world.put(key, "missed");
+  const writtenMs = world.world.wallNow();
+  await world.world.run(20_000);
+  await during(world);
+  await world.world.run(20_000);
+  world.isCut = false;
+  await world.untilEqual();
+  await world.world.run(5000);
+  await world.put("later", "1");
+  await world.world.run(10_000);
+  const history = await withOutages(world.archive, (await listArchive(world.archive)).histories[0]!);
+  assert.deepEqual(history.problems, []);
+  const covering = history.periods.filter(({ from, to }) => from.timeMs <= writtenMs && writtenMs <= to.timeMs);
+  const [periods, outages] = [history.periods, history.outages ?? []].map((each) =>
+    each.map(({ from, to }) => `${from.revision}-${to.revision}`),
+  );
+  return { covering, periods, outages };
+}
+
+async function restart(world: FollowWorld): Promise<void> {
+  world.follower.kill();
+  world.startFollower();
+}
+
+test("the time in which a standby was cut off is an outage, with or without a restart", async () => {
+  for (const during of [async () => undefined, restart])
+    assert.deepEqual(await afterOutage(during), { covering: [], periods: ["4-4", "7-8"], outages: ["4-7"] });
+});
+
+test("a restart before a gap does not make the time since the last copied revision restorable", async () => {
+  const { covering, periods } = await afterOutage(async (world) => {
+    await world.request(RequestField.Compaction, CompactionRequest.encode({ revision: 7 }));
+    await restart(world);
+  });
+  assert.deepEqual([covering, periods], [[], ["4-4", "7-8"]]);
+});
+
+test("an idle source is no outage", async () => {
+  const world = await FollowWorld.start(1, { ships: true });
+  await world.world.run(100_000);
+  await world.put("a", "second");
+  await world.world.run(5000);
+  const history = await withOutages(world.archive, (await listArchive(world.archive)).histories[0]!);
+  assert.deepEqual([history.periods.length, history.outages], [1, undefined]);
+});
