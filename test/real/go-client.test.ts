@@ -36,6 +36,24 @@ describe("etcd's Go client", { skip: noGo }, () => {
     assert.equal(await situations("ours", OUR_ETCD), theirs);
   });
 
+  it("keeps its watch, lease and places in line while authentication changes; others get no event", async () => {
+    const args = ["--auth-token-ttl=2", "--bcrypt-cost=4"];
+    const member = await startMember({ command: OUR_ETCD, dataDir: join(folder.path, "auth"), args });
+    try {
+      const { stdout, stderr } = run([program, "auth", member.endpoint]);
+      const lines = [
+        "enabled",
+        "stranger: ended: rpc error: code = PermissionDenied desc = etcdserver: permission denied",
+        "anonymous: ended: rpc error: code = InvalidArgument desc = etcdserver: user name is empty",
+        ...["user deleted", "password set", "token expired", "disabled", "enabled again"],
+        ...["waiters: <nil> <nil> <nil>", "leader: app", "lease: true", ""],
+      ];
+      assert.equal(stdout + stderr, lines.join("\n"));
+    } finally {
+      await member.stop("SIGKILL");
+    }
+  });
+
   it("keeps its lock, caches and watch while three members of ours restart one by one", async () => {
     const cluster = await ProcessCluster.start(["ours", "ours", "ours"]);
     const child = spawn(program, ["restarts", ...cluster.endpoints], { stdio: ["pipe", "pipe", "inherit"] });

@@ -8,7 +8,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
 import { type Etcd, startEtcd } from "../../src/server/index.ts";
+import { metric } from "../support/http-client.ts";
 import { type PermissionMatrix, permissionMatrix } from "../support/permission-matrix.ts";
+import { until } from "../support/until.ts";
 
 test("each caller is allowed and refused what a real etcd allows and refuses it", async () => {
   const path = join(import.meta.dirname, "../golden/permission-matrix.golden.json");
@@ -43,6 +45,24 @@ test("who is nobody hears no more of a watch once authentication is on", async (
   await root.auth.enable();
   await root.put("k", "a secret");
   await assert.rejects(watcher.next(), /user name is empty/);
+});
+
+test("a client that has its password keeps its watch and its place in a line when authentication is enabled", async () => {
+  await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
+  await using root = await addRoot(etcd);
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl, auth: { username: "root", password: "secret" } });
+  const held = await root.lock("lock");
+  const waiting = client.lock("lock");
+  await until(async () => (await metric(etcd, "etcd_debugging_mvcc_watcher_total")) > 0);
+  const watcher = client.watch("k");
+  await watcher.established;
+  await root.put("other", "1");
+  await root.compact((await root.put("other", "2")).header.revision);
+  await root.auth.enable();
+  await root.put("k", "after");
+  assert.equal((await watcher.next()).value?.kv.value, "after");
+  await held.release();
+  await (await waiting).release();
 });
 
 test("who is nobody makes no lease by way of a lock or an election", async () => {

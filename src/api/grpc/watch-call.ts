@@ -1,6 +1,7 @@
 /** One client's stream of watches: its requests in, its responses out as fast as it reads. */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
-import type { EtcdError } from "../../base/errors/etcd-error.ts";
+import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import { needsFragments, responseMessages, responseSize } from "../../core/watch/response-bytes.ts";
 import type { WatchHub } from "../../core/watch/watch-hub.ts";
@@ -27,6 +28,8 @@ const COST_BYTES = 2048;
 /** Of those that have waited. */
 const REQUESTS_PER_TURN = 256;
 const KNOWN_FILTERS: readonly FilterType[] = [FilterType.NOPUT, FilterType.NODELETE];
+/** Sent as Unavailable, after which clients open a new stream, log in if they can, and resume their watches. */
+const AUTH_ENABLED = "etcdserver: authentication was enabled; log in and resume the watch";
 
 /** All calls of a server: what they share, and who gives them their turns. */
 export interface WatchCalls {
@@ -53,6 +56,8 @@ export class WatchCall implements WatchSignals {
   #unsent: Uint8Array[][];
   /** Taken from the queue when the call asked to wait. */
   #held: WatchResponse | undefined;
+  /** The place in the queue at which authentication was enabled. Nothing from there on is sent. */
+  #interruption: WatchResponse | undefined;
   /** In the service's list of ready calls. */
   #listed: boolean;
   #receivingPaused: boolean;
@@ -75,6 +80,7 @@ export class WatchCall implements WatchSignals {
     this.#caller = new WatchCaller(service, call, this.#stream);
     this.#unsent = [];
     this.#held = undefined;
+    this.#interruption = undefined;
     this.#listed = false;
     this.#receivingPaused = false;
     this.#ended = false;
@@ -118,7 +124,7 @@ export class WatchCall implements WatchSignals {
    */
   pump(budget: number): number {
     this.#listed = false;
-    if (this.#ended || this.#caller.isInDoubt) return 0;
+    if (this.#ended) return 0;
     const { clock } = this.#service.server;
     const { run } = this.#service;
     const startMs = clock.now();
@@ -136,7 +142,11 @@ export class WatchCall implements WatchSignals {
       const response = this.#held ?? this.#hub.take(this.#stream);
       if (response === undefined) break;
       this.#held = undefined;
-      if (this.#caller.withholds(response)) continue;
+      if (response === this.#interruption) {
+        this.#sendRun(run);
+        this.fail(textError(GrpcCode.Unavailable, AUTH_ENABLED));
+        break;
+      }
       const headerField = this.#service.headerField(response.headerRevision);
       const bytes = responseSize(response, headerField);
       const { fragmentBytesMax } = this.#service.server;
@@ -226,8 +236,7 @@ export class WatchCall implements WatchSignals {
       this.#hub.cancel(this.#stream, watchId);
       this.#spans?.get(watchId)?.end();
       this.#spans?.delete(watchId);
-    } else if (request.progressRequest !== undefined && !this.#caller.isInDoubt)
-      this.#hub.requestProgress(this.#stream);
+    } else if (request.progressRequest !== undefined) this.#hub.requestProgress(this.#stream);
   }
 
   #create(request: WatchCreateRequest): void {
@@ -276,13 +285,12 @@ export class WatchCall implements WatchSignals {
     if (watcher?.progressNotify !== true || this.#progressTimer !== undefined) return;
     const { clock, random, progressIntervalMs } = this.#service.server;
     const jitterMs = random.integer(Math.max(1, Math.floor(progressIntervalMs / 10)));
-    this.#progressTimer = clock.setRepeating(progressIntervalMs + jitterMs, () => {
-      if (!this.#caller.isInDoubt) this.#hub.progressTick(this.#stream);
-    });
+    this.#progressTimer = clock.setRepeating(progressIntervalMs + jitterMs, () => this.#hub.progressTick(this.#stream));
   }
 
   recheckPermissions(authRevision: number): void {
-    this.#caller.recheck(authRevision, () => this.#list());
+    if (this.#interruption === undefined && !this.#caller.recheck(authRevision))
+      this.#interruption = this.#hub.interrupt(this.#stream);
   }
 
   fail(error: EtcdError): void {

@@ -3,7 +3,6 @@ import { END_OF_KEYS, latin1Bytes } from "../../base/bytes.ts";
 import { type EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
 import { GRPC_CODE_NAMES } from "../../base/errors/grpc-code.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
-import type { WatchResponse } from "../../core/watch/watch-response.ts";
 import type { WatchStream } from "../../core/watch/watch-stream.ts";
 import { type Watcher, WatcherState } from "../../core/watch/watcher.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
@@ -25,10 +24,6 @@ export class WatchCaller {
   /** Who was allowed to watch; undefined while authentication was off. */
   #identity: AuthInfo | undefined;
   #releaseToken: (() => void) | undefined;
-  /** Checks that wait for the token to be verified. */
-  #waitingChecks: number;
-  /** Watchers that such a check has refused. */
-  #refused: WeakSet<Watcher> | undefined;
 
   constructor(service: Authorities, call: ServerCall, stream: WatchStream) {
     this.#service = service;
@@ -36,21 +31,6 @@ export class WatchCaller {
     this.#stream = stream;
     this.#identity = undefined;
     this.#releaseToken = undefined;
-    this.#waitingChecks = 0;
-    this.#refused = undefined;
-  }
-
-  /**
-   * Nothing is to be sent meanwhile: a forged token is waited for as long as that of a login which is yet to be applied. Nor is progress to be
-   * queued: it would vouch for events that may be withheld.
-   */
-  get isInDoubt(): boolean {
-    return this.#waitingChecks > 0;
-  }
-
-  /** True for events that were queued in doubt, of a watcher that was then refused. */
-  withholds({ watcher }: WatchResponse): boolean {
-    return this.#refused !== undefined && watcher !== undefined && this.#refused.has(watcher);
   }
 
   remember(identity: AuthInfo | undefined): void {
@@ -60,39 +40,41 @@ export class WatchCaller {
     this.#releaseToken = this.#service.gate.holdToken(this.#call);
   }
 
-  /** Cancels the watches that are no longer allowed. `afterDoubt` is called if that had to wait. */
-  recheck(authRevision: number, afterDoubt: () => void): void {
-    // Also those that the client cancels meanwhile: their events are queued.
+  /**
+   * Cancels the watches that are no longer allowed. Returns false if authentication was enabled and the stream does not
+   * identify its caller at once. It must then be interrupted: a client can only present a token on a new stream.
+   */
+  recheck(authRevision: number): boolean {
     const watchers = [...this.#stream.watchers.values()];
-    if (this.#identity !== undefined) {
-      // The token has done its part: it may have ended since, and a signed one names the revision of its login.
-      const identity = { username: this.#identity.username, revision: authRevision };
-      for (const watcher of watchers) this.#check(watcher, identity, undefined);
-      return;
-    }
-    let isLater = false;
-    this.#waitingChecks++;
-    this.#service.gate.identify(this.#call, (identity, error) => {
-      this.#waitingChecks--;
-      if (this.#stream.closed) return;
-      for (const watcher of watchers)
-        if (!this.#check(watcher, identity, error) && isLater) (this.#refused ??= new WeakSet()).add(watcher);
-      if (isLater) afterDoubt();
-    });
-    isLater = true;
+    if (watchers.length === 0) return true;
+    // The token has done its part: it may have ended since, and a signed one names the revision of its login.
+    const caller =
+      this.#identity === undefined
+        ? this.#identifyAtOnce()
+        : { identity: { username: this.#identity.username, revision: authRevision } };
+    return caller !== undefined && watchers.every((watcher) => this.#check(watcher, caller.identity));
   }
 
-  /** False for a watcher that is refused. */
-  #check(watcher: Watcher, identity: AuthInfo | undefined, error: EtcdError | undefined): boolean {
+  /** Undefined for a token that is invalid, or takes time to verify. */
+  #identifyAtOnce(): { identity: AuthInfo | undefined } | undefined {
+    let caller: { identity: AuthInfo | undefined } | undefined;
+    this.#service.gate.identify(this.#call, (identity, error) => {
+      if (error === undefined) caller = { identity };
+    });
+    return caller;
+  }
+
+  /** False if the watcher is refused for want of a login. */
+  #check(watcher: Watcher, identity: AuthInfo | undefined): boolean {
     const { server } = this.#service;
     const { id, key, end } = watcher;
     const rangeEnd = end === undefined ? "" : end === END_OF_KEYS ? "\0" : end;
-    const refusal = error ?? server.checkWatch(identity, latin1Bytes(key), latin1Bytes(rangeEnd));
+    const refusal = server.checkWatch(identity, latin1Bytes(key), latin1Bytes(rangeEnd));
     if (refusal === undefined) this.remember(identity);
+    else if (needsLogin(refusal)) return false;
     // A compacted watcher keeps its ID, but its client was told that it has ended.
-    else if (this.#stream.watchers.get(id) === watcher && watcher.state !== WatcherState.Compacted)
-      server.hub.cancel(this.#stream, id, refusalText(refusal));
-    return refusal === undefined;
+    else if (watcher.state !== WatcherState.Compacted) server.hub.cancel(this.#stream, id, refusalText(refusal));
+    return true;
   }
 
   /** The stream has ended. */
@@ -101,9 +83,12 @@ export class WatchCaller {
   }
 }
 
+function needsLogin({ kind }: EtcdError): boolean {
+  return kind !== undefined && NAMED_REFUSALS.includes(kind);
+}
+
 /** The refusal as Go prints a gRPC status: that is what etcd puts into cancel_reason. */
 export function refusalText(refusal: EtcdError): string {
-  const named = refusal.kind !== undefined && NAMED_REFUSALS.includes(refusal.kind);
-  const { code, message } = named ? refusal : etcdError("PermissionDenied");
+  const { code, message } = needsLogin(refusal) ? refusal : etcdError("PermissionDenied");
   return `rpc error: code = ${GRPC_CODE_NAMES[code]!} desc = ${message}`;
 }

@@ -4,6 +4,7 @@ import { type Change, EventHistory } from "../../../test/support/event-history.t
 import { FakeCall, HandClock, OpenGate } from "../../../test/support/fake-call.ts";
 import { latin1, utf8 } from "../../base/bytes.ts";
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { WatchHub, type WatchHubOptions } from "../../core/watch/watch-hub.ts";
@@ -287,47 +288,30 @@ test("so does a watch that began before its member had applied the enabling of a
   assert.equal(w.gate.holding, 0);
 });
 
-test("such a watch gets nothing while its token is looked at, and nothing of that time if it is refused", () => {
-  const w = new World();
-  const call = w.open();
-  for (const key of ["k", "b", "b"]) request(call, create({ key: utf8(key) }));
-  w.clock.settle();
-  received(call);
-  w.gate.later = [];
-  w.service.recheckPermissions(5);
-  w.put({ key: "k", value: "1" }, { key: "b", value: "1" });
-  // No way around the check.
-  request(call, { cancelRequest: WatchCancelRequest.create({ watchId: 2 }) });
-  w.clock.settle();
-  assert.deepEqual(received(call), []);
-  w.refused = { key: "b", error: etcdError("PermissionDenied") };
-  w.gate.later[0]!();
-  w.clock.settle();
-  assert.deepEqual(received(call), [
-    "0:2 k@2",
-    "2:2 canceled",
-    "1:2 canceled rpc error: code = PermissionDenied desc = etcdserver: permission denied",
-  ]);
-});
-
-test("nor is it told of progress past what it did not get: its client logs in again, and resumes from there", () => {
-  const w = new World();
-  const call = w.open();
-  request(call, create({ progressNotify: true }));
-  w.clock.settle();
-  received(call);
-  w.gate.later = [];
-  w.service.recheckPermissions(5);
-  w.put({ key: "k", value: "1" });
-  request(call, { progressRequest: WatchProgressRequest.create() });
-  w.clock.advance(2500);
-  w.refused = { key: "k", error: etcdError("InvalidAuthToken") };
-  w.gate.later[0]!();
-  w.clock.settle();
-  assert.deepEqual(received(call), [
-    "0:2 canceled rpc error: code = Unauthenticated desc = etcdserver: invalid auth token",
-  ]);
-});
+for (const [caller, arrange] of Object.entries<(w: World) => unknown>({
+  "no token": (w) => (w.refused = { key: "k", error: etcdError("UserEmpty") }),
+  "an outdated token": (w) => (w.refused = { key: "k", error: etcdError("AuthOldRevision") }),
+  "an invalid token": (w) => (w.gate.error = etcdError("InvalidAuthToken")),
+  "a token that takes time to verify": (w) => (w.gate.later = []),
+}))
+  test(`a stream with ${caller} gets what preceded the enabling of authentication, and is told to resume`, () => {
+    const w = new World();
+    const call = w.open();
+    for (const key of ["k", "idle"]) request(call, create({ key: utf8(key), progressNotify: true }));
+    w.put({ key: "k", value: "1" });
+    // It has yet to read the history, which by then has later events.
+    request(call, create({ startRevision: 1 }));
+    arrange(w);
+    w.service.recheckPermissions(5);
+    w.put({ key: "k", value: "secret" });
+    w.service.recheckPermissions(6);
+    while (w.hub.catchUp());
+    request(call, { progressRequest: WatchProgressRequest.create() });
+    w.clock.settle();
+    assert.deepEqual(received(call), ["0:1 created", "1:1 created", "0:2 k@2", "2:2 created", "0:2", "1:2"]);
+    assert.equal(call.error?.code, GrpcCode.Unavailable);
+    assert.equal(w.hub.streamCount, 0);
+  });
 
 test("progress comes on request, and by itself for watches that asked for it, at an interval with jitter", () => {
   const w = new World();

@@ -241,6 +241,18 @@ export class WatchHub {
     }
   }
 
+  /**
+   * Queues progress for each synced watcher, and then the returned marker, at which the owner ends the stream. A client
+   * thus resumes from here, and not from its last event, which may be compacted.
+   */
+  interrupt(stream: WatchStream): WatchResponse {
+    for (const watcher of stream.watchers.values())
+      if (this.#isCurrent(watcher)) stream.enqueueControl(controlResponse(watcher.id, this.#revision));
+    const marker = controlResponse(INVALID_WATCH_ID, this.#revision);
+    stream.enqueueControl(marker);
+    return marker;
+  }
+
   /** Next response to send on a stream, valid until the next call; undefined when there is none for now. */
   take(stream: WatchStream): WatchResponse | undefined {
     const response = stream.shift();

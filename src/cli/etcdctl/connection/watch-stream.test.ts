@@ -160,6 +160,30 @@ test("a watch goes on with a new token when a server that was started again has 
   }
 });
 
+test("when authentication is enabled, a watch goes on if there is a password, and otherwise ends", async (t) => {
+  await using etcd = await startEtcd({ config: { bcryptCost: 4 } });
+  const auth = { username: "root", password: "secret" };
+  await using client = new EtcdClient({ endpoints: etcd.clientUrl, auth });
+  await client.auth.addUser(auth.username, auth.password);
+  await client.auth.grantRole("root", "root");
+  await client.put("k", "before");
+  const told: string[][] = [[], []];
+  for (const [i, login] of [auth, {}].entries()) {
+    const endpoints = [`127.0.0.1:${etcd.port}`];
+    const connection = await Connection.open({ ...PLAIN_CONNECTION, ...login, endpoints }, new NodeClock());
+    t.after(() => connection.close());
+    watchInto(new WatchStream(connection), "k", told[i]!, 1);
+  }
+  await until(() => told.flat().length === 2);
+  await client.auth.enable();
+  await client.put("k", "after");
+  await until(() => told.flat().length === 4);
+  assert.deepEqual(told, [
+    ["before", "after"],
+    ["before", "ended: rpc error: code = InvalidArgument desc = etcdserver: user name is empty"],
+  ]);
+});
+
 test("a watch that begins while another call logs in again is not refused for want of a token", async (t) => {
   await using etcd = await startEtcd();
   const auth = { username: "root", password: "secret" };
