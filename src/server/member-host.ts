@@ -3,6 +3,7 @@
 import type { TransientSet } from "../base/collections/transient-set.ts";
 import type { EtcdError } from "../base/errors/etcd-error.ts";
 import type { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
+import type { LeaseClock } from "../core/lease/lease-clock.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";
 import type { ConfState } from "../core/raft/types.ts";
 import type { WatchHub } from "../core/watch/watch-hub.ts";
@@ -27,6 +28,8 @@ export interface MemberHost {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly clock: Clock;
+  /** Converts a time of `clock` for the lessor. */
+  readonly leaseClock: LeaseClock;
   readonly logger: Logger;
   readonly metrics: MemberMetrics;
   readonly tracer: Tracer | undefined;

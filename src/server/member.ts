@@ -13,6 +13,7 @@ import { minorVersionText } from "../base/text/semver.ts";
 import { databaseFileName } from "../codec/snap/snapshot-file.ts";
 import type { AuthStore } from "../core/auth/auth-store.ts";
 import { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
+import { LeaseClock } from "../core/lease/lease-clock.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";
 import { type ConfState, type Entry, NONE, type Snapshot } from "../core/raft/types.ts";
 import { SERVER_VERSION_TEXT } from "../core/version/server-version.ts";
@@ -67,6 +68,7 @@ export class Member implements MemberHost {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly clock: Clock;
+  readonly leaseClock: LeaseClock;
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: MemberMetrics;
@@ -123,6 +125,7 @@ export class Member implements MemberHost {
     this.memberId = memberId;
     this.clusterId = clusterId;
     this.clock = clock;
+    this.leaseClock = new LeaseClock();
     this.random = random;
     this.logger = logger;
     this.metrics = parts.metrics;
@@ -179,6 +182,7 @@ export class Member implements MemberHost {
     const loop = new ApplyLoop({
       writeStepsMs: this.config.writeStepsMs,
       clock,
+      leaseClock: this.leaseClock,
       logger,
       effects,
       pending,

@@ -94,7 +94,8 @@ export class MemberEffects implements ApplyEffects {
   promoteLessor(): void {
     const { clock, config, state } = this.#member;
     const { lessor } = state;
-    lessor.promote(config.electionTicks * config.heartbeatIntervalMs, clock.now(), config.keysPerStep * LEASES_PER_KEY);
+    const nowMs = this.#member.leaseClock.at(clock.now());
+    lessor.promote(config.electionTicks * config.heartbeatIntervalMs, nowMs, config.keysPerStep * LEASES_PER_KEY);
     const order = (): void => {
       if (!lessor.orderSome()) clock.nextTurn(order);
     };

@@ -6,6 +6,7 @@ import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { ApplyResult, EntryContext } from "../../core/apply/applier.ts";
 import { loadConsistentIndex, saveConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { encodeRaftRequest, RequestField } from "../../core/apply/raft-request.ts";
+import { LeaseClock } from "../../core/lease/lease-clock.ts";
 import type { Backend } from "../../core/mvcc/backend.ts";
 import { newConfChange } from "../../core/raft/conf-change.ts";
 import {
@@ -33,14 +34,14 @@ test("an entry that took long is the last of its turn, and the next one is appli
   const timesMs: number[] = [];
   const loop = loopWith(clock, {}, ({ nowMs }) => {
     timesMs.push(nowMs);
-    clock.advance(3000);
+    clock.advance(300);
     return {};
   });
   loop.apply(threeEntries(), () => undefined);
   assert.deepEqual(timesMs, [0]);
   clock.turn();
   clock.turn();
-  assert.deepEqual(timesMs, [0, 3000, 6000]);
+  assert.deepEqual(timesMs, [0, 300, 600]);
 });
 
 test("an entry that goes on takes a turn at a time, is done before the next one, and counts from its first turn", () => {
@@ -153,6 +154,7 @@ test("a leader takes over the leases at the first entry of its own term, not at 
   let promotions = 0;
   const member = {
     isLeader: true,
+    leaseClock: new LeaseClock(),
     clock: new HandClock(),
     config: {},
     logger: SILENT_LOGGER,
@@ -282,6 +284,7 @@ function loopWith(
   const cluster = { refuse() {}, apply() {} };
   const state = { applier, backend, cluster, alarms: { isRaised: () => false }, header: { raftTerm: 1 }, memberId: 1n };
   return new ApplyLoop({
+    leaseClock: new LeaseClock(),
     clock,
     logger: SILENT_LOGGER,
     effects: { applied() {}, advanced() {}, ...effects } as unknown as ApplyEffects,

@@ -17,6 +17,7 @@ import { loadConsistentIndex, saveConsistentIndex } from "../../core/apply/consi
 import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
 import { translateV2Request } from "../../core/apply/v2-request.ts";
 import { dropResponse } from "../../core/kv/encoded-pieces.ts";
+import type { LeaseClock } from "../../core/lease/lease-clock.ts";
 import { countV2Keys } from "../../core/membership/v2-keys.ts";
 import type { CompactionJob } from "../../core/mvcc/compaction.ts";
 import type { WatchEvent } from "../../core/mvcc/watch-event.ts";
@@ -81,6 +82,7 @@ interface Job {
 
 export class ApplyLoop {
   readonly #clock: Clock;
+  readonly #leaseClock: LeaseClock;
   readonly #logger: Logger;
   readonly #effects: ApplyEffects;
   readonly #pending: PendingRequests;
@@ -111,6 +113,7 @@ export class ApplyLoop {
 
   constructor(options: {
     clock: Clock;
+    leaseClock: LeaseClock;
     logger: Logger;
     effects: ApplyEffects;
     pending: PendingRequests;
@@ -124,6 +127,7 @@ export class ApplyLoop {
     writeStepsMs: number;
   }) {
     this.#clock = options.clock;
+    this.#leaseClock = options.leaseClock;
     this.#logger = options.logger;
     this.#effects = options.effects;
     this.#pending = options.pending;
@@ -311,7 +315,7 @@ export class ApplyLoop {
     const wanted = suffix >= 0 && this.#pending.isWanted(suffix);
     const beginMs = this.#clock.now();
     this.#context.index = entry.index;
-    this.#context.nowMs = beginMs;
+    this.#context.nowMs = this.#leaseClock.at(beginMs);
     const result = this.#state.applier.apply(request, payload, wanted, this.#context);
     if (result.goesOn) {
       if (result.events.length > 0) this.#effects.prepare(result.events);

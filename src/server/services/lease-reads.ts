@@ -110,7 +110,10 @@ export class LeaseReads {
     if (lease === undefined) throw etcdError("LeaseNotFound");
     return {
       id: request.id,
-      ttl: member.follower === undefined ? lease.remainingSeconds(member.clock.now()) : lease.ttlSeconds,
+      ttl:
+        member.follower === undefined
+          ? lease.remainingSeconds(member.leaseClock.at(member.clock.now()))
+          : lease.ttlSeconds,
       grantedTTL: lease.ttlSeconds,
       keys:
         request.keys && lease.keys !== undefined

@@ -8,6 +8,7 @@ import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { settlement } from "../../base/settlement.ts";
 import { crc32c } from "../../codec/crc32c.ts";
 import { AuthStore } from "../../core/auth/auth-store.ts";
+import { LeaseClock } from "../../core/lease/lease-clock.ts";
 import { decodeLeaseKeys } from "../../core/lease/lease-time.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
 import { liveInRange } from "../../core/mvcc/live-entries.ts";
@@ -34,6 +35,7 @@ test("a list of very many leases takes several turns", async () => {
   };
   const member = {
     clock,
+    leaseClock: new LeaseClock(),
     config: { keysPerStep: 500 },
     state: { lessor, auth: { enabled: false, access: { enabled: false } } },
   };
@@ -57,6 +59,7 @@ for (const kind of ["leases", "keys"] as const) {
     const clock = new HandClock();
     const member = {
       clock,
+      leaseClock: new LeaseClock(),
       config: { electionTicks: 10, heartbeatIntervalMs: 100, keysPerStep: 500 },
       isLeader: true,
       appliedIndex: 0,
@@ -96,6 +99,7 @@ test("a long deletion detaches its keys step by step, and their lease names them
   store.endWrite();
   const member = {
     clock: new NodeClock(),
+    leaseClock: new LeaseClock(),
     config: { electionTicks: 10, heartbeatIntervalMs: 100 },
     isLeader: true,
     appliedIndex: 0,
@@ -131,6 +135,7 @@ function follower() {
   };
   const member = {
     clock,
+    leaseClock: new LeaseClock(),
     config: { electionTicks: 10, heartbeatIntervalMs: 100 },
     leader: 2n,
     onLeaderChange: new Set(),
@@ -181,6 +186,7 @@ function guardedFollower(requests: Partial<typeof NO_PEER_REQUESTS>) {
   lessor.attach(7n, "secret");
   const member = {
     clock: new NodeClock(),
+    leaseClock: new LeaseClock(),
     config: { electionTicks: 10, heartbeatIntervalMs: 100, keysPerStep: 500 },
     leader: 2n,
     onLeaderChange: new Set(),

@@ -139,7 +139,7 @@ export class MemberLeaseServer implements LeaseServer {
       settle(0, etcdError(refusal));
       return true;
     }
-    const renewed = lessor.renew(id, member.clock.now());
+    const renewed = lessor.renew(id, member.leaseClock.at(member.clock.now()));
     if (renewed.kind !== "renewed") return false;
     settle(renewed.ttlSeconds, undefined);
     return true;
@@ -176,7 +176,7 @@ export class MemberLeaseServer implements LeaseServer {
     if (!leads || !lessor.isPrimary) throw etcdError("NotPrimaryLessor");
     return ids.map((id) => {
       if (this.#revocations.has(id)) return NOT_RENEWED;
-      const renewed = lessor.renew(id, member.clock.now());
+      const renewed = lessor.renew(id, member.leaseClock.at(member.clock.now()));
       return renewed.kind === "renewed" ? renewed.ttlSeconds : NOT_RENEWED;
     });
   }
@@ -213,7 +213,7 @@ export class MemberLeaseServer implements LeaseServer {
     if (!lessor.has(id)) await member.linearizableRead();
     check();
     for (;;) {
-      const renewed = lessor.renew(id, member.clock.now());
+      const renewed = lessor.renew(id, member.leaseClock.at(member.clock.now()));
       switch (renewed.kind) {
         case "renewed":
           return renewed.ttlSeconds;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
+import { LeaseClock } from "../../core/lease/lease-clock.ts";
 import { StateType } from "../../core/raft/state-type.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
@@ -29,6 +30,7 @@ function leader(): Parts {
   const member = {
     isLeader: true,
     clock: { now: () => 0 },
+    leaseClock: new LeaseClock(),
     node: {
       basicStatus: () => ({ hardState: role, softState: role }),
       entriesAfter: () => [],

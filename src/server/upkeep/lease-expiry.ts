@@ -6,6 +6,7 @@
  * checkpoint enters the log, by what is applied and by the entries before it.
  */
 import { idHex } from "../../base/bytes.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import type { Lease } from "../../core/lease/lease.ts";
 import { StateType } from "../../core/raft/state-type.ts";
@@ -14,8 +15,6 @@ import type { MemberHost } from "../member-host.ts";
 import type { PendingRequest } from "../raft/pending-requests.ts";
 import { PendingRegrants } from "./pending-regrants.ts";
 
-/** How often to look. */
-export const LEASE_TICK_MS = 500;
 /** Of the leases that one look found. Those found later do not wait for them: the lessor would name them again only after 3 s. */
 const REVOKES_IN_FLIGHT_MAX = 16;
 
@@ -37,9 +36,14 @@ export class LeaseExpiry {
   }
 
   tick(): void {
-    const { isLeader, follower, state, clock } = this.#member;
+    const { isLeader, follower, state, clock, leaseClock, logger } = this.#member;
+    const now = leaseClock.at(clock.now());
+    const pausedMs = leaseClock.takePausedMs();
+    if (pausedMs > 0)
+      logger.warn("the member did not run for a while; this pause does not count against leases", {
+        paused: goDurationTextMs(Math.round(pausedMs)),
+      });
     if (!isLeader || follower !== undefined) return;
-    const now = clock.now();
     const term = this.#termLed;
     if (term === 0) return;
     const expired = state.lessor.tick(now);
@@ -103,9 +107,9 @@ export class LeaseExpiry {
 
   /** Whether the lease has expired, and need not wait for entries that would replace it. */
   #isDue(id: bigint, { regrants, term }: Round): boolean {
-    const { appliedIndex, clock, state } = this.#member;
+    const { appliedIndex, clock, leaseClock, state } = this.#member;
     const lease = state.lessor.lookup(id);
-    if (lease?.expired(clock.now()) !== true) return false;
+    if (lease?.expired(leaseClock.at(clock.now())) !== true) return false;
     const spared = this.#spared.get(lease);
     // Once: if it outlives those entries they were refused, and whoever sent them could keep it alive with more.
     if (spared?.term === term) return appliedIndex >= spared.index;

@@ -1,11 +1,12 @@
 /** The jobs that every member runs. `running-member.ts` adds those that need the member's services. */
 
+import { LEASE_TICK_MS } from "../../core/lease/lease-clock.ts";
 import { MONITOR_VERSION_INTERVAL_MS } from "../../core/version/version-monitor.ts";
 import type { MemberHost } from "../member-host.ts";
 import { autoCompactionOf } from "./auto-compaction.ts";
 import { DATA_DIR_LOOK_MS } from "./data-dir-watch.ts";
 import { type Job, periodicJob, timerJob } from "./job.ts";
-import { LEASE_TICK_MS, LeaseExpiry } from "./lease-expiry.ts";
+import { LeaseExpiry } from "./lease-expiry.ts";
 import { memoryWatch } from "./memory-watch.ts";
 import { RootFinder } from "./space/root-finder.ts";
 import type { VersionKeeper } from "./version-keeper.ts";
