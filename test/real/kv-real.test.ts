@@ -30,7 +30,9 @@ import {
   RangeRequest,
   RangeResponse,
   TxnRequest,
+  TxnResponse,
 } from "../../src/proto/generated/rpc.ts";
+import type { MethodInfo } from "../../src/proto/message-codec.ts";
 import { crc32c } from "../../src/storage/crc32c.ts";
 import { compactionStep } from "../support/compaction-steps.ts";
 import { KvModel } from "../support/kv-model.ts";
@@ -39,6 +41,7 @@ import { MapLeases } from "../support/map-leases.ts";
 import { MemoryBackend } from "../support/memory-backend.ts";
 import { answerReadonlyTxn } from "../support/readonly-txn.ts";
 import { freshSeed } from "../support/seed.ts";
+import { withoutListedLeases } from "./parity/listed-leases.ts";
 import { missing, reference, startMember, temporaryFolder } from "./reference.ts";
 
 const OPERATIONS = 4000;
@@ -87,6 +90,12 @@ function bytesOf(answer: Answer): Uint8Array {
   return Uint8Array.from(answer.bytes, (c) => c.charCodeAt(0));
 }
 
+function comparable(method: string, answer: Answer): Answer {
+  const codec = { "KV/Range": RangeResponse, "KV/Txn": TxnResponse }[method];
+  if (codec === undefined || !("bytes" in answer)) return answer;
+  return { bytes: latin1(withoutListedLeases(codec as unknown as MethodInfo["response"], bytesOf(answer))) };
+}
+
 function ours(execute: () => Uint8Array): Answer {
   try {
     return { bytes: latin1(execute()) };
@@ -123,8 +132,8 @@ test("random requests get the same bytes from a real etcd and from our store", {
       execute: () => Uint8Array,
       what: unknown,
     ): Promise<void> => {
-      const expected = await client.call(method, request);
-      const got = ours(execute);
+      const expected = comparable(method, await client.call(method, request));
+      const got = comparable(method, ours(execute));
       backend.endBatch();
       model.revision = store.revision;
       model.compactRevision = store.compactRevision;

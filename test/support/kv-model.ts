@@ -125,10 +125,7 @@ export class KvModel {
       kvs = kvs.slice(0, request.limit);
       response.more = true;
     }
-    if (request.keysOnly) {
-      const lease = (kv: KeyValue): bigint => (request.sortTarget === SortTarget.VALUE ? kv.lease : 0n);
-      kvs = kvs.map((kv) => ({ ...kv, value: EMPTY_BYTES, lease: lease(kv) }));
-    }
+    if (request.keysOnly) kvs = kvs.map((kv) => ({ ...kv, value: EMPTY_BYTES }));
     response.kvs = kvs;
     return response;
   }

@@ -8,6 +8,9 @@ export class NoLeases implements LeaseHooks {
   leaseOf(): bigint {
     return 0n;
   }
+  hasKeysIn(): boolean {
+    return false;
+  }
   attach(): boolean {
     return false;
   }
@@ -27,6 +30,9 @@ export class MapLeases implements LeaseHooks {
   }
   leaseOf(key: string): bigint {
     return this.#leaseOf.get(key) ?? 0n;
+  }
+  hasKeysIn(key: string, end: string): boolean {
+    return [...this.#leaseOf.keys()].some((each) => each >= key && (end === "\0" || each < end));
   }
   attach(lease: bigint, key: string): boolean {
     const keys = this.keys.get(lease);

@@ -146,6 +146,10 @@ class AllLeases implements LeaseHooks {
     return 0n;
   }
 
+  hasKeysIn(): boolean {
+    return false;
+  }
+
   attach(): boolean {
     return true;
   }

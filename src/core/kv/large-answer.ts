@@ -14,7 +14,7 @@ export const NO_HEADER: HeaderField = { size: () => 0, put: (_into, at) => at };
 export interface LargeAnswer {
   /** The revision that is read, the oldest of them when there are several. */
   readonly atRevision: number;
-  /** The key index has all of it: the reader is not used, and need not be pinned. */
+  /** It reads no value once it is prepared, and holds its revision until then. The reader need not be pinned. */
   readonly isFromIndex: boolean;
   /** The last piece was returned. */
   readonly isWritten: boolean;

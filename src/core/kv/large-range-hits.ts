@@ -6,10 +6,11 @@ import type { KeyReader } from "../mvcc/backend.ts";
 import { BLOCK_KEYS_MAX, type KeyBlock } from "../mvcc/key-block.ts";
 import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
 import type { HitSink } from "../mvcc/key-index.ts";
-import { KeyValueReader, keyValueSize, putIndexedKey, putRevisions } from "../mvcc/key-value.ts";
+import { KeyValueReader, keyValueSize, putIndexedKey, putLease, putRevisions } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
 import { CHUNK_BYTES, Column } from "./column.ts";
-import { withoutValue } from "./range.ts";
+import { ListedLeases } from "./listed-leases.ts";
+import { isCurrent, withoutValue } from "./range.ts";
 import { passesFilters, signOf } from "./range-order.ts";
 
 /** Field 2 of a RangeResponse. */
@@ -27,8 +28,12 @@ export function notesBytesMin(keys: number): number {
 export class LargeRangeHits implements HitSink {
   /** Keys of the range, those included that the request filters out. */
   found: number;
-  /** The index has all that goes out. */
+  /** No value is read once the sizes are known. */
   readonly isFromIndex: boolean;
+  /** To be set before keys are added, in the same turn: see `listsLeasedKeys`. */
+  hasLeases: boolean = false;
+  /** Some key from the index has a lease that only its stored bytes tell. {@link measure} reads them. */
+  hasUnreadLeases: boolean = false;
   readonly #store: Store;
   readonly #request: RangeRequest;
   readonly #needsDetails: boolean;
@@ -41,6 +46,7 @@ export class LargeRangeHits implements HitSink {
   /** The blocks that hold the keys, and for each key its block's index times {@link BLOCK_KEYS_MAX} plus its slot. */
   readonly #blocks: KeyBlock[] = [];
   readonly #places: Column;
+  readonly #leases: ListedLeases;
   readonly #kv: KeyValueReader = new KeyValueReader();
   readonly #columns: readonly Column[];
 
@@ -57,7 +63,9 @@ export class LargeRangeHits implements HitSink {
     this.#createds = new Column(64, store.rangeMemory);
     this.#versions = new Column(64, store.rangeMemory);
     this.#places = new Column(64, store.rangeMemory);
-    this.#columns = [this.#mains, this.#subs, this.#sizes, this.#createds, this.#versions, this.#places];
+    this.#leases = new ListedLeases(store.rangeMemory);
+    const own = [this.#mains, this.#subs, this.#sizes, this.#createds, this.#versions, this.#places];
+    this.#columns = [...own, ...this.#leases.columns];
   }
 
   /** The last call: its memory goes to other ranges. */
@@ -89,10 +97,31 @@ export class LargeRangeHits implements HitSink {
       const { block, slot } = entry;
       if (this.#blocks.at(-1) !== block) this.#blocks.push(block);
       this.#places.push((this.#blocks.length - 1) * BLOCK_KEYS_MAX + slot);
-      this.#sizes.push(keyValueSize(block.keyLength(slot), found.created, found.main, found.version, 0, 0n));
+      this.#sizes.push(this.#noteLease(entry, found));
     } else {
       this.#sizes.push(this.#request.keysOnly ? -1 : entry.storedBytesOf(found));
     }
+  }
+
+  /** For the key that is being added. Returns the bytes of its KeyValue, or -1. */
+  #noteLease(entry: KeyEntry, found: FoundRevision): number {
+    const store = this.#store;
+    if (!isCurrent(store, found.main, entry.storedBytesOf(found))) {
+      this.hasUnreadLeases = true;
+      this.#leases.add(this.length - 1, BigInt(found.sub));
+      return -1;
+    }
+    const lease = this.hasLeases ? store.leases.leaseOf(entry.key) : 0n;
+    if (lease !== 0n) this.#leases.add(this.length - 1, lease);
+    return keyValueSize(entry.block.keyLength(entry.slot), found.created, found.main, found.version, 0, lease);
+  }
+
+  /** Replaces the sub revision that stood in for the lease. Returns the bytes of the KeyValue. */
+  #readLease(reader: KeyReader, i: number): number {
+    const kv = this.#kv;
+    kv.parse(this.#store.storedAt(reader, this.#mains.get(i), Number(this.#leases.get(i))));
+    this.#leases.set(i, kv.lease);
+    return keyValueSize(kv.keyEnd - kv.keyStart, kv.createRevision, kv.modRevision, kv.version, 0, kv.lease);
   }
 
   /** A view, valid in this turn. */
@@ -126,7 +155,7 @@ export class LargeRangeHits implements HitSink {
   }
 
   measure(reader: KeyReader, i: number): number {
-    const size = this.#read(reader, i).length;
+    const size = this.isFromIndex ? this.#readLease(reader, i) : this.#read(reader, i).length;
     this.#sizes.set(i, size);
     return size;
   }
@@ -144,7 +173,8 @@ export class LargeRangeHits implements HitSink {
     if (this.isFromIndex) {
       const place = this.#places.get(i);
       const block = Math.floor(place / BLOCK_KEYS_MAX);
-      at = putRevisions(into, end, this.#createds.get(i), this.#mains.get(i), this.#versions.get(i));
+      at = putLease(into, end, this.#leases.get(i));
+      at = putRevisions(into, at, this.#createds.get(i), this.#mains.get(i), this.#versions.get(i));
       at = putIndexedKey(into, at, this.#blocks[block]!, place - block * BLOCK_KEYS_MAX);
       assert(end - at === size, "a key has the size that was computed");
       at = putUint32(into, at, size);

@@ -2,7 +2,7 @@
  * A range too large for one turn. Prepared in slices: keys from the index, count, order, sizes.
  * Then its RangeResponse is written in pieces, read from a pinned reader. Memory: that of its keys (`large-range-hits.ts`) and one piece.
  *
- * From construction until keys and count are known its revision is held against compactions; a reader for its values must be pinned after construction.
+ * From construction until keys, count and leases are known its revision is held against compactions; a reader for its values must be pinned after construction.
  */
 import { assert } from "../../base/assert.ts";
 import { keyAfter, latin1 } from "../../base/bytes.ts";
@@ -14,7 +14,7 @@ import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { HeaderField, LargeAnswer } from "./large-answer.ts";
 import { LargeRangeHits } from "./large-range-hits.ts";
-import { fetchLimit, putRangeTail, type RangeSlice, rangeTailSize } from "./range.ts";
+import { fetchLimit, listsLeasedKeys, putRangeTail, type RangeSlice, rangeTailSize } from "./range.ts";
 import { isSorted, signOf } from "./range-order.ts";
 import { refuseResponse } from "./response-limit.ts";
 import { ValueSort } from "./value-sort.ts";
@@ -125,6 +125,7 @@ export class LargeRange implements LargeAnswer {
     const hits = this.#hits;
     const left = this.#limit === 0 ? 0 : this.#limit - hits.found;
     assert(this.#next !== undefined, "keys are left to collect");
+    hits.hasLeases = listsLeasedKeys(this.#store, this.#request);
     this.#next = this.#store.index.collect(this.#next, this.#end, this.atRevision, left, hits, this.#slice.entries);
     if (this.#next === undefined) {
       this.#indexDone();
@@ -142,7 +143,8 @@ export class LargeRange implements LargeAnswer {
   }
 
   #indexDone(): void {
-    this.#unhold();
+    // Without a pinned reader, the revisions whose leases are still to be read must stay.
+    if (!this.#hits.hasUnreadLeases) this.#unhold();
     this.#count += this.#hits.found;
     const { limit, sortTarget } = this.#request;
     const n = this.#hits.length;
@@ -201,6 +203,7 @@ export class LargeRange implements LargeAnswer {
       if (this.#position === this.#kvs) {
         this.#position = 0;
         this.#phase = "ready";
+        this.#unhold();
         return true;
       }
       const i = this.#at(this.#position++);

@@ -3,7 +3,7 @@ import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { KeyBlock } from "../mvcc/key-block.ts";
 import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
 import type { HitSink } from "../mvcc/key-index.ts";
-import { keyValueSize, putIndexedKey, putRevisions } from "../mvcc/key-value.ts";
+import { keyValueSize, putIndexedKey, putLease, putRevisions } from "../mvcc/key-value.ts";
 
 export class RangeHit {
   /** The key stays in the index's block: most responses never need it as a string. */
@@ -42,11 +42,12 @@ export class RangeHit {
     return this.#block.keyLength(this.#slot);
   }
 
-  /** A KeyValue from the index alone: no value, and as in etcd 3.7 no lease. */
-  encodeKeyOnly(): Uint8Array {
+  /** A KeyValue without its value. */
+  encodeKeyOnly(lease: bigint): Uint8Array {
     const { created, main, version } = this;
-    const kv = new Uint8Array(keyValueSize(this.keyLength, created, main, version, 0, 0n));
-    putIndexedKey(kv, putRevisions(kv, kv.length, created, main, version), this.#block, this.#slot);
+    const kv = new Uint8Array(keyValueSize(this.keyLength, created, main, version, 0, lease));
+    const at = putRevisions(kv, putLease(kv, kv.length, lease), created, main, version);
+    putIndexedKey(kv, at, this.#block, this.#slot);
     return kv;
   }
 }

@@ -17,7 +17,15 @@ import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
 import { LargeRange } from "./large-range.ts";
-import { answeredHits, executeRange, fetchLimit, finishRange, RangeResult, type RangeSlice } from "./range.ts";
+import {
+  answeredHits,
+  executeRange,
+  fetchLimit,
+  finishRange,
+  isCurrent,
+  RangeResult,
+  type RangeSlice,
+} from "./range.ts";
 import { type RangeHit, RangeHits } from "./range-hits.ts";
 
 /** What a small range may cost: about 2 ms at 1 us a key, and as much to pass over others or count them. */
@@ -86,11 +94,11 @@ function isSmall(store: Store, hits: readonly RangeHit[], bytesMax: number, isFr
   const beganMs = backend.waitedMs;
   let bytes = 0;
   for (const hit of hits) bytes += isFromIndex ? hit.keyLength : Math.max(0, hit.storedBytes);
-  if (isFromIndex) return bytes <= bytesMax;
   for (const hit of hits) {
+    if (isFromIndex && isCurrent(store, hit.main, hit.storedBytes)) continue;
     if (bytes > bytesMax || backend.waitedMs - beganMs > WAIT_MS_MAX) return false;
     hit.stored = store.storedAt(backend, hit.main, hit.sub);
-    if (hit.storedBytes < 0) bytes += hit.stored.length;
+    if (!isFromIndex && hit.storedBytes < 0) bytes += hit.stored.length;
   }
   return bytes <= bytesMax;
 }

@@ -73,7 +73,7 @@ test("a stretch of deleted keys behind a chunk takes slices too", () => {
   assert.equal(slices, 11);
 });
 
-test("keys alone have their lease when they are sorted by value, as in a plain range", () => {
+test("keys alone have their lease, as in a plain range", () => {
   const leases = new MapLeases();
   leases.keys.set(7n, new Set());
   const store = new Store({ backend: new MemoryBackend(), leases, crc32c });
@@ -87,7 +87,7 @@ test("keys alone have their lease when they are sorted by value, as in a plain r
     );
     return RangeStreamResponse.decode(bytes!).rangeResponse!.kvs[0]!.lease;
   };
-  assert.deepEqual([leaseBy(SortTarget.VALUE), leaseBy(SortTarget.KEY)], [7n, 0n]);
+  assert.deepEqual([leaseBy(SortTarget.VALUE), leaseBy(SortTarget.KEY)], [7n, 7n]);
 });
 
 for (const [name, fields, expected] of [

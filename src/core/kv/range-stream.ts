@@ -12,7 +12,15 @@ import { KeyValueReader } from "../mvcc/key-value.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
 import { ChunkBytes } from "./chunk-bytes.ts";
-import { type Lender, putRangeTail, type RangeSlice, rangeTailSize, responseMemory, wireKv } from "./range.ts";
+import {
+  type Lender,
+  listsLeasedKeys,
+  putRangeTail,
+  type RangeSlice,
+  rangeTailSize,
+  responseMemory,
+  wireKv,
+} from "./range.ts";
 import { type RangeHit, RangeHits } from "./range-hits.ts";
 import { comparisonOf, isSorted } from "./range-order.ts";
 import { type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
@@ -128,6 +136,7 @@ export class RangeStream {
     const keysMax = Math.min(this.#chunkKeys - this.#gathered + 1, this.#slice.keys);
     this.#next = store.index.collect(this.#next, this.#end, this.#atRevision, keysMax, found, this.#slice.entries);
     const { waitedMs } = store.backend;
+    const hasLeases = listsLeasedKeys(store, this.#request);
     let bytes = 0;
     for (const hit of found.hits) {
       const isFull = this.#gathered === this.#chunkKeys || (this.#gathered > 0 && this.heldBytes > this.heldBytesMax);
@@ -135,7 +144,7 @@ export class RangeStream {
         this.#next = hit.key;
         return isFull;
       }
-      const kv = wireKv(store, this.#request, hit);
+      const kv = wireKv(store, this.#request, hit, hasLeases);
       bytes += kv.length;
       if (this.#sorts) this.#keepUnsorted(hit, kv.slice());
       else this.#chunk.add(kv);

@@ -64,5 +64,7 @@ test("a range reads the values that it is answered with, and no others", () => {
   assert.deepEqual(answer({ ...byCreation, sortOrder: SortOrder.ASCEND }), ["k100", 1]);
   assert.deepEqual(answer({ limit: 1, sortOrder: SortOrder.DESCEND }), ["k999", 1]);
   assert.deepEqual(answer({ limit: 2 }), ["k100,k1000", 2]);
-  assert.equal(answer({ keysOnly: true, revision: 2 })[1], 0);
+  assert.equal(answer({ keysOnly: true })[1], 0);
+  // Only the stored bytes tell the lease of a version that has been replaced.
+  assert.equal(answer({ keysOnly: true, revision: 2, limit: 10 })[1], 10);
 });

@@ -2,7 +2,7 @@
  * Execution of a range (etcd server/etcdserver/txn/range.go): revision, then index, filters, order, limit, and last the stored bytes of
  * what is left. `count` is the number of keys in the range at the revision, whatever filters and limit do; `more` comes from the limit.
  */
-import { EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
+import { EMPTY_BYTES, keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
@@ -117,7 +117,8 @@ export function finishRange(
   count: number,
   { hits, more }: AnsweredHits,
 ): RangeResult {
-  const kvs = hits.map((hit) => wireKv(store, request, hit));
+  const hasLeases = listsLeasedKeys(store, request);
+  const kvs = hits.map((hit) => wireKv(store, request, hit, hasLeases));
   return new RangeResult(revision, count, more, kvs);
 }
 
@@ -130,13 +131,28 @@ function loadValues(store: Store, hits: readonly RangeHit[]): void {
   }
 }
 
-/** The KeyValue of a response; with keys_only it is fresh memory. */
-export function wireKv(store: Store, request: RangeRequest, hit: RangeHit): Uint8Array {
-  if (request.keysOnly) {
-    if (request.sortTarget !== SortTarget.VALUE) return hit.encodeKeyOnly();
-    return withoutValue(hit.stored ?? store.storedAt(store.backend, hit.main, hit.sub));
-  }
-  return hit.stored ?? store.storedAt(store.backend, hit.main, hit.sub);
+/**
+ * The KeyValue of a response; with keys_only it is fresh memory. `hasLeases`: see {@link listsLeasedKeys}.
+ * DIVERGES: etcd 3.7 leaves the lease out of a keys-only range. This is as in 3.6, which Vitess's locks rely on.
+ */
+export function wireKv(store: Store, request: RangeRequest, hit: RangeHit, hasLeases: boolean): Uint8Array {
+  if (request.keysOnly && request.sortTarget !== SortTarget.VALUE && isCurrent(store, hit.main, hit.storedBytes))
+    return hit.encodeKeyOnly(hasLeases ? store.leases.leaseOf(hit.key) : 0n);
+  const stored = hit.stored ?? store.storedAt(store.backend, hit.main, hit.sub);
+  return request.keysOnly ? withoutValue(stored) : stored;
+}
+
+/**
+ * Whether the lessor knows the lease of this revision of a key. For an older one, and for a put of the open transaction,
+ * only the stored bytes do. `storedBytes`: as `KeyEntry.storedBytesOf`.
+ */
+export function isCurrent(store: Store, main: number, storedBytes: number): boolean {
+  return storedBytes >= 0 && main <= store.revision;
+}
+
+/** Whether a keys-only range has keys with a lease now. Most have none, and are spared a lookup for each key. */
+export function listsLeasedKeys(store: Store, { keysOnly, key, rangeEnd }: RangeRequest): boolean {
+  return keysOnly && store.leases.hasKeysIn(latin1(key), latin1(rangeEnd.length === 0 ? keyAfter(key) : rangeEnd));
 }
 
 /** Stored bytes without their value; the lease stays. */

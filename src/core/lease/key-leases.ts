@@ -1,6 +1,7 @@
 /** A map from keys to the IDs of their leases, outside V8's heap (ADR 0010). */
 import { BLOCK_KEYS_MAX } from "../mvcc/key-block.ts";
 import { type BlockValues, KeyTable } from "../mvcc/key-table.ts";
+import { FROM_KEY } from "../mvcc/ordered-keys.ts";
 
 export class KeyLeases {
   readonly #table: KeyTable<LeaseIds> = new KeyTable((capacity) => new LeaseIds(capacity));
@@ -9,6 +10,17 @@ export class KeyLeases {
   get(key: string): bigint {
     const table = this.#table;
     return table.size > 0 && table.seek(key) ? table.block.values.get(table.slot) : 0n;
+  }
+
+  /** As `LeaseHooks.hasKeysIn`. */
+  hasKeysIn(key: string, end: string): boolean {
+    const { blocks } = this.#table;
+    for (let at = this.#table.blockIndexOf(key); at < blocks.length; at++) {
+      const block = blocks[at]!;
+      const position = block.lowerBound(key);
+      if (position < block.size) return end === FROM_KEY || block.key(block.slotAt(position)) < end;
+    }
+    return false;
   }
 
   /** In key order. The map must not change meanwhile. */

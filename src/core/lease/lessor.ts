@@ -218,6 +218,10 @@ export class Lessor implements LeaseHooks {
     return this.#leaseOfKey.get(key);
   }
 
+  hasKeysIn(key: string, end: string): boolean {
+    return this.#leaseOfKey.hasKeysIn(key, end);
+  }
+
   /** As {@link KeyLeases.entries}. */
   attachedKeys(): Iterable<[key: string, lease: bigint]> {
     return this.#leaseOfKey.entries();

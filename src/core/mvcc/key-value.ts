@@ -52,6 +52,14 @@ export function putRevisions(
   return at;
 }
 
+/** Field 6, ending before `at`. Returns where it starts. */
+export function putLease(out: Uint8Array, at: number, lease: bigint): number {
+  if (lease === 0n) return at;
+  at = putBig(out, at, lease);
+  out[--at] = 0x30;
+  return at;
+}
+
 /** A KeyValue without value and lease, its key a latin1 string, ending before `at`. Returns where it starts. */
 function putKeyOnly(
   out: Uint8Array,
@@ -95,11 +103,7 @@ export function encodeKeyValue(
   const valueBytes = value.length;
   const size = keyValueSize(keyBytes, createRevision, modRevision, version, valueBytes, lease);
   const out = slab === undefined ? new Uint8Array(size) : slab.take(size);
-  let at = size;
-  if (lease !== 0n) {
-    at = putBig(out, at, lease);
-    out[--at] = 0x30;
-  }
+  let at = putLease(out, size, lease);
   if (valueBytes !== 0) {
     at = putBytes(out, at, value);
     out[--at] = 0x2a;

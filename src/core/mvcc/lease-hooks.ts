@@ -9,6 +9,8 @@ export interface LeaseHooks {
   has(lease: bigint): boolean;
   /** The lease a key is attached to, 0n when there is none. */
   leaseOf(key: string): bigint;
+  /** Whether a key with key <= k < end is attached to a lease. An `end` of "\0" means all keys from `key` on. */
+  hasKeysIn(key: string, end: string): boolean;
   /** Attaches a key; false when there is no such lease. */
   attach(lease: bigint, key: string): boolean;
   /** Detaches a key; nothing happens when there is no such lease. */

@@ -235,9 +235,12 @@ export class MemberKvServer implements KvServer {
     try {
       // Pinning may have to wait for a commit.
       if (!large.isFromIndex) reader = await state.backend.pinWithBuffers();
-      const pages = reader ?? state.backend;
       const prepare = (): boolean => {
-        const isPrepared = large.prepare(pages);
+        const now = this.#member.state;
+        // A list from the index may read some leases. Its revision is held, but not in a database from the leader.
+        if (reader === undefined && now !== state && large.atRevision < now.store.compactRevision)
+          throw etcdError("Compacted");
+        const isPrepared = large.prepare(reader ?? now.backend);
         const { heldBytes } = large;
         const refusal = isPrepared ? undefined : refuseRead(heldBytes, state.memory.readBytesMax);
         if (refusal !== undefined) throw refusal;

@@ -2,6 +2,7 @@
 import type { JsonObject, MethodInfo } from "../../../src/proto/message-codec.ts";
 import type { Answer } from "../../support/http-client.ts";
 import type { GrpcAnswer } from "./grpc-wire.ts";
+import { dropListedLeases, withoutListedLeases } from "./listed-leases.ts";
 
 /** Fields of responses whose values differ between any two servers. */
 const MASKED: Readonly<Record<string, readonly string[]>> = {
@@ -33,6 +34,11 @@ function masked(method: MethodInfo, response: JsonObject): JsonObject {
 /** Go's protobuf puts a hard space into its texts at the whim of the build. */
 const plain = (text: string): string => text.replaceAll("\u00a0", " ").replaceAll("%C2%A0", " ");
 
+function comparableMessage({ response }: MethodInfo, message: Uint8Array): unknown {
+  const bytes = withoutListedLeases(response, message);
+  return { hex: Buffer.from(bytes).toString("hex"), json: response.toJson(response.decode(bytes)) };
+}
+
 const DEADLINE_EXCEEDED = "4";
 const CANCEL = 8;
 
@@ -46,8 +52,9 @@ export function comparableGrpc(method: MethodInfo, answer: GrpcAnswer): unknown 
     trailers: Object.fromEntries(Object.entries(answer.trailers).map(([k, v]) => [k, plain(v)])),
     headers: Object.fromEntries(Object.entries(answer.headers).map(([k, v]) => [k, plain(v)])),
     messages: answer.messages.map((message) => {
-      const json = method.response.toJson(method.response.decode(message));
-      return isMasked ? masked(method, json) : { hex: Buffer.from(message).toString("hex"), json };
+      return isMasked
+        ? masked(method, method.response.toJson(method.response.decode(message)))
+        : comparableMessage(method, message);
     }),
   };
 }
@@ -59,6 +66,7 @@ export function comparableHttp(method: MethodInfo | undefined, { status, headers
   const lines = body.split("\n").map((line) => {
     try {
       const json = JSON.parse(plain(line).replace(/"etcdserver":"3\.7\.\d+"/, '"etcdserver":"3.7"')) as JsonObject;
+      dropListedLeases(json);
       return method === undefined || json === null || typeof json !== "object" ? json : masked(method, json);
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;

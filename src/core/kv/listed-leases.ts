@@ -1,0 +1,61 @@
+/** The leases of a long keys-only list, by the positions of their keys. A key without one takes no memory here. */
+import type { SpareMemory } from "../../base/memory/spare-memory.ts";
+import { setWord, signedWord, wordHigh, wordLow } from "../../proto/word.ts";
+import { Column } from "./column.ts";
+
+export class ListedLeases {
+  /** For the owner, who counts and clears them. */
+  readonly columns: readonly Column[];
+  readonly #positions: Column;
+  readonly #lows: Column;
+  readonly #highs: Column;
+  /** The row after the last one found. Most lists are written in the order of their keys. */
+  #nextRow = 0;
+
+  constructor(memory: SpareMemory) {
+    this.#positions = new Column(32, memory);
+    this.#lows = new Column(32, memory);
+    this.#highs = new Column(32, memory);
+    this.columns = [this.#positions, this.#lows, this.#highs];
+  }
+
+  /** Positions must ascend. */
+  add(position: number, lease: bigint): void {
+    setWord(lease);
+    this.#positions.push(position);
+    this.#lows.push(wordLow());
+    this.#highs.push(wordHigh());
+  }
+
+  /** 0n for a position that was not added. */
+  get(position: number): bigint {
+    const row = this.#rowOf(position);
+    return row < 0 ? 0n : signedWord(this.#lows.get(row), this.#highs.get(row));
+  }
+
+  /** For a position that was added. */
+  set(position: number, lease: bigint): void {
+    const row = this.#rowOf(position);
+    setWord(lease);
+    this.#lows.set(row, wordLow());
+    this.#highs.set(row, wordHigh());
+  }
+
+  #rowOf(position: number): number {
+    const positions = this.#positions;
+    if (this.#nextRow < positions.length && positions.get(this.#nextRow) === position) return this.#nextRow++;
+    let low = 0;
+    let high = positions.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const found = positions.get(middle);
+      if (found === position) {
+        this.#nextRow = middle + 1;
+        return middle;
+      }
+      if (found < position) low = middle + 1;
+      else high = middle;
+    }
+    return -1;
+  }
+}
