@@ -21,6 +21,8 @@ export interface FollowStatus {
   /** The URLs of --follow, and the one in use, or else an empty string. */
   readonly source: readonly string[];
   readonly endpoint: string;
+  /** The URLs of --follow that lead to no current member of the source. Absent if there are none. */
+  readonly staleUrls?: readonly string[];
   /** Hexadecimal. */
   readonly sourceClusterId: string;
   readonly revision: number;

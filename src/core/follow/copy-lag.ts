@@ -1,4 +1,4 @@
-/** How old a follower's copy is: the time since the source last had a revision that the copy has too. */
+/** How old a standby's copy is: the time since the source last had a revision that the copy has too. */
 
 /** Within this lag, the backup takes the time of an entry for the time of the source's write. */
 export const CURRENT_MS = 3000;

@@ -9,13 +9,14 @@ const CANDIDATE = {
   lagSeconds: 3.2,
   source: ["a", "b"],
   voters: 3,
+  members: [],
   stopReason: undefined,
 };
 
 test("promotionStep() keeps the revision only for an equal source, and needs force for one that may take writes", () => {
   const cases: [SourceFinding, plain: string, forced: string][] = [
     [{ kind: "equal" }, "keep", "keep"],
-    [{ kind: "unreachable", reason: "r" }, "bump", "bump"],
+    [{ kind: "unreachable", reason: "r", silentUrls: [] }, "bump", "bump"],
     [{ kind: "conflict", reason: "r", revision: 1 }, "bump", "bump"],
     [{ kind: "unknown", reason: "r" }, "refuse", "bump"],
     [{ kind: "writing", fromRevision: 12, revision: 13 }, "refuse", "bump"],
@@ -34,8 +35,25 @@ test("promotionStep() bumps above a source that was bumped itself, and names the
   assert.match(step.loss, /has revision 10, and was current 4 s ago.* seen at revision 12/);
 });
 
-test("promotionStep() needs force if the members that --follow does not list could have a quorum", () => {
-  const step = promotionStep({ kind: "unreachable", reason: "r" }, { ...CANDIDATE, source: ["a"] });
+test("promotionStep() needs force if a record without members shows that --follow lacks a quorum", () => {
+  const step = promotionStep({ kind: "unreachable", reason: "r", silentUrls: [] }, { ...CANDIDATE, source: ["a"] });
   assert.ok(step.kind === "refuse");
   assert.match(step.reason, /lacks 2 of its 3 members/);
+});
+
+test("promotionStep() counts the silence of a member only where it has responded before", () => {
+  const member = (name: string, reachedUrls: string[]) => ({
+    id: 1n,
+    isLearner: false,
+    clientUrls: [name],
+    reachedUrls,
+  });
+  const finding = { kind: "unreachable", reason: "r", silentUrls: ["a", "b", "c"] } as const;
+  const step = (...members: ReturnType<typeof member>[]) => promotionStep(finding, { ...CANDIDATE, members });
+  assert.equal(step(member("a", ["a"]), member("b", ["b"]), member("c", [])).kind, "bump");
+  assert.deepEqual(step(member("a", ["a"]), member("b", []), member("d", ["d"])), {
+    kind: "refuse",
+    reason:
+      "the source is unreachable (r), but this standby cannot check 2 of its 3 members (b, d), which may still take writes",
+  });
 });

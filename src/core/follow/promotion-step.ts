@@ -1,14 +1,18 @@
-/** Decides a follower's promotion from what it has found at its source. */
+/** Decides a standby's promotion from what it has found at its source. */
+import { idHex } from "../../base/bytes.ts";
 import { quorumOf } from "../membership/reconfig-check.ts";
+import { type SourceMember, unaccountedVoters } from "./source-members.ts";
 
 export type SourceFinding =
   /** It is quiet, and has the copy's revision, hash, leases and users. */
   | { readonly kind: "equal" }
   | { readonly kind: "writing"; readonly fromRevision: number; readonly revision: number }
-  /** It is quiet, and has other data: the follower had stopped. */
+  /** It is quiet, and has other data: the standby had stopped. */
   | { readonly kind: "conflict"; readonly reason: string; readonly revision: number }
-  /** `unreachable`: no member with a quorum responds. `unknown`: one does, and the check has failed. */
-  | { readonly kind: "unreachable" | "unknown"; readonly reason: string };
+  /** No member with a quorum responds. At `silentUrls` nobody does, or a member without a leader. */
+  | { readonly kind: "unreachable"; readonly reason: string; readonly silentUrls: readonly string[] }
+  /** A member responds, and the check has failed. */
+  | { readonly kind: "unknown"; readonly reason: string };
 
 export interface Candidate {
   readonly isForced: boolean;
@@ -19,6 +23,8 @@ export interface Candidate {
   /** The URLs of --follow, and how many voters the source has. */
   readonly source: readonly string[];
   readonly voters: number;
+  /** Empty if etcd-ts 0.4.0 was the last to see the source. */
+  readonly members: readonly SourceMember[];
   /** Why it has stopped; undefined if it has not. */
   readonly stopReason: string | undefined;
 }
@@ -34,15 +40,12 @@ const ROUNDING = 1e6;
 
 export function promotionStep(finding: SourceFinding, candidate: Candidate): PromotionStep {
   if (finding.kind === "equal") return { kind: "keep" };
-  const { isForced, revision, sourceRevision, lagSeconds, source, voters, stopReason } = candidate;
+  const { isForced, revision, sourceRevision, lagSeconds, stopReason } = candidate;
   const reason = reasonFor(finding);
   if (!isForced && finding.kind === "unknown") return { kind: "refuse", reason };
-  const unlisted = voters - source.length;
-  if (!isForced && finding.kind === "unreachable" && unlisted >= quorumOf(voters))
-    return {
-      kind: "refuse",
-      reason: `${reason}, but --follow lacks ${unlisted} of its ${voters} members, which may still take writes`,
-    };
+  const doubt = finding.kind === "unreachable" ? possibleQuorum(candidate, finding.silentUrls) : undefined;
+  if (!isForced && doubt !== undefined)
+    return { kind: "refuse", reason: `${reason}, but ${doubt}, which may still take writes` };
   if (!isForced && finding.kind === "writing")
     return {
       kind: "refuse",
@@ -58,6 +61,18 @@ export function promotionStep(finding: SourceFinding, candidate: Candidate): Pro
     revision: Math.ceil(highest / ROUNDING) * ROUNDING + BUMP,
     loss: `${reason}${stopped}. ${loss}${known}`,
   };
+}
+
+/** Names the members that could have a quorum although these URLs are silent. */
+function possibleQuorum({ members, voters, source }: Candidate, silentUrls: readonly string[]): string | undefined {
+  if (members.length === 0) {
+    const unlisted = voters - source.length;
+    return unlisted >= quorumOf(voters) ? `--follow lacks ${unlisted} of its ${voters} members` : undefined;
+  }
+  const unaccounted = unaccountedVoters(members, silentUrls);
+  if (unaccounted.length < quorumOf(voters)) return undefined;
+  const names = unaccounted.map(({ id, clientUrls }) => clientUrls[0] ?? idHex(id)).join(", ");
+  return `this standby cannot check ${unaccounted.length} of its ${voters} members (${names})`;
 }
 
 function reasonFor(finding: Exclude<SourceFinding, { kind: "equal" }>): string {

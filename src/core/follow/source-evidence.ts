@@ -1,5 +1,5 @@
 /**
- * Whether a source still has the history that a follower has copied (ADR 0065). Each function returns the conflict in
+ * Whether a source still has the history that a standby has copied (ADR 0065). Each function returns the conflict in
  * words, or undefined if it sees none.
  */
 import { equalBytes, idHex, latin1 } from "../../base/bytes.ts";
@@ -34,6 +34,12 @@ export function identityConflict(record: FollowRecord, seen: Sighting, copyRevis
 export function logConflict(record: FollowRecord, seen: Sighting): string | undefined {
   if (seen.term >= record.term && seen.surplusMax >= record.surplus) return undefined;
   return `the source was wiped or restored: it has begun a new Raft log, and is at revision ${seen.revision}`;
+}
+
+/** Between two sightings through one connection. */
+export function logBreak(first: Sighting, second: Sighting): string | undefined {
+  const isContinued = second.term >= first.term && second.surplusMax >= first.surplusMin;
+  return isContinued ? undefined : "it has begun a new Raft log";
 }
 
 /** A key that the two sides disagree about. They have done so since `revision`, or earlier. */

@@ -4,6 +4,8 @@
  */
 import { idHex } from "../../base/bytes.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
+import { type Budget, UNUSED_BUDGET } from "../follow/source-budget.ts";
+import type { SourceMember } from "../follow/source-members.ts";
 import type { BootstrapProposal } from "../membership/bootstrap-step.ts";
 import { parseIdHex } from "../membership/member.ts";
 import type { Repair, RepairMethod } from "../repair/repair-plan.ts";
@@ -75,6 +77,9 @@ export interface FollowRecord {
   readonly surplus: number;
   /** How many the source has. */
   readonly voters: number;
+  /** Empty in a record of etcd-ts 0.4.0, which has no budget either. */
+  readonly members: readonly SourceMember[];
+  readonly budget: Budget;
   /** Of the source's users, when they were last copied. */
   readonly authRevision: number;
   /** For the status after a restart: the source's last revision, and the Unix time at which the copy was last current. */
@@ -92,6 +97,8 @@ export const NO_SOURCE: FollowRecord = {
   term: 0,
   surplus: 0,
   voters: 0,
+  members: [],
+  budget: UNUSED_BUDGET,
   authRevision: 0,
   sourceRevision: 0,
   currentMs: 0,
@@ -162,7 +169,8 @@ export const MARKERS: { readonly [Name in keyof MarkerValues]: Format<MarkerValu
     const names = ["term", "surplus", "voters", "authRevision", "sourceRevision", "currentMs"] as const;
     const numbers = Object.fromEntries(names.map((name) => [name, Number(fields[name] ?? 0)]));
     const token = typeof fields.token === "string" ? fields.token : "";
-    return { ...NO_SOURCE, ...numbers, phase, sourceId, token, reason: fields.reason };
+    const [members, budget] = [itemsOf(fields.members).flatMap(sourceMemberOf), budgetOf(fields.budget)];
+    return { ...NO_SOURCE, ...numbers, phase, sourceId, token, reason: fields.reason, members, budget };
   }),
   repairs: json(`${SET_ASIDE_FOLDER}/repairs.json`, (fields): MarkerValues["repairs"] => ({
     repairs: itemsOf(fields.repairs).flatMap((item) =>
@@ -180,6 +188,20 @@ export function proposalFromJson(value: ParsedJson | undefined): BootstrapPropos
   if (value === undefined || !isJsonObject(value)) return undefined;
   const { token, restorePoint } = value;
   return typeof token === "string" && typeof restorePoint === "string" ? { token, restorePoint } : undefined;
+}
+
+function sourceMemberOf(value: ParsedJson): SourceMember | [] {
+  if (!isJsonObject(value)) return [];
+  const id = idOf(value.id);
+  const texts = (list: ParsedJson | undefined): string[] => itemsOf(list).filter((item) => typeof item === "string");
+  const urls = { clientUrls: texts(value.clientUrls), reachedUrls: texts(value.reachedUrls) };
+  return id === undefined ? [] : { id, isLearner: value.isLearner === true, ...urls };
+}
+
+function budgetOf(value: ParsedJson | undefined): Budget {
+  if (value === undefined || !isJsonObject(value)) return UNUSED_BUDGET;
+  const numbers = Object.entries(UNUSED_BUDGET).map(([name, unused]) => [name, Number(value[name] ?? unused)] as const);
+  return { ...UNUSED_BUDGET, ...Object.fromEntries(numbers) };
 }
 
 /** IDs are stored as hexadecimal strings. */

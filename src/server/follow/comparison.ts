@@ -1,9 +1,10 @@
 /**
  * Compares the copy with its source: by hash, and by keys and values where hashes differ or cannot be compared.
  *
- * A hash covers the history since the source's last compaction. The follower may keep more, and hashes as if it had
+ * A hash covers the history since the source's last compaction. The standby may keep more, and hashes as if it had
  * compacted at the same revision.
  */
+import { assert } from "../../base/assert.ts";
 import { latin1, latin1Bytes, utf8Text } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { earlier, isSameKeyValue, type KeyDifference, keyDifference } from "../../core/follow/source-evidence.ts";
@@ -18,36 +19,38 @@ import type { Source } from "./source.ts";
 const PAGE_KEYS = 1000;
 const PAGE_BYTES = 2 << 20;
 const ALL_FOLLOWING = "\0";
+/** As the revision of a read. */
+const LATEST = 0;
 
-/**
- * Resolves to the equal hash, or to undefined if keys and values are equal. Both sides must have `revision`.
- * Rejects with SourceConflict.
- */
-export function compareCopy(member: Member, source: Source, revision: number): Promise<number | undefined> {
+export type Comparison =
+  /** Without a hash if keys and values were compared instead. */
+  | { readonly kind: "equal"; readonly hash: number | undefined }
+  /** The source has compacted the revision, and only its oldest keys could be compared. */
+  | { readonly kind: "compacted" };
+
+/** Reads all keys of the source at most once. Rejects with SourceConflict. */
+export function compareCopy(member: Member, source: Source, revision: number): Promise<Comparison> {
   const { store } = member.state;
   const { compactRevision } = store;
-  return holding(store, compactRevision, async () => {
-    const theirs = await source.hashKv(revision);
+  return holding<Comparison>(store, compactRevision, async () => {
+    const theirs = (await source.hasRevision(revision)) ? await source.hashKv(revision) : undefined;
     const isComparable =
       theirs !== undefined && theirs.compactRevision >= compactRevision && store.compactRevision === compactRevision;
     if (isComparable && theirs.hash === (await runHash(member, store.startHash(revision, theirs.compactRevision))).hash)
-      return theirs.hash;
-    const base = isComparable ? Math.max(1, theirs.compactRevision) : revision;
-    const old = await compareKeys(store, source, { copyRevision: base, sourceRevision: base });
-    const difference = old ?? (await compareEvents(store, source, { after: base, until: revision }));
-    if (difference === undefined) return undefined;
-    throw new SourceConflict(
-      `the source was restored, or one side is damaged: ${differenceText(difference)}${old === undefined ? "" : " or earlier"}`,
-    );
+      return { kind: "equal", hash: theirs.hash };
+    const oldest = isComparable ? Math.max(1, theirs.compactRevision) : revision;
+    // The history shows the first differing revision, but that is not worth any price.
+    const base = source.prefersSnapshot(oldest) ? revision : oldest;
+    const keys = await compareKeys(store, source, { base, revision });
+    const isWhole = keys.readRevision === base;
+    const difference =
+      keys.difference ?? (isWhole ? await compareEvents(store, source, { after: base, until: revision }) : undefined);
+    if (difference === undefined)
+      return keys.readRevision === LATEST ? { kind: "compacted" } : { kind: "equal", hash: undefined };
+    const cause = keys.readRevision === LATEST ? "wiped or restored" : "restored, or one side is damaged";
+    const bound = keys.difference === undefined ? "" : " or earlier";
+    throw new SourceConflict(`the source was ${cause}: ${differenceText(difference)}${bound}`);
   });
-}
-
-/** For a source that has compacted the copy's revision: its oldest keys must be the copy's. Rejects with SourceConflict. */
-export async function compareSurvivors(member: Member, source: Source, sourceRevision: number): Promise<void> {
-  const { store } = member.state;
-  const difference = await compareKeys(store, source, { copyRevision: store.revision, sourceRevision });
-  if (difference !== undefined)
-    throw new SourceConflict(`the source was wiped or restored: ${differenceText(difference)} or earlier`);
 }
 
 function differenceText({ key, revision }: KeyDifference): string {
@@ -63,14 +66,22 @@ async function holding<T>(store: Store, revision: number, use: () => Promise<T>)
   }
 }
 
-/** The copy's keys bound each request: etcd counts all keys up to the end of a range, whatever its limit. */
+/**
+ * Compares at `base`. If the source compacts that meanwhile, it goes on at `revision`, and then with the source's latest
+ * keys, so it never starts over. `readRevision` is that of the last page.
+ *
+ * The copy's keys bound each request: etcd counts all keys up to the end of a range, whatever its limit.
+ */
 async function compareKeys(
   store: Store,
   source: Source,
-  { copyRevision, sourceRevision }: Record<"copyRevision" | "sourceRevision", number>,
-): Promise<KeyDifference | undefined> {
+  { base, revision }: Record<"base" | "revision", number>,
+): Promise<{ readonly difference: KeyDifference | undefined; readonly readRevision: number }> {
+  const read = await source.keyReader();
   let first: KeyDifference | undefined;
+  let readRevision = base;
   for (let from: string | undefined = "\0"; from !== undefined; ) {
+    const copyRevision = readRevision === LATEST ? revision : readRevision;
     const own: KeyValue[] = [];
     let bytes = 0;
     const collect = ({ key }: { readonly key: string }): boolean => {
@@ -81,13 +92,20 @@ async function compareKeys(
     };
     let end = store.index.scan(from, ALL_FOLLOWING, PAGE_KEYS, collect);
     const range = { key: latin1Bytes(from), rangeEnd: latin1Bytes(end ?? ALL_FOLLOWING) };
-    const { kvs, more } = await source.range({ ...range, revision: sourceRevision, limit: own.length + PAGE_KEYS });
+    const page = await read({ ...range, revision: readRevision, limit: own.length + PAGE_KEYS });
+    if (page === undefined) {
+      assert(readRevision !== LATEST, "the latest revision is never compacted");
+      readRevision = readRevision === revision ? LATEST : revision;
+      continue;
+    }
+    const { kvs, more } = page;
+    const sourceRevision = readRevision === LATEST ? page.header!.revision : readRevision;
     if (more) end = `${latin1(kvs.at(-1)!.key)}\0`;
     const covered = more ? own.filter(({ key }) => latin1(key) < end!) : own;
     first = earlier(first, keyDifference({ revision: copyRevision, kvs: covered }, { revision: sourceRevision, kvs }));
     from = end;
   }
-  return first;
+  return { difference: first, readRevision };
 }
 
 async function compareEvents(
@@ -107,7 +125,7 @@ async function compareEvents(
   };
   let expected = next();
   let seenRevision = after;
-  for await (const events of source.events(after + 1, () => true))
+  for await (const events of source.events(after + 1, "comparison"))
     for (const event of events) {
       if (event?.kv !== undefined) seenRevision = event.kv.modRevision;
       if (event?.kv === undefined ? seenRevision >= until : seenRevision > until)

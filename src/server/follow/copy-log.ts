@@ -1,5 +1,5 @@
 /**
- * A follower's way into its own log. It writes one batch at a time, and only when all earlier entries are applied. So
+ * A standby's way into its own log. It writes one batch at a time, and only when all earlier entries are applied. So
  * the batch meets the state for which it was planned, and no alarm can refuse one revision and let the next one pass.
  */
 import { etcdError } from "../../base/errors/etcd-error.ts";

@@ -1,13 +1,16 @@
-/** What a follower knows about its copy and its source, beyond one connection. The record is `member/follow.json`. */
-import { idHex } from "../../base/bytes.ts";
+/** What a standby knows about its copy and its source, beyond one connection. The record is `member/follow.json`. */
+import { idHex, latin1Bytes } from "../../base/bytes.ts";
 import { CopyLag } from "../../core/follow/copy-lag.ts";
+import { staleUrls } from "../../core/follow/source-members.ts";
 import type { FollowRecord } from "../../core/start/markers.ts";
 import { Semaphore } from "../../io/semaphore.ts";
 import type { FollowStatus } from "../../proto/follow-methods.ts";
+import { KeyValue } from "../../proto/generated/kv.ts";
 import { type MarkerLocation, writeMarker } from "../../storage/marker-file.ts";
 import type { Member } from "../member.ts";
+import type { CopyView } from "./source.ts";
 
-export class CopyState {
+export class CopyState implements CopyView {
   record: FollowRecord;
   hasCopy = false;
   /** The next connection takes a snapshot, for this reason. */
@@ -42,6 +45,38 @@ export class CopyState {
     return this.lag.ms(state.store.revision, clock.now());
   }
 
+  get revision(): number {
+    return this.#member.state.store.revision;
+  }
+
+  get usedBytes(): number {
+    return this.#member.state.backend.sizeInUseBytes;
+  }
+
+  lastChange(): ReturnType<CopyView["lastChange"]> {
+    const { store } = this.#member.state;
+    const { revision } = store;
+    let change: ReturnType<CopyView["lastChange"]>;
+    const visit = ({ key }: { readonly key: string }): undefined => {
+      const stored = store.get(key, revision);
+      change = { revision, key: latin1Bytes(key), kv: stored && KeyValue.decode(new Uint8Array(stored)) };
+    };
+    if (revision > store.compactRevision)
+      store.scanEvents({ revision, subRevision: 0 }, revision, 1, { wants: () => true, visit });
+    return change;
+  }
+
+  async freeBytes(wantedBytes: number): Promise<number> {
+    const { fileSystem, dirs } = this.#location;
+    const { snapshotFiles } = this.#member;
+    const read = async (): Promise<number> => (await fileSystem.availableBytes?.(dirs.root)) ?? Infinity;
+    const free = await read();
+    if (free >= wantedBytes) return free;
+    await snapshotFiles.databases.removeUnused();
+    await snapshotFiles.makeRoom();
+    return await read();
+  }
+
   /** The changes count once they are durable. */
   save(changes: Partial<FollowRecord>): Promise<void> {
     return this.#saves.run(async () => {
@@ -66,12 +101,14 @@ export class CopyState {
   status(): FollowStatus {
     const { config, state } = this.#member;
     const { phase, reason, sourceId } = this.record;
+    const stale = staleUrls(this.record.members, config.follow);
     const running = this.endpoint === undefined ? "connecting" : "following";
     return {
       state: phase === "following" ? (this.hasCopy ? running : "copying") : "stopped",
       problem: phase === "following" ? this.problem : reason,
       source: config.follow,
       endpoint: this.endpoint ?? "",
+      ...(stale.length === 0 ? {} : { staleUrls: stale }),
       sourceClusterId: idHex(sourceId),
       revision: state.store.revision,
       // The watch may be ahead of the last read.

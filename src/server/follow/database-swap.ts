@@ -1,5 +1,5 @@
 /**
- * Replaces a follower's database while it runs, as a snapshot from a Raft leader would. So a crash leaves the old
+ * Replaces a standby's database while it runs, as a snapshot from a Raft leader would. So a crash leaves the old
  * database or the new one, and the backup goes on in the same history, with a gap.
  */
 
@@ -35,6 +35,7 @@ import type { CopyLog } from "./copy-log.ts";
 const INDEX_MARGIN = 100_000;
 const CACHE_BYTES = 8 << 20;
 const POLL_MS = 10;
+const KEPT_NAME = "previous-copy.db";
 
 export interface SwapParts {
   readonly member: Member;
@@ -117,13 +118,19 @@ export async function* ownDatabase({ state: { backend } }: Member): AsyncGenerat
   }
 }
 
+/** The free space that {@link keepDatabase} uses up. It also needs that of the whole database for a moment. */
+export async function keptBytes({ member, fileSystem }: SwapParts): Promise<number> {
+  const replaced = await fileSystem.stat(`${member.config.dataDir}/${SET_ASIDE_FOLDER}/${KEPT_NAME}`);
+  return Math.max(0, member.state.backend.sizeBytes - (replaced?.size ?? 0));
+}
+
 /**
  * Saves the member's own database as a snapshot file, over the one saved before, and resolves to its path. A wiped
  * source that has been filled again can look like one that has only compacted.
  */
 export async function keepDatabase({ member, fileSystem }: SwapParts): Promise<string> {
   const folder = `${member.config.dataDir}/${SET_ASIDE_FOLDER}`;
-  const path = `${folder}/previous-copy.db`;
+  const path = `${folder}/${KEPT_NAME}`;
   await makeDurableDirectory(fileSystem, folder);
   const copy = await openDatabaseCopy(member);
   try {

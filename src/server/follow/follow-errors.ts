@@ -1,6 +1,6 @@
-/** The failures after which a follower does something other than connect again. */
+/** The failures after which a standby does something other than connect again. */
 
-/** The source does not continue the copy. The follower stops. */
+/** The source does not continue the copy. The standby stops. */
 export class SourceConflict extends Error {
   override readonly name = "SourceConflict";
 }
@@ -10,9 +10,19 @@ export class SourceRefusal extends Error {
   override readonly name = "SourceRefusal";
 }
 
-/** No log entry can repeat what the source has done. The follower takes a new snapshot. */
+/** No log entry can repeat what the source has done. The standby takes a new snapshot. */
 export class SnapshotNeeded extends Error {
   override readonly name = "SnapshotNeeded";
+}
+
+/** A stream has reached its deadline, or was given up. The connection may be in order. */
+export class StreamEnded extends Error {
+  override readonly name = "StreamEnded";
+}
+
+/** An open connection may lead to another history now. Only the comparison of a new session can tell. */
+export class SourceChanged extends Error {
+  override readonly name = "SourceChanged";
 }
 
 /** No member of the source responds, or none has a quorum. */
@@ -20,9 +30,12 @@ export class SourceUnreachable extends Error {
   override readonly name = "SourceUnreachable";
   /** The message without its advice on how to reach them. */
   readonly brief: string;
+  /** The URLs at which nobody responds, or a member without a leader. */
+  readonly silentUrls: readonly string[];
 
-  constructor(texts: { readonly message: string; readonly brief: string }) {
+  constructor(texts: { readonly message: string; readonly brief: string }, silentUrls: readonly string[]) {
     super(texts.message);
     this.brief = texts.brief;
+    this.silentUrls = silentUrls;
   }
 }

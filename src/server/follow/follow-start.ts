@@ -1,4 +1,4 @@
-/** A follower's part in a start that the table has allowed. */
+/** A standby's part in a start that the table has allowed. */
 import type { Markers } from "../../core/start/facts.ts";
 import { type FollowRecord, NO_SOURCE } from "../../core/start/markers.ts";
 import { passFileError } from "../../io/discard.ts";

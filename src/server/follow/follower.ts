@@ -18,18 +18,21 @@ import { ownEtcdctlWords } from "../join/printed-commands.ts";
 import type { Member } from "../member.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
 import type { Job } from "../upkeep/job.ts";
+import { BudgetKeeper } from "./budget-keeper.ts";
 import { CopyLog } from "./copy-log.ts";
 import { CopyState } from "./copy-state.ts";
 import { SnapshotNeeded, SourceConflict, SourceRefusal } from "./follow-errors.ts";
 import type { Following } from "./following.ts";
 import { Session, type SessionParts } from "./session.ts";
-import type { SourceParts } from "./source.ts";
-import { type FoundSource, failureText, findSource } from "./source-search.ts";
+import { SourceRoster } from "./source-roster.ts";
+import { type FoundSource, failureText } from "./source-search.ts";
 
 const RETRY_MS_MIN = 250;
 /** While the source does not respond; and while sessions keep failing, each of which costs it a hash. */
 const RETRY_MS_MAX = 2000;
 const SESSION_RETRY_MS_MAX = 60_000;
+/** While it refuses the standby. Each login costs its members a password hash. */
+const REFUSED_RETRY_MS_MAX = 15_000;
 const LOG_REPEAT_MS = 60_000;
 
 /** The reason in the record while the revision is bumped. */
@@ -45,7 +48,7 @@ const OWN_REQUESTS: ReadonlySet<number> = new Set([
 export class Follower implements Job, Following {
   readonly parts: SessionParts;
   readonly refusal: EtcdError;
-  readonly #sourceParts: SourceParts;
+  readonly budget: BudgetKeeper;
   readonly #copied = settlement();
   readonly #pauses: Pauses;
   #running: Promise<void> = Promise.resolve();
@@ -54,14 +57,19 @@ export class Follower implements Job, Following {
   #interrupt: (() => void) | undefined = undefined;
   #failedEndpoint: string | undefined = undefined;
   #loggedMs = Number.NEGATIVE_INFINITY;
+  #waitLoggedMs = Number.NEGATIVE_INFINITY;
 
   constructor(environment: RepairEnvironment, member: Member, record: FollowRecord) {
     const { clock, config } = member;
     const { fileSystem, sourceDialer: dialer } = environment;
     const text = `${READ_ONLY_PREFIX}${config.follow.join(",")}; write there, or promote it`;
-    this.parts = { member, fileSystem, log: new CopyLog(member), copy: new CopyState(member, environment, record) };
+    const copy = new CopyState(member, environment, record);
+    this.budget = new BudgetKeeper(clock, record.budget, (budget) => copy.save({ budget }));
+    const onWait = (reason: string): void => this.#onWait(reason);
+    const sourceParts = { clock, dialer, user: config.joinUser, budget: this.budget, copy, onWait };
+    const roster = new SourceRoster(member, copy, sourceParts);
+    this.parts = { member, fileSystem, log: new CopyLog(member), copy, roster };
     this.refusal = textError(GrpcCode.FailedPrecondition, text);
-    this.#sourceParts = { clock, dialer, user: config.joinUser };
     this.#pauses = new Pauses(clock);
   }
 
@@ -99,10 +107,9 @@ export class Follower implements Job, Following {
     return this.#running;
   }
 
-  findSource(): Promise<FoundSource> {
-    const { member, copy } = this.parts;
-    const clusterId = copy.hasCopy ? copy.record.sourceId : 0n;
-    return findSource(this.#sourceParts, { endpoints: member.config.follow, clusterId, failed: this.#failedEndpoint });
+  /** With `needsOwnCluster`, another cluster at the URLs of --follow does not end the search for the copy's. */
+  findSource({ needsOwnCluster = false }: { readonly needsOwnCluster?: boolean } = {}): Promise<FoundSource> {
+    return this.parts.roster.find({ failed: this.#failedEndpoint, needsOwnCluster });
   }
 
   /** Calls `use` with a session, which {@link stop} closes. */
@@ -140,6 +147,7 @@ export class Follower implements Job, Following {
     const { clock } = member;
     for (let [pauseMs, sessionPauseMs] = [0, 0]; !this.#isPaused; ) {
       let openedMs: number | undefined;
+      let retryMsMax = RETRY_MS_MAX;
       try {
         // An empty store is not worth keeping, and cannot be told from none.
         copy.hasCopy ||= await log.whenIdle(() => member.state.store.revision > 1);
@@ -151,8 +159,9 @@ export class Follower implements Job, Following {
         });
       } catch (error) {
         if (this.#isPaused || !(await this.#goesOnAfter(error))) return;
+        if (error instanceof SourceRefusal) retryMsMax = REFUSED_RETRY_MS_MAX;
       }
-      if (openedMs === undefined) pauseMs = Math.min(Math.max(RETRY_MS_MIN, 2 * pauseMs), RETRY_MS_MAX);
+      if (openedMs === undefined) pauseMs = Math.min(Math.max(RETRY_MS_MIN, 2 * pauseMs), retryMsMax);
       else {
         const hasLasted = clock.now() - openedMs > Math.max(SESSION_RETRY_MS_MAX / 6, 2 * sessionPauseMs);
         pauseMs = sessionPauseMs = hasLasted
@@ -180,6 +189,14 @@ export class Follower implements Job, Following {
     } finally {
       copy.endpoint = undefined;
     }
+  }
+
+  #onWait(reason: string): void {
+    const { member, copy } = this.parts;
+    copy.problem = reason;
+    if (reason === "" || member.clock.now() - this.#waitLoggedMs < LOG_REPEAT_MS) return;
+    this.#waitLoggedMs = member.clock.now();
+    member.logger.warn("cannot follow the source yet; waiting", { reason });
   }
 
   async #goesOnAfter(error: unknown): Promise<boolean> {

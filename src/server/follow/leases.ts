@@ -1,5 +1,5 @@
 /**
- * A watch carries no leases, so a follower asks for them. An ID may be granted again with another TTL, but only after
+ * A watch carries no leases, so a standby asks for them. An ID may be granted again with another TTL, but only after
  * the lease has lost its keys. So its TTL is asked for whenever it gets a first key, and replaced while it has none.
  */
 import { RequestField } from "../../core/apply/raft-request.ts";
@@ -64,10 +64,12 @@ export async function copyLeases(
   let isEqual = true;
   while (asked.length > 0) {
     const ttls = [...(await leaseTtls(source, asked.splice(0, LEASES_PER_BATCH)))].filter(([, ttl]) => ttl > 0);
+    await source.confirm();
     await log.write(() => leaseGrants(member, ttls));
     isEqual &&= !ttls.some((lease) => isOutdated(member, lease));
   }
   const isUnused = (id: bigint): boolean => lessor.has(id) && keyCount(member, id) === 0;
+  if (ended.length > 0) await source.confirm();
   while (ended.length > 0) await log.write(() => ended.splice(0, LEASES_PER_BATCH).filter(isUnused).map(revocation));
   return isEqual;
 }

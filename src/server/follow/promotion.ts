@@ -17,20 +17,35 @@ const QUIET_MS = 5000;
 /** Without a further revision in this time, it gives up waiting for the copy. */
 const CATCH_UP_MS = 10_000;
 const POLL_MS = 50;
+const SEARCH_PAUSE_MS = 500;
 const RESET_DELAY_MS = 200;
 
+interface PromoteOptions {
+  readonly isForced: boolean;
+  readonly call: Pick<ServerCall, "cancelled">;
+}
+
 /** A caller that leaves before the decision cancels it. */
-export async function promote(
+export async function promote(follower: Follower, options: PromoteOptions): Promise<Promotion | PromotionRefusal> {
+  try {
+    return await decideAndPromote(follower, options);
+  } finally {
+    follower.budget.isSuspended = false;
+  }
+}
+
+async function decideAndPromote(
   follower: Follower,
-  { isForced, call }: { readonly isForced: boolean; readonly call: Pick<ServerCall, "cancelled"> },
+  { isForced, call }: PromoteOptions,
 ): Promise<Promotion | PromotionRefusal> {
   const { member, copy, log } = follower.parts;
   const stepAfter = (finding: SourceFinding): PromotionStep => {
-    const { phase, reason, voters } = copy.record;
+    const { phase, reason, voters, members } = copy.record;
     if (call.cancelled) return { kind: "refuse", reason: "the command was cancelled" };
     return promotionStep(finding, {
       ...copy.status(),
       voters,
+      members,
       stopReason: phase === "stopped" ? reason : undefined,
       isForced,
     });
@@ -69,9 +84,10 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
   const { clock } = member;
   let found: FoundSource;
   try {
-    found = await follower.findSource();
+    found = await searchPatiently(follower);
   } catch (error) {
-    if (error instanceof SourceUnreachable) return { kind: "unreachable", reason: error.brief };
+    if (error instanceof SourceUnreachable)
+      return { kind: "unreachable", reason: error.brief, silentUrls: error.silentUrls };
     return { kind: "unknown", reason: failureText(error) };
   }
   const { source, seen } = found;
@@ -84,6 +100,8 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
   } finally {
     source.close();
   }
+  // The source is quiet, and an operator is waiting.
+  follower.budget.isSuspended = true;
   const isBehind = (): boolean => member.state.store.revision < seen.revision && copy.record.phase === "following";
   for (let [reached, endMs] = [0, 0]; isBehind(); await sleep(clock, POLL_MS)) {
     if (member.state.store.revision > reached)
@@ -93,6 +111,19 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
   }
   const { phase, reason } = copy.record;
   return phase === "following" ? undefined : { kind: "conflict", reason, revision: seen.revision };
+}
+
+/** A restart or an election must not pass for an outage, so the source has to stay unreachable for a while. */
+async function searchPatiently(follower: Follower): Promise<FoundSource> {
+  const { member } = follower.parts;
+  for (const endMs = member.clock.now() + QUIET_MS; ; await sleep(member.clock, SEARCH_PAUSE_MS)) {
+    const isLast = member.clock.now() >= endMs || member.isStopping;
+    try {
+      return await follower.findSource({ needsOwnCluster: true });
+    } catch (error) {
+      if (isLast || !(error instanceof SourceUnreachable)) throw error;
+    }
+  }
 }
 
 async function verify(follower: Follower): Promise<SourceFinding> {

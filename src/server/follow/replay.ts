@@ -7,6 +7,7 @@ import type { CopyLog } from "./copy-log.ts";
 import { SnapshotNeeded, SourceConflict } from "./follow-errors.ts";
 import { isOutdated, keyCount, leaseGrants, leaseTtls } from "./leases.ts";
 import type { Source } from "./source.ts";
+import type { EventGroup } from "./source-watch.ts";
 
 /** Far below the 5000 unapplied entries at which the member refuses logins. */
 const BATCH_REVISIONS_MAX = 1000;
@@ -15,8 +16,8 @@ export interface ReplayParts {
   readonly member: Member;
   readonly log: CopyLog;
   readonly source: Source;
-  /** The source is known to have more than the copy. */
-  isBehind(): boolean;
+  /** They may begin before the copy's next revision. */
+  readonly events: AsyncIterable<EventGroup>;
   onCopied(revisions: number): void;
 }
 
@@ -39,13 +40,14 @@ export class Replay {
 
   /** Ends only with an error. */
   async run(): Promise<void> {
-    const { member, source, isBehind } = this.#parts;
+    const { member } = this.#parts;
+    const copied = this.#revision;
     const slices = new Slices(member.clock);
-    for await (const events of source.events(this.#revision + 1, isBehind)) {
+    for await (const events of this.#parts.events) {
       for (const [i, event] of events.entries()) {
         if (this.#open !== undefined && event?.kv?.modRevision !== this.#open.revision && this.#close())
           await this.#flush();
-        if (event === undefined) continue;
+        if (event === undefined || (event.kv !== undefined && event.kv.modRevision <= copied)) continue;
         const open = this.#open ?? this.#begin(event.kv?.modRevision);
         if (open.needsStore) await this.#flush();
         open.add(event);

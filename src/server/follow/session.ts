@@ -1,22 +1,24 @@
 /**
- * One connection of a follower to a member of its source. Nothing is copied before {@link Session.open} has shown that
+ * One connection of a standby to a member of its source. Nothing is copied before {@link Session.open} has shown that
  * the source continues the copy (ADR 0065).
  */
-import { idHex } from "../../base/bytes.ts";
 import { parseVersion, versionText } from "../../base/text/semver.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { identityConflict, logConflict } from "../../core/follow/source-evidence.ts";
 import { loadAccounts, userChanges } from "../../core/follow/user-changes.ts";
 import { Pauses } from "../../io/pauses.ts";
+import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import { ClusterVersionSetRequest } from "../../proto/generated/membership.ts";
 import { CompactionRequest } from "../../proto/generated/rpc.ts";
-import { compareCopy, compareSurvivors } from "./comparison.ts";
+import { compareCopy } from "./comparison.ts";
 import type { CopyState } from "./copy-state.ts";
-import { keepDatabase, readDatabase, type SwapParts, swapDatabase } from "./database-swap.ts";
-import { SnapshotNeeded, SourceConflict, SourceRefusal } from "./follow-errors.ts";
+import { keepDatabase, keptBytes, readDatabase, type SwapParts, swapDatabase } from "./database-swap.ts";
+import { EarlyEvents } from "./early-events.ts";
+import { SnapshotNeeded, SourceChanged, SourceConflict, SourceRefusal, StreamEnded } from "./follow-errors.ts";
 import { copyLeases } from "./leases.ts";
 import { Replay } from "./replay.ts";
-import { type Source, unlessCompacted } from "./source.ts";
+import type { Source } from "./source.ts";
+import type { SourceRoster } from "./source-roster.ts";
 import type { FoundSource } from "./source-search.ts";
 
 const POLL_MS = 500;
@@ -28,11 +30,14 @@ const SURVEY_MS = 10_000;
 const USERS_PAUSE_MS = 60_000;
 /** Of a store that never had a user or a role. */
 const UNUSED_AUTH_REVISION = 1;
-/** A watch is stuck if it stays silent although the copy is so old. */
-const STUCK_MS = 20_000;
+/** A cluster of one can be moved to another member within seconds. */
+const MEMBERS_MS = 1000;
+/** Each may be given a longer deadline than the one before. */
+const SNAPSHOT_ATTEMPTS_MAX = 8;
 
 export interface SessionParts extends SwapParts {
   readonly copy: CopyState;
+  readonly roster: SourceRoster;
 }
 
 export class Session {
@@ -41,6 +46,8 @@ export class Session {
   readonly #seen: FoundSource["seen"];
   readonly #pauses: Pauses;
   #isClosed = false;
+  #early: EarlyEvents | undefined = undefined;
+  #comparedMs = Number.NEGATIVE_INFINITY;
   #usersMs = Number.NEGATIVE_INFINITY;
 
   /** The source must have been sighted after the copy's last change. */
@@ -59,7 +66,7 @@ export class Session {
 
   /** Resolves when the copy is equal to the source at its revision, which may take a snapshot. Rejects with SourceConflict. */
   async open(): Promise<void> {
-    const { member, copy } = this.#parts;
+    const { member, copy, roster } = this.#parts;
     const { clusterId: sourceId, term, surplusMin: surplus } = this.#seen;
     copy.lag.sourceRevision = this.#seen.revision;
     // A restore may have changed users alone, and left their revision as it was.
@@ -67,48 +74,59 @@ export class Session {
     const snapshotReason = copy.hasCopy ? ((await this.#checkSource()) ?? copy.snapshotReason) : "it has no copy yet";
     if (copy.hasCopy && copy.record.phase === "stopped")
       member.logger.warn("the source equals the copy again, so following continues");
-    const voters = await this.#source.voters();
-    await copy.save({ phase: "following", reason: "", sourceId, term, surplus, authRevision, voters });
-    if (snapshotReason === undefined) return;
-    await this.#takeSnapshot(snapshotReason);
-    await this.#compare();
+    await copy.save({ phase: "following", reason: "", sourceId, term, surplus, authRevision });
+    await roster.read(this.#source);
+    if (snapshotReason !== undefined) await this.#takeSnapshot(snapshotReason);
   }
 
-  /** Resolves to a reason if the copy cannot be continued revision by revision. */
+  /** Resolves to a reason if the copy is not to be continued revision by revision. */
   async #checkSource(): Promise<string | undefined> {
-    const { member, copy } = this.#parts;
+    const { member, copy, roster } = this.#parts;
     const { revision } = member.state.store;
     const { record } = copy;
     const other = identityConflict(record, this.#seen, revision);
     if (other !== undefined) throw new SourceConflict(other);
-    if (await this.#source.hasRevision(revision)) {
-      await this.#compare();
-      return undefined;
-    }
+    // The comparison may take long, or wait for the budget.
+    if (record.sourceId !== 0n) await roster.read(this.#source);
     const conflict = record.phase === "stopped" ? record.reason : logConflict(record, this.#seen);
+    const isComparable = conflict === undefined || (await this.#source.hasRevision(revision));
+    if (isComparable && (await this.#compare())) {
+      const behind = `the copy is ${this.#seen.revision - revision} revisions behind`;
+      return this.#source.prefersSnapshot(revision) ? `${behind}, and a snapshot costs the source less` : undefined;
+    }
     if (conflict !== undefined) throw new SourceConflict(conflict);
-    await compareSurvivors(member, this.#source, this.#seen.revision);
     return `the source has compacted revision ${revision}`;
   }
 
-  async #compare(): Promise<void> {
+  /** False if the source has compacted the copy's revision. */
+  async #compare(): Promise<boolean> {
     const { member, copy } = this.#parts;
     const { revision } = member.state.store;
-    const hash = await compareCopy(member, this.#source, revision);
+    const comparison = await compareCopy(member, this.#source, revision);
+    this.#comparedMs = member.clock.now();
+    if (comparison.kind === "compacted") return false;
+    const { hash } = comparison;
     copy.lastEqual = { revision, hash, timeMs: Math.round(member.clock.wallNow()) };
     member.logger.info("the copy equals the source", { revision, hash: hash ?? "none: keys and values were compared" });
+    return true;
   }
 
   async #takeSnapshot(reason: string): Promise<void> {
     const { member, copy } = this.#parts;
-    const { endpoint } = this.#source;
+    const source = this.#source;
     const before = member.state.store.revision;
-    member.logger.info("taking a snapshot of the source", { endpoint, reason });
+    await source.untilSnapshotIsAllowed(copy.hasCopy ? await keptBytes(this.#parts) : 0);
     const keptPath = copy.hasCopy ? await keepDatabase(this.#parts) : undefined;
-    const chunks = copy.withProgress(this.#source.snapshot(), this.#seen.status.dbSize);
-    await swapDatabase(this.#parts, chunks).finally(() => {
-      copy.snapshot = undefined;
+    await this.#repeatIfLate(async () => {
+      this.#early?.close();
+      const sizeBytes = await source.untilSnapshotIsAllowed(0);
+      member.logger.info("taking a snapshot of the source", { endpoint: source.endpoint, reason });
+      this.#early = new EarlyEvents(source, (await source.header()).revision + 1);
+      await swapDatabase(this.#parts, copy.withProgress(source.snapshot(), sizeBytes)).finally(() => {
+        copy.snapshot = undefined;
+      });
     });
+    this.#comparedMs = Number.NEGATIVE_INFINITY;
     const { store, auth } = member.state;
     if (copy.hasCopy && store.revision > before)
       member.logger.warn("the copy has a gap: it continues from a new snapshot", {
@@ -123,19 +141,34 @@ export class Session {
     await copy.save({ authRevision: auth.revision });
   }
 
+  /** A new session would have to compare the copy again first. */
+  async #repeatIfLate(takeSnapshot: () => Promise<void>): Promise<void> {
+    for (let attempt = 1; ; attempt++)
+      try {
+        return await takeSnapshot();
+      } catch (error) {
+        if (!(error instanceof StreamEnded) || attempt === SNAPSHOT_ATTEMPTS_MAX) throw error;
+        this.#parts.member.logger.warn("a snapshot was too slow; trying again", { error: error.message });
+      }
+  }
+
   /** Rejects with the first failure, once nothing of this session runs any more. */
   async run(): Promise<void> {
     const { member, log, copy } = this.#parts;
+    const next = member.state.store.revision + 1;
+    // Behind a load balancer, a member that lags may have sent the snapshot.
+    const early = this.#early !== undefined && this.#early.startRevision <= next ? this.#early : undefined;
+    if (early === undefined) this.#early?.close();
     const replay = new Replay({
       member,
       log,
       source: this.#source,
-      isBehind: () => copy.lagMs > STUCK_MS,
+      events: early?.take() ?? this.#source.events(next, "copy"),
       onCopied: (revisions) => {
         copy.revisionsCopied += revisions;
       },
     });
-    const tasks = [replay.run(), this.#poll(), this.#keepUp()];
+    const tasks = [replay.run(), this.#poll(), this.#keepUp(), this.#followMembers()];
     try {
       await Promise.race(tasks);
     } finally {
@@ -149,33 +182,45 @@ export class Session {
     for (let answeredMs = member.clock.now(); !this.#isClosed; await this.#pause(POLL_MS)) {
       const askedMs = member.clock.now();
       const header = await this.#source.header().catch((error: unknown) => {
-        if (error instanceof SourceRefusal || member.clock.now() - answeredMs > POLL_PATIENCE_MS) throw error;
+        const isFinal = error instanceof SourceRefusal || error instanceof SourceChanged;
+        if (isFinal || member.clock.now() - answeredMs > POLL_PATIENCE_MS) throw error;
       });
       if (header === undefined) continue;
-      // A proxy may keep the connection when the cluster behind it changes.
-      if (header.clusterId !== this.#seen.clusterId)
-        throw new Error(`it now leads to cluster ${idHex(header.clusterId)}`);
       copy.lag.saw(header.revision, askedMs);
       answeredMs = member.clock.now();
+    }
+  }
+
+  async #followMembers(): Promise<void> {
+    const { roster } = this.#parts;
+    for (; !this.#isClosed; await this.#pause(MEMBERS_MS)) {
+      // The poll decides when the source has been silent for too long.
+      await roster.read(this.#source).catch((error: unknown) => {
+        if (!(error instanceof GrpcError)) throw error;
+      });
+      roster.visit();
     }
   }
 
   async #keepUp(): Promise<void> {
     const { member, copy } = this.#parts;
     const { clock, config } = member;
-    let comparedMs = clock.now();
+    const source = this.#source;
     let checks: "missing" | "all" = "all";
     for (; !this.#isClosed; await this.#pause(Math.min(SURVEY_MS, config.followCheckIntervalMs))) {
-      if (clock.now() - comparedMs >= config.followCheckIntervalMs) {
-        await unlessCompacted(this.#compare());
-        [comparedMs, checks] = [clock.now(), "all"];
+      // Before the hash, which could use up the budget again and again.
+      const needsUsers = (await this.#hasOtherUsers()) && clock.now() - this.#usersMs >= USERS_PAUSE_MS;
+      if (needsUsers) await this.#copyUsersIfAllowed();
+      const isDue = clock.now() - this.#comparedMs >= config.followCheckIntervalMs;
+      if (isDue && (await source.obstacleToRoutine("hash")) === undefined) {
+        await this.#compare();
+        checks = "all";
       }
-      await copyLeases(this.#parts, this.#source, checks);
+      await copyLeases(this.#parts, source, checks);
       checks = "missing";
-      if ((await this.#hasOtherUsers()) && clock.now() - this.#usersMs >= USERS_PAUSE_MS) await this.#copyUsers();
       await this.#copyCompaction();
-      const { clusterId, term, surplusMin: surplus, status } = await this.#source.sighting();
-      if (clusterId === this.#seen.clusterId) await copy.save({ term, surplus, voters: await this.#source.voters() });
+      const { term, surplusMin: surplus, status } = await source.confirm();
+      await copy.save({ term, surplus });
       await this.#copyVersion(status.version.startsWith("3.5.") ? "3.5.0" : status.storageVersion);
     }
   }
@@ -188,13 +233,28 @@ export class Session {
   async copyLeasesAndUsers(): Promise<void> {
     if (!(await copyLeases(this.#parts, this.#source, "all"))) throw new SnapshotNeeded("a lease has another TTL");
     if ((await this.#hasOtherUsers()) || this.#parts.copy.record.authRevision > UNUSED_AUTH_REVISION)
-      await this.#copyUsers();
+      await this.#repeatIfLate(() => this.#copyUsers());
   }
 
   async #hasOtherUsers(): Promise<boolean> {
     const { member, copy } = this.#parts;
     const { enabled, authRevision } = await this.#source.authStatus();
     return enabled !== member.state.auth.enabled || authRevision !== copy.record.authRevision;
+  }
+
+  /** The keys go on being copied meanwhile. */
+  async #copyUsersIfAllowed(): Promise<void> {
+    const { member } = this.#parts;
+    const putOff = (reason: string): void => {
+      this.#usersMs = member.clock.now();
+      member.logger.warn("the changed users of the source are copied later", { reason });
+    };
+    const obstacle = await this.#source.obstacleToRoutine("snapshot");
+    if (obstacle !== undefined) return putOff(obstacle);
+    await this.#copyUsers().catch((error: unknown) => {
+      if (!(error instanceof StreamEnded)) throw error;
+      putOff(error.message);
+    });
   }
 
   /** Only a snapshot has password hashes. Their changes become entries, so the copy keeps its history. */
@@ -222,6 +282,7 @@ export class Session {
       if (await this.#source.hasRevision(middle)) revision = middle;
       else gone = middle;
     }
+    await this.#source.confirm();
     const request = { field: RequestField.Compaction, bytes: CompactionRequest.encode({ revision }) };
     await log.write(() => (revision > store.compactRevision ? [request] : []));
   }

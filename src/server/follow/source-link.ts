@@ -3,10 +3,12 @@
 import { concatBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { type Settlement, settlement } from "../../base/settlement.ts";
+import { STALL_MS } from "../../core/follow/source-budget.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { CallOptions } from "../../net/transport/client/grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../../net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { StreamEnded } from "./follow-errors.ts";
 
 type LinkCall = Pick<GrpcClientCall, "send" | "sendLast" | "cancel" | "pauseReceiving" | "resumeReceiving">;
 
@@ -26,21 +28,30 @@ export interface SourceDialer {
 export interface BodyRequest extends CallOptions {
   readonly path: string;
   readonly request: Uint8Array;
+  /** The source enforces it, so the stream ends even if this process is frozen. */
+  readonly timeoutMs: number;
   /** The client may send further messages. */
   readonly isBidirectional: boolean;
-  /** Asked after each {@link STALL_MS} without data. */
-  isStalled(): boolean;
+  /** Asked every second while the stream is open. A reason ends it. */
+  reasonToEnd?(): string | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
-const STALL_MS = 30_000;
+const CHECK_MS = 1000;
 const QUEUED_BYTES_MAX = 4 << 20;
 const CHUNK_BYTES = 1 << 20;
 
-/** The body of a streamed response, as fast as it is consumed. Chunks belong to the caller. Throws GrpcError. */
+/**
+ * The body of a streamed response, as fast as it is consumed. Chunks belong to the caller. The stream is given up if the
+ * caller stalls. Throws StreamEnded or GrpcError, after all that has arrived.
+ */
 export async function* responseBody(link: SourceLink, clock: Clock, body: BodyRequest): AsyncGenerator<Uint8Array> {
   const queue: Uint8Array[] = [];
   let queuedBytes = 0;
   let end: CallStatus | undefined;
+  let givenUp: string | undefined;
+  /** When the caller took the chunk that it is busy with. */
+  let takenMs: number | undefined;
   let arrival: Settlement<void> | undefined;
   const listener: CallListener = {
     onMessage: () => undefined,
@@ -52,21 +63,29 @@ export async function* responseBody(link: SourceLink, clock: Clock, body: BodyRe
     },
     onEnd(status) {
       end = status;
+      checks.cancel();
       arrival?.resolve();
     },
   };
+  const giveUp = (reason: string | undefined): void => {
+    if (reason === undefined || end !== undefined) return;
+    givenUp = reason;
+    call.cancel();
+  };
+  const abort = (): void => giveUp("it is no longer needed");
+  const checks = clock.setRepeating(CHECK_MS, () => {
+    const isStalled = takenMs !== undefined && clock.now() - takenMs >= STALL_MS;
+    giveUp(isStalled ? `this member has stored nothing for ${STALL_MS / 1000} s` : body.reasonToEnd?.());
+  });
   const call = link.open(body.path, listener, body);
+  body.signal?.addEventListener("abort", abort);
   if (body.isBidirectional) call.send(body.request);
   else call.sendLast(body.request);
   try {
     while (queue.length > 0 || end === undefined) {
       if (queue.length === 0) {
         arrival = settlement();
-        const timer = clock.setRepeating(STALL_MS, () => {
-          if (body.isStalled()) call.cancel(`no data for ${STALL_MS / 1000} s`);
-        });
         await arrival.promise;
-        timer.cancel();
         continue;
       }
       let count = 0;
@@ -74,10 +93,16 @@ export async function* responseBody(link: SourceLink, clock: Clock, body: BodyRe
       const chunk = concatBytes(queue.splice(0, count));
       queuedBytes -= chunk.length;
       if (end === undefined && queuedBytes <= QUEUED_BYTES_MAX) call.resumeReceiving();
+      takenMs = clock.now();
       yield chunk;
+      takenMs = undefined;
     }
   } finally {
+    checks.cancel();
+    body.signal?.removeEventListener("abort", abort);
     call.cancel();
   }
+  if (end.code === GrpcCode.DeadlineExceeded) givenUp ??= `it took more than ${Math.round(body.timeoutMs / 1000)} s`;
+  if (givenUp !== undefined) throw new StreamEnded(givenUp);
   if (end.code !== GrpcCode.OK) throw new GrpcError(end);
 }

@@ -55,6 +55,12 @@ export class ReceivedDatabases {
     return this.#parts.snapshotter.releaseDatabases((found) => found === index);
   }
 
+  /** Those that raft has not taken, unless one is under way. Rejects with FileError. */
+  removeUnused(): Promise<void> {
+    const { snapshotter, commitIndex } = this.#parts;
+    return snapshotter.releaseDatabases((found) => found > commitIndex() && this.#receipts.size === 0);
+  }
+
   async #save(
     index: number,
     chunks: AsyncIterable<Uint8Array>,

@@ -12,12 +12,14 @@ import { concatBytes, latin1, utf8, utf8Text } from "../../../src/base/bytes.ts"
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import { loadAccounts, userChanges } from "../../../src/core/follow/user-changes.ts";
 import { executeRange } from "../../../src/core/kv/range.ts";
+import { createMember, memberId } from "../../../src/core/membership/member.ts";
 import type { Store } from "../../../src/core/mvcc/store.ts";
 import { sleep } from "../../../src/io/clock.ts";
 import { FOLLOW_PROMOTE, FOLLOW_RESET, type FollowStatus } from "../../../src/proto/follow-methods.ts";
 import { PutRequest, RangeRequest, SnapshotResponse } from "../../../src/proto/generated/rpc.ts";
 import { ContinuousBackup } from "../../../src/server/backup/continuous-backup.ts";
 import { PROMOTING } from "../../../src/server/follow/follower.ts";
+import type { SourceLink } from "../../../src/server/follow/source-link.ts";
 import type { Member } from "../../../src/server/member.ts";
 import type { MemberConfig } from "../../../src/server/member-config.ts";
 import type { RepairEnvironment } from "../../../src/server/repair/repair-environment.ts";
@@ -29,10 +31,14 @@ import { CONFIG } from "../cluster.ts";
 import { memberNetwork } from "../member-network.ts";
 import { SimulatedNetwork } from "../network.ts";
 import { LogRing, SimulatedNode } from "../node.ts";
+import type { ProcessClock } from "../process-clock.ts";
 import { SeededRandom } from "../random.ts";
 import { type LinkWorld, SimulatedLink, unavailable } from "./simulated-link.ts";
+import { type ProxyOptions, SimulatedProxy } from "./simulated-proxy.ts";
+import { SourceMeter } from "./source-meter.ts";
 
 export const ROOT_PASSWORD = "secret";
+export const PROXY_URL = "http://proxy:2379";
 
 /** The keys at each revision. */
 type Line = Map<number, string>;
@@ -40,6 +46,14 @@ type Line = Map<number, string>;
 export interface SourceBackup {
   readonly bytes: Uint8Array;
   readonly line: Line;
+}
+
+interface WorldOptions {
+  readonly members?: number;
+  readonly config?: Partial<MemberConfig>;
+  readonly ships?: boolean;
+  /** False for thousands of keys or revisions: the keys at each revision are not kept. */
+  readonly isRecorded?: boolean;
 }
 
 export class FollowWorld implements LinkWorld {
@@ -51,35 +65,32 @@ export class FollowWorld implements LinkWorld {
   readonly calls: string[] = [];
   readonly objects: Map<string, Uint8Array> = new Map();
   readonly archive: Archive = new Archive(new MemoryStore(this.objects));
+  readonly meter: SourceMeter = new SourceMeter();
+  readonly powerless: WeakSet<ProcessClock> = new WeakSet();
   isCut = false;
+  bytesPerMs: number = Infinity;
+  stockBytes: number | undefined = undefined;
+  onServed: LinkWorld["onServed"] = undefined;
+  /** It responds at {@link PROXY_URL}. */
+  proxy: ProxyOptions | undefined = undefined;
+  /** The members that the standby has no route to. */
+  readonly hidden: Set<string> = new Set();
   password: string = ROOT_PASSWORD;
+  readonly #isRecorded: boolean;
   readonly #network: SimulatedNetwork;
   readonly #lines: Line[] = [new Map([[1, ""]])];
   /** The revisions that the follower has served under each of its cluster IDs. */
   readonly #served = new Map<bigint, Line>();
 
-  constructor(seed: number, options: { members?: number; config?: Partial<MemberConfig>; ships?: boolean } = {}) {
-    const { world, log } = this;
+  constructor(seed: number, options: WorldOptions = {}) {
+    this.#isRecorded = options.isRecorded ?? true;
+    const { world } = this;
     this.random = new SeededRandom(seed);
     this.#network = new SimulatedNetwork(world, this.random.fork());
     const names = ["s1", "s2", "s3"].slice(0, options.members ?? 1);
     const initialCluster = new Map(names.map((name) => [name, [`http://${name}:2380`]]));
-    const small = { ...CONFIG, keysPerStep: 8, corruptCheckTimeMs: 0, heartbeatIntervalMs: 100 };
-    const node = (name: string, config: Partial<MemberConfig>): SimulatedNode =>
-      new SimulatedNode({
-        name,
-        world,
-        log,
-        random: this.random.fork(),
-        diskLatencyMs: 2,
-        config: { ...small, ...config },
-      });
-    this.sources = names.map((name) => node(name, { initialCluster }));
-    for (const source of this.sources) {
-      this.#network.add(source);
-      source.onStart = ({ member }) => this.#record(member, this.#lines.at(-1)!);
-    }
-    this.follower = node("follower", {
+    this.sources = names.map((name) => this.#source(name, { initialCluster }));
+    this.follower = this.#node("follower", {
       follow: names.map((name) => `http://${name}:2379`),
       joinUser: "root",
       followLimits: { smallEventsMax: 3, requestBytesMax: 200 },
@@ -94,6 +105,19 @@ export class FollowWorld implements LinkWorld {
     };
   }
 
+  #node(name: string, config: Partial<MemberConfig>): SimulatedNode {
+    const { world, log } = this;
+    const small = { ...CONFIG, keysPerStep: 8, corruptCheckTimeMs: 0, heartbeatIntervalMs: 100, ...config };
+    return new SimulatedNode({ name, world, log, random: this.random.fork(), diskLatencyMs: 2, config: small });
+  }
+
+  #source(name: string, config: Partial<MemberConfig>): SimulatedNode {
+    const node = this.#node(name, config);
+    this.#network.add(node);
+    node.onStart = ({ member }) => this.#record(member, this.#lines.at(-1)!);
+    return node;
+  }
+
   /** A source with a few keys, and a follower that has them. */
   static async start(...options: ConstructorParameters<typeof FollowWorld>): Promise<FollowWorld> {
     const world = new FollowWorld(...options);
@@ -105,6 +129,7 @@ export class FollowWorld implements LinkWorld {
   }
 
   #record(member: Member, line: Line, counts = (): boolean => true): void {
+    if (!this.#isRecorded) return;
     const note = (): void => {
       const { store } = member.state;
       if (!counts()) return;
@@ -172,11 +197,13 @@ export class FollowWorld implements LinkWorld {
     const { follower } = this;
     const environment = (usual: RepairEnvironment): RepairEnvironment => {
       const { process } = follower;
-      const dial = async (endpoint: string): Promise<SimulatedLink> => {
+      const dial = async (endpoint: string): Promise<SourceLink> => {
         await sleep(process, this.isCut ? 3000 : 1);
         const node = this.sources.find(({ name }) => endpoint.includes(name));
         if (this.isCut) throw unavailable("dial timed out");
-        if (!node?.alive || !node.running!.member.isPublished) throw unavailable("connection refused");
+        if (endpoint === PROXY_URL && this.proxy !== undefined) return new SimulatedProxy(this, process, this.proxy);
+        if (!node?.alive || this.hidden.has(node.name) || !node.running!.member.isPublished)
+          throw unavailable("connection refused");
         return new SimulatedLink(this, process, node);
       };
       return { ...usual, sourceDialer: { dial, password: () => this.password } };
@@ -271,6 +298,42 @@ export class FollowWorld implements LinkWorld {
     };
     await this.startSources();
     for (const [revision, keys] of backup?.line ?? []) if (revision <= restoredRevision) line.set(revision, keys);
+  }
+
+  /** Adds a member to the source, and then removes and ends another. */
+  async replaceMember(old: SimulatedNode, name: string): Promise<void> {
+    const peerUrls = [`http://${name}:2380`];
+    const leading = (): SimulatedNode => this.sources.find(({ running }) => running?.member === this.leader)!;
+    // A cluster refuses changes until its members have been connected for a while.
+    await this.world.run(6000);
+    await this.world.runUntil(
+      leading().running!.cluster.addMember(createMember({ id: memberId(peerUrls, "", 1), peerURLs: peerUrls })),
+    );
+    const initialCluster = new Map([
+      ...this.sources.map((node) => [node.name, [...node.peerUrls]] as const),
+      [name, peerUrls],
+    ]);
+    const added = this.#source(name, { initialCluster, initialClusterState: "existing" });
+    this.sources.push(added);
+    this.startSource(added);
+    await this.until(() => added.running?.member.isPublished === true, `${name} joins`);
+    await this.world.run(6000);
+    await this.world.runUntil(leading().running!.cluster.removeMember(old.running!.member.memberId));
+    old.kill();
+    this.sources.splice(this.sources.indexOf(old), 1);
+    await this.until(() => this.leader !== undefined, "the source has a leader");
+  }
+
+  /** Another cluster of one with the first member's IDs, as two with default flags have. It is no part of `sources`. */
+  async startTwin(): Promise<SimulatedNode> {
+    const [{ name, config }] = this.sources as [SimulatedNode];
+    const twin = this.#node(name, config);
+    const line: Line = new Map([[1, ""]]);
+    this.#lines.unshift(line);
+    twin.onStart = ({ member }) => this.#record(member, line);
+    void twin.start();
+    await this.until(() => twin.running?.member.isPublished === true, "the twin starts");
+    return twin;
   }
 
   /** `etcdctl follow promote` or `reset`, without running the clock. The call has the rights of root. */

@@ -1,4 +1,8 @@
-/** A follower's connection to a simulated member: calls go through that member's gRPC handlers, and bodies come in odd chunks. */
+/**
+ * A standby's connection to a simulated member: calls go through that member's gRPC handlers, and bodies come in odd
+ * chunks, under flow control. As over TCP, the member learns nothing from a standby that is frozen, cut off or without
+ * power, and only the deadline ends its calls.
+ */
 import { concatBytes } from "../../../src/base/bytes.ts";
 import { GrpcCode } from "../../../src/base/errors/grpc-code.ts";
 import { ENVELOPE_BYTES, forEachMessage, writeEnvelope } from "../../../src/codec/grpc/envelope.ts";
@@ -6,26 +10,63 @@ import type { Timer } from "../../../src/io/clock.ts";
 import type { CallOptions } from "../../../src/net/transport/client/grpc-channel.ts";
 import type { CallListener } from "../../../src/net/transport/client/grpc-client-call.ts";
 import { GrpcError } from "../../../src/net/transport/client/grpc-error.ts";
+import { FOLLOW_STATUS } from "../../../src/proto/follow-methods.ts";
+import { MaintenanceService, StatusResponse } from "../../../src/proto/generated/rpc.ts";
 import type { SourceLink } from "../../../src/server/follow/source-link.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import type { SimulatedClock } from "../clock.ts";
 import type { SimulatedNode } from "../node.ts";
 import type { ProcessClock } from "../process-clock.ts";
 import type { SeededRandom } from "../random.ts";
+import type { ServedCall, SourceMeter } from "./source-meter.ts";
 
 const LATENCY_MS = 2;
+const WINDOW_BYTES = 32 * 1024;
+const CHUNK_BYTES_MAX = 8192;
 
 export interface LinkWorld {
   readonly world: SimulatedClock;
   readonly random: SeededRandom;
-  /** Nothing crosses between follower and source, and no error tells. */
+  /** Nothing crosses between standby and source, and no error tells. */
   isCut: boolean;
+  /** Of each call, from the source to the standby. */
+  bytesPerMs: number;
+  /** The source passes for stock etcd, with a database of this size if that is larger than its own. */
+  stockBytes: number | undefined;
+  /** The processes whose end their connections do not announce. */
+  readonly powerless: WeakSet<ProcessClock>;
+  readonly meter: SourceMeter;
   /** The paths of all calls. */
   readonly calls: string[];
+  onServed?: ((call: ServedCall) => void) | undefined;
 }
 
 export function unavailable(message: string): GrpcError {
   return new GrpcError({ code: GrpcCode.Unavailable, message, trailers: [], unprocessed: true });
+}
+
+export function unaryOver(
+  link: SourceLink,
+  path: string,
+  request: Uint8Array,
+  options: CallOptions,
+): Promise<Uint8Array> {
+  return new Promise((resolve, reject) => {
+    const body: Uint8Array[] = [];
+    const listener: CallListener = {
+      onMessage: () => undefined,
+      onBody: (bytes) => void body.push(bytes),
+      onEnd: (status) =>
+        status.code === GrpcCode.OK ? forEachMessage(concatBytes(body), resolve) : reject(new GrpcError(status)),
+    };
+    link.open(path, listener, options).sendLast(request);
+  });
+}
+
+export function enveloped(...parts: Uint8Array[]): Uint8Array {
+  const message = concatBytes([new Uint8Array(ENVELOPE_BYTES), ...parts]);
+  writeEnvelope(message, 0, message.length - ENVELOPE_BYTES);
+  return message;
 }
 
 export class SimulatedLink implements SourceLink {
@@ -45,8 +86,13 @@ export class SimulatedLink implements SourceLink {
     this.#node = node;
     this.#running = node.running;
     this.#watch = shared.world.setRepeating(100, () => {
-      if (!client.alive || (!this.#isServing && !shared.isCut)) this.close("the connection was reset");
+      if (!client.alive || (!this.#isServing && !shared.isCut && !client.stopped))
+        this.close("the connection was reset");
     });
+  }
+
+  get isClosed(): boolean {
+    return this.#closedFor !== undefined;
   }
 
   get #isServing(): boolean {
@@ -59,33 +105,34 @@ export class SimulatedLink implements SourceLink {
     for (const abort of this.#aborts) abort(GrpcCode.Unavailable, reason);
   }
 
-  #later(side: "client" | "server", action: () => void): void {
-    this.#shared.world.setTimer(LATENCY_MS, () => {
-      this.#isBroken ||= this.#shared.isCut;
-      if (!this.#isBroken && (side === "client" ? this.#client.alive : this.#isServing)) action();
-    });
+  #crosses(): boolean {
+    this.#isBroken ||= this.#shared.isCut || this.#shared.powerless.has(this.#client);
+    return !this.#isBroken;
   }
 
   unary(path: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
-    return new Promise((resolve, reject) => {
-      const body: Uint8Array[] = [];
-      const listener: CallListener = {
-        onMessage: () => undefined,
-        onBody: (bytes) => void body.push(bytes),
-        onEnd: (status) =>
-          status.code === GrpcCode.OK ? forEachMessage(concatBytes(body), resolve) : reject(new GrpcError(status)),
-      };
-      this.open(path, listener, options).sendLast(request);
-    });
+    return unaryOver(this, path, request, options);
   }
 
   open(path: string, listener: CallListener, { metadata, timeoutMs }: CallOptions): ReturnType<SourceLink["open"]> {
-    this.#shared.calls.push(path);
+    const shared = this.#shared;
+    const { world } = shared;
+    shared.calls.push(path);
     const served = Object.assign(new FakeCall(), { method: path, metadata: (name: string) => metadata?.[name] });
+    let metered: ServedCall | undefined;
+    let servedDeadline: Timer | undefined;
+    const release = (): void => {
+      servedDeadline?.cancel();
+      if (metered !== undefined) metered.closedMs ??= world.now();
+    };
+    const cancelServed = (): void => {
+      if (this.#isServing && !served.finished) served.cancel();
+      release();
+    };
     const end = (code: GrpcCode, message: string): void => {
       if (!this.#aborts.delete(end)) return;
       deadline?.cancel();
-      if (this.#isServing && !served.finished) served.cancel();
+      if (!this.#isServing || this.#crosses()) cancelServed();
       if (this.#client.alive) listener.onEnd({ code, message, trailers: [], unprocessed: false });
     };
     const deadline = timeoutMs
@@ -93,36 +140,86 @@ export class SimulatedLink implements SourceLink {
       : undefined;
     this.#aborts.add(end);
     if (this.#closedFor !== undefined) this.#client.nextTurn(() => this.close());
+
+    const outbox: (Uint8Array | { readonly code: GrpcCode; readonly message: string })[] = [];
+    let [queuedBytes, isPaused, isFlowing, isFull] = [0, false, false, false];
+    const flow = (delayMs: number): void => {
+      const [next] = outbox;
+      if (isFlowing || isPaused || next === undefined) return;
+      isFlowing = true;
+      this.#client.setTimer(delayMs + (next instanceof Uint8Array ? next.length / shared.bytesPerMs : 0), () => {
+        if (!this.#aborts.has(end) || !this.#crosses()) return;
+        isFlowing = false;
+        outbox.shift();
+        if (!(next instanceof Uint8Array)) return end(next.code, next.message);
+        queuedBytes -= next.length;
+        listener.onBody!(next);
+        flow(0);
+        if (!isFull || queuedBytes >= WINDOW_BYTES || !this.#isServing || served.finished) return;
+        isFull = false;
+        served.onDrain?.();
+      });
+    };
     served.send = (...parts) => {
-      const message = concatBytes([new Uint8Array(ENVELOPE_BYTES), ...parts]);
-      writeEnvelope(message, 0, message.length - ENVELOPE_BYTES);
-      const cut = this.#shared.random.integer(message.length);
-      for (const chunk of [message.subarray(0, cut), message.subarray(cut)])
-        this.#later("client", () => this.#aborts.has(end) && listener.onBody!(chunk));
-      return true;
+      const message = enveloped(...(path === MaintenanceService.status.path ? [this.#status(parts)] : parts));
+      for (let at = 0; at < message.length; ) {
+        const bytes = at === 0 ? 1 + shared.random.integer(Math.min(message.length, CHUNK_BYTES_MAX)) : CHUNK_BYTES_MAX;
+        outbox.push(message.subarray(at, (at += bytes)));
+      }
+      queuedBytes += message.length;
+      flow(LATENCY_MS);
+      isFull ||= queuedBytes >= WINDOW_BYTES;
+      return !isFull;
     };
     served.fail = ({ code, message }) => {
+      if (served.finished) return;
       served.ended = true;
-      this.#later("client", () => end(code, message));
+      metered!.isComplete = code === GrpcCode.OK;
+      release();
+      outbox.push({ code, message });
+      flow(LATENCY_MS);
     };
     served.end = () => served.fail({ code: GrpcCode.OK, message: "" });
-    const send = (request: Uint8Array, isLast: boolean): boolean => {
-      this.#later("server", () => {
-        const method = this.#running!.methods.get(path)!;
-        if (!this.#aborts.has(end)) return;
-        if (method.kind === "unary") return method.handle(served, request);
+
+    const serve = (request: Uint8Array, isLast: boolean): void => {
+      if (!this.#crosses() || !this.#isServing || !this.#aborts.has(end)) return;
+      const { revision } = this.#running!.member.state.store;
+      const times = { timeoutMs, openedMs: world.now(), closedMs: undefined };
+      metered = { method: path.split("/").at(-1)!, request, revision, ...times, isComplete: false };
+      shared.meter.calls.push(metered);
+      shared.onServed?.(metered);
+      if (timeoutMs) servedDeadline = world.setTimer(timeoutMs, cancelServed);
+      const method = this.#running!.methods.get(path)!;
+      if (path === FOLLOW_STATUS.path && shared.stockBytes !== undefined)
+        served.fail({ code: GrpcCode.Unimplemented, message: "unknown service" });
+      else if (method.kind === "unary") method.handle(served, request);
+      else {
         method.open(served);
         served.onMessage?.(request);
         if (isLast) served.onHalfClose?.();
-      });
+      }
+    };
+    const send = (request: Uint8Array, isLast: boolean): boolean => {
+      world.setTimer(LATENCY_MS, () => serve(request, isLast));
       return true;
     };
     return {
       send: (request) => send(request!, false),
       sendLast: (request) => void send(request!, true),
       cancel: (message?: string) => end(GrpcCode.Canceled, message ?? "context canceled"),
-      pauseReceiving: () => undefined,
-      resumeReceiving: () => undefined,
+      pauseReceiving: () => {
+        isPaused = true;
+      },
+      resumeReceiving: () => {
+        isPaused = false;
+        flow(0);
+      },
     };
+  }
+
+  #status(parts: readonly Uint8Array[]): Uint8Array {
+    const status = StatusResponse.decode(concatBytes(parts));
+    const dbSize = Math.max(status.dbSize, this.#shared.stockBytes ?? 0);
+    return StatusResponse.encode({ ...status, dbSize });
   }
 }

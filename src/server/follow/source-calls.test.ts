@@ -1,15 +1,15 @@
-/** How a follower reads the errors of its source, in the words of each release. */
+/** How a standby reads the errors of its source, in the words of each release. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
-import { AuthenticateResponse, AuthService, HashKVResponse } from "../../proto/generated/rpc.ts";
-import { Source } from "./source.ts";
+import { AuthenticateResponse, AuthService, HashKVResponse, MaintenanceService } from "../../proto/generated/rpc.ts";
+import { SourceCalls } from "./source-calls.ts";
 import type { SourceLink } from "./source-link.ts";
 
 /** Refuses calls with `details` until it has given out a token. */
-function sourceThatSays(details: string): Source {
+function sourceThatSays(details: string): SourceCalls {
   const link: SourceLink = {
     async unary(path, _request, { metadata }) {
       if (path === AuthService.authenticate.path) return AuthenticateResponse.encode({ token: "new" });
@@ -20,7 +20,7 @@ function sourceThatSays(details: string): Source {
     close: () => undefined,
   };
   const dialer = { dial: async () => link, password: () => "secret" };
-  return new Source("http://source:2379", link, { clock: new NodeClock(), dialer, user: "standby" });
+  return new SourceCalls("http://source:2379", link, { clock: new NodeClock(), dialer, user: "standby" });
 }
 
 test("an outdated token leads to a new login, also in the words of etcd 3.5", async () => {
@@ -29,10 +29,13 @@ test("an outdated token leads to a new login, also in the words of etcd 3.5", as
     "auth: invalid auth token",
     "auth: revision in header is old",
   ])
-    assert.equal((await sourceThatSays(details).hashKv(1))?.hash, 7, details);
+    assert.equal((await sourceThatSays(details).unary(MaintenanceService.hashKV, {})).hash, 7, details);
 });
 
 test("a missing role or user is a refusal with advice, also in the words of etcd 3.5", async () => {
   for (const details of ["etcdserver: permission denied", "auth: permission denied", "auth: user not found"])
-    await assert.rejects(sourceThatSays(details).hashKv(1), { name: "SourceRefusal", message: /the root role/ });
+    await assert.rejects(sourceThatSays(details).unary(MaintenanceService.hashKV, {}), {
+      name: "SourceRefusal",
+      message: /the root role/,
+    });
 });

@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  afterTransfer,
+  catchingUp,
+  charged,
+  HASH,
+  repaid,
+  SNAPSHOT,
+  UNUSED_BUDGET,
+  waitMs,
+  withSnapshotClosed,
+} from "./source-budget.ts";
+
+const BYTES = 2e9;
+
+test("routine work waits before needed work does, and time repays both", () => {
+  const budget = { ...UNUSED_BUDGET, reads: 2.5 };
+  assert.deepEqual([waitMs(budget, HASH, BYTES, "needed"), waitMs(budget, HASH, BYTES, "routine")], [0, 500_000]);
+  assert.equal(waitMs(repaid(budget, { nowMs: 500_000, databaseBytes: BYTES }), HASH, BYTES, "routine"), 0);
+});
+
+test("a snapshot counts until its deadline unless it is known to have ended sooner, and holds up no hash", () => {
+  const open = charged(UNUSED_BUDGET, SNAPSHOT, BYTES);
+  const wait = (closedMs: number, work = SNAPSHOT): number =>
+    waitMs(withSnapshotClosed(open, closedMs), work, BYTES, "needed");
+  assert.deepEqual([wait(10_000), wait(105_000), wait(1e9), wait(1e9, HASH)], [0, 455_000, 455_000, 0]);
+});
+
+test("a slow link earns a longer deadline step by step, a stall earns none, and a fast snapshot takes it back", () => {
+  const slow = { totalBytes: BYTES, receivedBytes: 5e6, elapsedMs: 5000, pauseMsMax: 10 };
+  assert.equal(afterTransfer(UNUSED_BUDGET, slow, "late").slowness, 4);
+  assert.equal(afterTransfer(UNUSED_BUDGET, slow, "failed").slowness, 1);
+  assert.equal(afterTransfer(UNUSED_BUDGET, { ...slow, elapsedMs: 15_000, pauseMsMax: 10_000 }, "late").slowness, 1);
+  assert.equal(afterTransfer(UNUSED_BUDGET, { ...slow, pauseMsMax: 4900 }, "late").slowness, 1.5);
+  const fast = { ...slow, receivedBytes: BYTES, elapsedMs: 20_000 };
+  assert.equal(afterTransfer({ ...UNUSED_BUDGET, slowness: 30 }, fast, "complete").slowness, 1);
+});
+
+test("catchingUp() prefers a snapshot where bench/follow-costs.ts finds it cheaper, and later for a larger database", () => {
+  const prefers = (revisions: number, databaseBytes: number, isStockEtcd = true): boolean => {
+    const usedBytes = { source: databaseBytes, copy: databaseBytes };
+    return catchingUp({ revisions, revisionBytes: 1400, databaseBytes, usedBytes, isStockEtcd }).prefersSnapshot;
+  };
+  assert.deepEqual([prefers(10_000, 83e6), prefers(20_000, 83e6)], [false, true]);
+  assert.deepEqual([prefers(60_000, 2e9), prefers(100_000, 2e9)], [false, true]);
+  assert.deepEqual([prefers(10_000, 1e6), prefers(60_000, 83e6, false)], [false, false]);
+});

@@ -1,0 +1,49 @@
+/**
+ * Keeps the source's changes while a snapshot arrives and is installed. Otherwise a source that compacts sooner than
+ * that would always have compacted the snapshot's revision, and the standby would never get beyond snapshots.
+ */
+import type { Source } from "./source.ts";
+import type { EventGroup } from "./source-watch.ts";
+
+/** Beyond this it stops reading, and the watch is resumed later like that of any standby that has stalled. */
+const KEPT_BYTES_MAX = 64 << 20;
+const EVENT_OVERHEAD_BYTES = 300;
+
+export class EarlyEvents {
+  readonly startRevision: number;
+  readonly #closing = new AbortController();
+  readonly #events: AsyncGenerator<EventGroup>;
+  readonly #kept: EventGroup[] = [];
+  readonly #keeping: Promise<void>;
+  #isTaken = false;
+
+  constructor(source: Source, startRevision: number) {
+    this.startRevision = startRevision;
+    this.#events = source.events(startRevision, "copy", this.#closing.signal);
+    this.#keeping = this.#keep();
+    // Reported by `take`.
+    this.#keeping.catch(() => undefined);
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  /** All changes from the start revision on, as {@link Source.events}. */
+  async *take(): AsyncGenerator<EventGroup> {
+    this.#isTaken = true;
+    while (this.#kept.length > 0) yield this.#kept.splice(0, 100).flat();
+    await this.#keeping;
+    yield* this.#kept.splice(0);
+    yield* this.#events;
+  }
+
+  async #keep(): Promise<void> {
+    for (let bytes = 0; !this.#isTaken && bytes < KEPT_BYTES_MAX; ) {
+      const events: EventGroup = (await this.#events.next()).value;
+      this.#kept.push(events);
+      for (const event of events)
+        if (event?.kv !== undefined) bytes += event.kv.key.length + event.kv.value.length + EVENT_OVERHEAD_BYTES;
+    }
+  }
+}

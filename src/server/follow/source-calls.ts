@@ -1,0 +1,145 @@
+/** The transport under `Source`: the login, a deadline on every call, and the check that one cluster gives all responses. */
+
+import { idHex } from "../../base/bytes.ts";
+import { ETCD_ERRORS, type EtcdErrorName } from "../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import type { Clock } from "../../io/clock.ts";
+import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { AuthService, type ResponseHeader } from "../../proto/generated/rpc.ts";
+import type { Init, MethodInfo } from "../../proto/message-codec.ts";
+import { SourceChanged, SourceRefusal } from "./follow-errors.ts";
+import { type BodyRequest, responseBody, type SourceDialer, type SourceLink } from "./source-link.ts";
+
+export const READ_TIMEOUT_MS = 5000;
+
+const TOKEN_ERRORS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
+const CREDENTIAL_ERRORS: readonly EtcdErrorName[] = ["AuthFailed", "PermissionDenied", "UserEmpty", "UserNotFound"];
+/** The Maintenance service of etcd 3.5 responds with the errors of its auth package, untranslated. */
+const UNTRANSLATED: Partial<Record<EtcdErrorName, string>> = {
+  InvalidAuthToken: "auth: invalid auth token",
+  AuthOldRevision: "auth: revision in header is old",
+  UserEmpty: "auth: user name is empty",
+  UserNotFound: "auth: user not found",
+  PermissionDenied: "auth: permission denied",
+};
+
+export interface CallParts {
+  readonly clock: Clock;
+  readonly dialer: SourceDialer;
+  /** Empty if the certificate is the login, or none is needed. */
+  readonly user: string;
+}
+
+interface UnaryOptions {
+  readonly timeoutMs?: number;
+  /** By default, a member without a leader refuses: it would send no events and no error. */
+  readonly needsLeader?: boolean;
+}
+
+export class SourceCalls {
+  readonly endpoint: string;
+  /** The highest that any response has shown. */
+  revision = 0;
+  readonly #parts: CallParts;
+  readonly #link: SourceLink;
+  #login: Readonly<Record<string, string>> = {};
+  #clusterId = 0n;
+  #change: SourceChanged | undefined = undefined;
+
+  constructor(endpoint: string, link: SourceLink, parts: CallParts) {
+    this.endpoint = endpoint;
+    this.#link = link;
+    this.#parts = parts;
+  }
+
+  close(): void {
+    this.#link.close();
+  }
+
+  /** Ends all calls, present and future, with the error that it returns. */
+  changed(reason: string): SourceChanged {
+    this.#change ??= new SourceChanged(`the source has changed behind ${this.endpoint}: ${reason}`);
+    this.close();
+    return this.#change;
+  }
+
+  /** Throws SourceChanged. */
+  observe({ clusterId, revision }: ResponseHeader): void {
+    this.#clusterId ||= clusterId;
+    if (clusterId !== 0n && clusterId !== this.#clusterId) throw this.changed(`it is cluster ${idHex(clusterId)} now`);
+    this.revision = Math.max(this.revision, revision);
+  }
+
+  async logIn(): Promise<void> {
+    const { dialer, user } = this.#parts;
+    if (user === "") return;
+    try {
+      const request = { name: user, password: dialer.password() };
+      const { token } = await this.#send(AuthService.authenticate, request, { login: {} });
+      this.#login = { token };
+    } catch (error) {
+      if (!isError(error, ["AuthNotEnabled"])) throw this.#explained(error);
+      this.#login = {};
+    }
+  }
+
+  async unary<Q extends object, R extends object>(
+    method: MethodInfo<Q, R>,
+    request: Init<Q>,
+    options: UnaryOptions = {},
+  ): Promise<R> {
+    try {
+      return await this.#send(method, request, options).catch(async (error: unknown) => {
+        if (!isError(error, TOKEN_ERRORS)) throw error;
+        await this.logIn();
+        return await this.#send(method, request, options);
+      });
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  async *body(request: Omit<BodyRequest, "metadata">): AsyncGenerator<Uint8Array> {
+    const metadata = { hasleader: "true", ...this.#login };
+    try {
+      yield* responseBody(this.#link, this.#parts.clock, { ...request, metadata });
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  async #send<Q extends object, R extends object>(
+    method: MethodInfo<Q, R>,
+    request: Init<Q>,
+    options: UnaryOptions & { readonly login?: Readonly<Record<string, string>> },
+  ): Promise<R> {
+    const { timeoutMs = READ_TIMEOUT_MS, needsLeader = true, login = this.#login } = options;
+    const metadata = needsLeader ? { hasleader: "true", ...login } : login;
+    const bytes = await this.#link.unary(method.path, method.request.encode(request), { timeoutMs, metadata });
+    const response = method.response.decode(bytes);
+    const { header } = response as { readonly header?: ResponseHeader };
+    if (header !== undefined) this.observe(header);
+    return response;
+  }
+
+  #explained(error: unknown): unknown {
+    if (this.#change !== undefined) return this.#change;
+    if (!(error instanceof GrpcError)) return error;
+    const answer = `${this.endpoint} responds "${error.details}"`;
+    if (error.code === GrpcCode.Unimplemented)
+      return new SourceRefusal(`${answer}, so it is no client URL of etcd: check --follow`, { cause: error });
+    if (!isError(error, CREDENTIAL_ERRORS)) return error;
+    const advice = "give a user with the root role, by --join-user and --join-password-file or by --join-cert";
+    return new SourceRefusal(`${answer}: ${advice}`, { cause: error });
+  }
+}
+
+/** etcd's errors differ only by their messages. */
+function isError(error: unknown, names: readonly EtcdErrorName[]): boolean {
+  if (!(error instanceof GrpcError)) return false;
+  return names.some((name) => ETCD_ERRORS[name].message === error.details || UNTRANSLATED[name] === error.details);
+}
+
+export function unlessCompacted<T>(response: Promise<T>): Promise<T | undefined> {
+  return response.catch((error: unknown) => (isError(error, ["Compacted"]) ? undefined : Promise.reject(error)));
+}

@@ -1,0 +1,58 @@
+/** One snapshot of the source, for `Source`, which has charged it to the budget. */
+import { createHash } from "node:crypto";
+import { concatBytes, EMPTY_BYTES, equalBytes } from "../../base/bytes.ts";
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import { FieldStream } from "../../codec/grpc/field-stream.ts";
+import { isHopeless, STALL_MS, type Transfer } from "../../core/follow/source-budget.ts";
+import type { Clock } from "../../io/clock.ts";
+import { MaintenanceService } from "../../proto/generated/rpc.ts";
+import type { BudgetKeeper } from "./budget-keeper.ts";
+import { StreamEnded } from "./follow-errors.ts";
+import type { SourceCalls } from "./source-calls.ts";
+
+const SHA256_BYTES = 32;
+const SNAPSHOT_BLOB = 3;
+
+/** The database without its checksum. It ends without an error only if that is right. */
+export async function* snapshotChunks(
+  calls: SourceCalls,
+  { clock, budget }: { readonly clock: Clock; readonly budget: BudgetKeeper },
+  totalBytes: number,
+): AsyncGenerator<Uint8Array> {
+  const timeoutMs = budget.snapshotTimeoutMs(totalBytes);
+  const startMs = clock.now();
+  let [receivedBytes, movedMs, pauseMsMax] = [0, startMs, 0];
+  const transfer = (): Transfer => {
+    pauseMsMax = Math.max(pauseMsMax, clock.now() - movedMs);
+    return { totalBytes, receivedBytes, elapsedMs: clock.now() - startMs, pauseMsMax };
+  };
+  const reasonToEnd = (): string | undefined => {
+    if (clock.now() - movedMs >= STALL_MS) return `it has stood still for ${STALL_MS / 1000} s`;
+    return isHopeless(transfer(), timeoutMs) ? `it would take more than ${Math.round(timeoutMs / 1000)} s` : undefined;
+  };
+  const call = { path: MaintenanceService.snapshot.path, request: EMPTY_BYTES, isBidirectional: false };
+  const [hash, fields] = [createHash("sha256"), new FieldStream()];
+  let tail = EMPTY_BYTES;
+  let end: "complete" | "late" | "failed" = "failed";
+  try {
+    for await (const chunk of calls.body({ ...call, timeoutMs, reasonToEnd })) {
+      ({ pauseMsMax } = transfer());
+      [receivedBytes, movedMs] = [receivedBytes + chunk.length, clock.now()];
+      const blobs = [...fields.push(chunk)].flatMap(({ number, bytes }) => (number === SNAPSHOT_BLOB ? [bytes] : []));
+      const bytes = concatBytes([tail, ...blobs]);
+      const database = bytes.subarray(0, -SHA256_BYTES);
+      tail = bytes.slice(database.length);
+      hash.update(database);
+      if (database.length > 0) yield database;
+    }
+    if (!equalBytes(tail, hash.digest())) throw new Error(`the snapshot of ${calls.endpoint} has a wrong checksum`);
+    end = "complete";
+  } catch (error) {
+    if (!(error instanceof StreamEnded)) throw error;
+    end = "late";
+    const progress = `${humanBytes(receivedBytes)} of ${humanBytes(totalBytes)}`;
+    throw new StreamEnded(`gave up the snapshot of ${calls.endpoint} after ${progress}: ${error.message}`);
+  } finally {
+    await budget.endSnapshot(transfer(), end);
+  }
+}
