@@ -7,6 +7,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -198,4 +199,41 @@ test("handOver() leaves the targets of links alone", AS_ROOT, async () => {
   symlinkSync(targets[1], at("links/soft"));
   await handOver({ ...environment, logger: SILENT_LOGGER }, [at("links")], { uid: SERVICE, gid: SERVICE });
   for (const path of targets) assert.equal(statSync(path).uid, 0);
+});
+
+test("a restore one level off is refused, and a new folder inside or beside the data directory is not", async () => {
+  const [file, data] = [saved(snapshot), at("levels/lib/etcd")];
+  const oneStep = "--member=default";
+  assert.match(await restore(file, data), /^0 /);
+  symlinkSync(join(data, "member"), at("member-link"));
+  const names = (): string[] => readdirSync(at("levels"), { recursive: true, encoding: "utf8" }).sort();
+  const refused = async (directory: string, hint: RegExp): Promise<void> => {
+    const before = names();
+    for (const flags of [[], [oneStep]]) {
+      const output = await restore(file, directory, ...flags);
+      assert.match(output, /^1 Error: data-dir /);
+      assert.match(output.replace(/\s+/g, " "), hint);
+    }
+    assert.deepEqual(names(), before);
+  };
+  for (const part of ["member", "member/", "member/snap", "member/wal"])
+    await refused(join(data, part), /is a part of a data directory.*levels\/lib\/etcd"/);
+  await refused(at("member-link"), /is a part of a data directory/);
+  for (const above of ["levels/lib", "levels"])
+    await refused(at(above), /holds the data directory ".*levels\/lib\/etcd"/);
+
+  for (const folder of [join(data, "restore"), join(data, "member/new"), `${data}-restore`])
+    assert.match(await restore(file, folder), /^0 /);
+  assert.match(await restore(file, data, oneStep), /^0 /);
+
+  renameSync(join(data, "member"), join(data, "member.bak"));
+  await refused(join(data, "member"), /is a part of a data directory/);
+});
+
+test("a data directory that is named member is restored, with a warning while nothing shows that it is meant", async () => {
+  const [file, data] = [saved(snapshot), at("named/member")];
+  assert.match(await restore(file, data), /^0 .*A member with --data-dir ".*named" will not find it/s);
+  const again = await restore(file, data, "--member=default");
+  assert.match(again, /^0 /);
+  assert.doesNotMatch(again, /will not find it/);
 });

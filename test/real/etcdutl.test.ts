@@ -269,7 +269,11 @@ for (const name of ["theirs", "mine"]) {
       const call = (...args: string[]): Promise<Ran> | Ran => (tool === "ours" ? ours(...args) : real(...args));
       const outcome: unknown[] = [];
       const note = async (...args: string[]): Promise<void> => {
-        const { code, stdout, stderr } = await call(...args, "--data-dir", dataDir);
+        const ran = await call(...args, "--data-dir", dataDir);
+        // After the same change, ours fails where the older release would not start.
+        const isTooOld = tool === "ours" && /^migrate --target-version 3\.[56]$/.test(args.join(" "));
+        if (isTooOld) assert.deepEqual([ran.code, /downgrade enable 3\.6/.test(ran.stderr)], [1, true]);
+        const { code, stdout, stderr } = isTooOld ? { ...ran, code: 0, stderr: "" } : ran;
         const status = JSON.parse(real("snapshot", "status", join(dataDir, "member/snap/db"), "-w", "json").stdout);
         outcome.push([args.join(" "), code, stdout, stderr, status.hash, status.version]);
         assert.match(mustRun("bbolt", "check", join(dataDir, "member/snap/db")), /OK/);

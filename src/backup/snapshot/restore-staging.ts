@@ -17,6 +17,7 @@ import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { LOCK_FILE_PREFIX } from "../../io/node/file-lock.ts";
 import { makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { misplacement, requireRightPlace } from "./restore-place.ts";
 
 const DATABASE = "restore.db";
 
@@ -25,16 +26,20 @@ export async function listContents(fileSystem: FileSystem, directory: string): P
   return (await fileSystem.list(directory)).filter((name) => name !== "lost+found");
 }
 
-/** Throws ToolError unless the directory is absent, empty, or holds nothing but what an unfinished restore has staged. */
+/** Throws ToolError unless the directory is absent, empty, or holds nothing but what an unfinished restore has staged, and is in the right place. */
 export async function requireVacant(fileSystem: FileSystem, dataDir: string): Promise<void> {
   const found = await fileSystem.stat(dataDir);
-  if (found === undefined) return;
+  if (found === undefined) return await requireRightPlace(fileSystem, dataDir);
   const refusal = new ToolError(`data-dir ${goQuote(dataDir)} not empty or could not be read`);
   if (!found.isDirectory) throw refusal.withHint("it is a file. --data-dir names the directory to create.");
   const names = (await listContents(fileSystem, dataDir)).filter((name) => !name.startsWith(MARKERS.bootstrap.path));
   const isStaged = (name: string): boolean =>
     name === RESTORE_MARK || name === DATABASE || name.startsWith(LOCK_FILE_PREFIX);
-  if (names.length === 0 || (names.includes(RESTORE_MARK) && names.every(isStaged))) return;
+  if (names.length === 0 || (names.includes(RESTORE_MARK) && names.every(isStaged)))
+    return await requireRightPlace(fileSystem, dataDir);
+  // Emptying such a directory would be the wrong step.
+  const misplaced = await misplacement(fileSystem, dataDir);
+  if (misplaced !== undefined) throw refusal.withHint(`it ${misplaced.reason}; ${misplaced.hint}`);
   throw refusal.withHint(
     `it contains ${goQuote(names[0]!)}. Stop the member and move the contents elsewhere, or choose another --data-dir.`,
   );

@@ -32,7 +32,7 @@ const COMMANDS = [
   ["snapshot", "status", "snapshot.db"],
   ["hashkv", DATABASE],
   ["defrag", "--data-dir", "data"],
-  ["migrate", "--data-dir", "data", "--target-version", "3.6"],
+  ["migrate", "--data-dir", "data", "--target-version", "3.6", "--force"],
 ];
 /** As on NFS, whose files do not close either once it has failed. */
 const followedBy: DiskFault = { code: "ESTALE", operations: ["close"], times: Number.POSITIVE_INFINITY };

@@ -136,16 +136,21 @@ function migrateCommand({ environment }: CommandSurroundings): CommandSpec {
       },
     ],
     async run({ flags }) {
-      const { migrate, migrationTarget } = await import("./storage-migration.ts");
+      const { migrate, migrationTarget, startRefusal } = await import("./storage-migration.ts");
       const target = migrationTarget(flags.text("target-version"));
       const dataDir = flags.text("data-dir");
       const options = { dataDir, target, force: flags.bool("force") };
       await requireFile(environment.fileSystem, databasePath(dataDir));
       const { withDatabase } = await import("./member-database.ts");
+      let refusal: ToolError | undefined;
       await withDatabase(environment, dataDir, flags.durationMs("timeout"), async (backend) => {
         await migrate(environment, backend, options);
         backend.endBatch();
+        refusal = startRefusal(backend, target);
       });
+      if (refusal === undefined) return;
+      if (!options.force) throw refusal;
+      environment.logger.warn(refusal.message, { "next-step": refusal.hint });
     },
   };
 }

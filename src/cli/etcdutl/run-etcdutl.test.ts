@@ -156,7 +156,13 @@ test("an entry that the older release cannot read holds a migration back until a
   await cluster.startMember(0, { snapshotCount: 1 });
   await until(async () => (await readdir(join(member!.dataDir, "member/snap"))).some((name) => name.endsWith(".snap")));
   await cluster.stopMember(0);
-  assert.equal((await etcdutl(...migrate)).code, 0);
+  // The second time, the storage version is up to date.
+  for (let i = 0; i < 2; i++) {
+    const { code, stderr } = await etcdutl(...migrate);
+    assert.equal(code, 1);
+    assert.match(stderr, /^Error: the storage version is 3\.6, but etcd 3\.6 will not start.*downgrade enable 3\.6/s);
+  }
+  assert.equal((await etcdutl(...migrate, "--force")).code, 0);
 });
 
 test("a log is not restored into a folder that holds the database", async () => {

@@ -7,6 +7,7 @@ import type { ToolEnvironment } from "../../backup/tool-environment.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
+import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import {
   minorVersionText,
   parseVersion,
@@ -15,7 +16,9 @@ import {
   versionsEqual,
   versionText,
 } from "../../base/text/semver.ts";
+import { loadClusterVersion } from "../../core/membership/membership-store.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
+import { isServerTooOld } from "../../core/version/downgrade.ts";
 import { entriesMinimumVersion } from "../../core/version/entry-version.ts";
 import { V3_5, V3_6 } from "../../core/version/server-version.ts";
 import { detectStorageVersion, migrateStorage, saveStorageVersion } from "../../core/version/storage-version.ts";
@@ -89,6 +92,25 @@ export async function migrate(
       "storage-version": minorVersionText(target),
     });
   }
+}
+
+/**
+ * The error for a migration after which the target release still would not start, since the cluster's version is
+ * higher. DIVERGES: etcdutl reports success.
+ */
+export function startRefusal(backend: BoltBackend, target: Version): ToolError | undefined {
+  const cluster = loadClusterVersion(backend);
+  if (cluster === undefined || !isServerTooOld(target, cluster)) return undefined;
+  const [from, to] = [minorVersionText(cluster), minorVersionText(target)];
+  const previous = minorVersionText({ ...cluster, minor: cluster.minor - 1 });
+  const enable = inlineCommand(changing`etcdctl downgrade enable ${previous}`);
+  return new ToolError(
+    `the storage version is ${to}, but etcd ${to} will not start on this data: the cluster version is ${from}`,
+  ).withHint(
+    `start the members with ${from} again and run ${enable}. Replace them once ` +
+      `\`etcdctl endpoint status\` shows the storage version ${previous} for all.` +
+      (previous === to ? "" : " A cluster goes back one minor version at a time."),
+  );
 }
 
 /** The lowest version that can read what is in the log behind its newest snapshot. */

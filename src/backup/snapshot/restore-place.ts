@@ -1,0 +1,93 @@
+/**
+ * Catches a --data-dir that is one level off. The restore would succeed there, and the member would start on its old
+ * data, or on none. A new folder inside or beside a data directory is fine: several procedures restore there, and then
+ * move the result. DIVERGES: etcdutl restores into any empty directory.
+ */
+import { basename, dirname, resolve } from "node:path";
+import { ToolError } from "../../base/errors/tool-error.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
+import { FileError, type FileSystem } from "../../io/file-system.ts";
+import { joinPath } from "../../io/join-path.ts";
+import { databasePath, RESTORE_MARK } from "../../storage/data-dir.ts";
+
+/** As from /var/lib to /var/lib/etcd/default. */
+const DEPTH_MAX = 2;
+
+export interface Misplacement {
+  /** Continues a sentence whose subject is the given directory. */
+  readonly reason: string;
+  readonly hint: string;
+}
+
+/** Throws ToolError if {@link misplacement} finds one. */
+export async function requireRightPlace(fileSystem: FileSystem, dataDir: string): Promise<void> {
+  const found = await misplacement(fileSystem, dataDir);
+  if (found !== undefined) throw new ToolError(`data-dir ${goQuote(dataDir)} ${found.reason}`).withHint(found.hint);
+}
+
+/** Undefined unless the files show that another directory was meant. */
+export async function misplacement(fileSystem: FileSystem, dataDir: string): Promise<Misplacement | undefined> {
+  const outer = await enclosingDataDir(fileSystem, dataDir);
+  if (outer !== undefined)
+    return {
+      reason: "is a part of a data directory, where no member would find the restored data",
+      hint: `give the member's own --data-dir, which holds the folder "member"${outer === "" ? "" : `: ${goQuote(outer)}`}.`,
+    };
+  const names = await namesIn(fileSystem, dataDir);
+  if (names.some((name) => ["member", SET_ASIDE_FOLDER, RESTORE_MARK].includes(name))) return undefined;
+  const inner = await dataDirBelow(fileSystem, dataDir, DEPTH_MAX);
+  if (inner === undefined) return undefined;
+  return {
+    reason: `has no member of its own, but holds the data directory ${goQuote(inner)}`,
+    hint: `give the member's own --data-dir. If ${goQuote(inner)} is only a copy, move it out of ${goQuote(dataDir)}.`,
+  };
+}
+
+/** For a new directory named `member`, which may be meant: nothing else tells. */
+export function memberNameWarning(dataDir: string): string | undefined {
+  const path = resolve(dataDir);
+  if (basename(path) !== "member") return undefined;
+  return (
+    `the data is in ${goQuote(joinPath(path, "member"))}. A member with --data-dir ${goQuote(dirname(path))} will not ` +
+    `find it: for that one, move ${goQuote(path)} away, and restore into its --data-dir`
+  );
+}
+
+/** The data directory whose `member`, `member/snap` or `member/wal` this is. Empty if the path does not tell which. */
+async function enclosingDataDir(fileSystem: FileSystem, dataDir: string): Promise<string | undefined> {
+  const path = resolve(dataDir);
+  const [name, parent] = [basename(path), dirname(path)];
+  if (["snap", "wal"].includes(name) && basename(parent) === "member") return dirname(parent);
+  const isMemberFolder = (folder: string): Promise<boolean> => exists(fileSystem, joinPath(folder, "snap", "db"));
+  if (await isMemberFolder(dataDir)) return name === "member" ? parent : "";
+  if (name !== "member" || (await exists(fileSystem, databasePath(dataDir)))) return undefined;
+  // The old one has been renamed, as to member.bak.
+  const renamed = (await namesIn(fileSystem, parent)).filter((each) => each.includes("member"));
+  for (const each of renamed) if (await isMemberFolder(joinPath(parent, each))) return parent;
+  return undefined;
+}
+
+async function dataDirBelow(fileSystem: FileSystem, directory: string, depth: number): Promise<string | undefined> {
+  for (const name of await namesIn(fileSystem, directory)) {
+    const path = joinPath(directory, name);
+    if (await exists(fileSystem, databasePath(path))) return path;
+    const found = depth > 1 ? await dataDirBelow(fileSystem, path, depth - 1) : undefined;
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {
+  return (await fileSystem.stat(path).catch(unreadable)) !== undefined;
+}
+
+async function namesIn(fileSystem: FileSystem, path: string): Promise<string[]> {
+  return (await fileSystem.list(path).catch(unreadable)) ?? [];
+}
+
+/** What cannot be read is no evidence. */
+function unreadable(error: unknown): undefined {
+  if (error instanceof FileError) return undefined;
+  throw error;
+}
