@@ -2,6 +2,8 @@
  * Everything that a server answers to plain HTTP: on client addresses the gateway, health, version, metrics, variables and profiles behind
  * the access rules; on metrics addresses metrics and health alone (etcd server/embed/etcd.go, serveClients and serveMetrics).
  */
+
+import { refuseGateway, refuseV2Api, refuseV3Alpha } from "../api/http/absent-apis.ts";
 import { AccessControl } from "../api/http/access-control.ts";
 import { installDebugVars } from "../api/http/debug-vars.ts";
 import { gatewayHandler } from "../api/http/gateway.ts";
@@ -9,7 +11,6 @@ import { HealthPages } from "../api/http/health.ts";
 import { metricsHandler, newScrapeCounters } from "../api/http/metrics.ts";
 import { installProfiles } from "../api/http/profiles.ts";
 import { HttpRouter } from "../api/http/router.ts";
-import { refuseV2Api } from "../api/http/v2-api.ts";
 import { webSocketGateway } from "../api/http/websocket.ts";
 import { parseBigJson } from "../base/text/big-json.ts";
 import { statusText } from "../core/raft/status.ts";
@@ -69,6 +70,7 @@ export function httpSurface(
   }
   client.on("/version", (exchange) => answerVersion(exchange, member.state.versions()));
   refuseV2Api(client, logger);
+  refuseV3Alpha(client, logger);
   const commandLine = redactArguments(process.argv);
   installDebugVars(client, {
     client_memory: () => {
@@ -98,6 +100,6 @@ export function httpSurface(
     });
     client.on("/v3/", gateway);
     upgrade = webSocketGateway({ access, gateway, clock, logger, messageBytesMax: outside.messageBytesMax * 2 });
-  }
+  } else refuseGateway(client, logger);
   return { client: access.guard(client.handle), originHeaders: access.originHeaders, upgrade, metrics: metrics.handle };
 }

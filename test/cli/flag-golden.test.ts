@@ -47,7 +47,7 @@ const ACCEPTED_HERE: readonly string[] = [
   "client-transport-security: {allowed-cn: x}\n",
 ];
 /** Errors of etcd that name its own code or the wrong key. Ours keep only the exit status. */
-const REWORDED = /panic|cannot unmarshal|UniqueURLs|setting up advertise-peer-urls/;
+const REWORDED = /panic|cannot unmarshal|UniqueURLs|setting up advertise-peer-urls|--log-rotate-config-json/;
 
 for (const { case: flagCase, status, text, lines } of golden.refused) {
   const shown = [
@@ -69,13 +69,35 @@ for (const { case: flagCase, status, text, lines } of golden.refused) {
       return;
     }
     // Hints and warnings about settings are our additions.
-    assert.equal(ours.stderr.replace(/^Did you mean.*\n/, "").split("\n", 1)[0], text);
+    const [first] = ours.stderr.replace(/^Did you mean.*\n/, "").split("\n", 1);
+    assert.equal(first!.replace(/ \([^()]*brackets[^()]*\)$/, ""), text);
     assert.deepEqual(
       ours.lines.filter((line) => !("setting" in line)),
       lines,
     );
   });
 }
+
+test("settings for log rotation in a wrong form get the right one", () => {
+  const said = (flagCase: FlagCase): string =>
+    run(flagCase)
+      .lines.flatMap(({ msg, error }) => [msg, error])
+      .join("\n");
+  const flags = (json: string): FlagCase => ({
+    args: ["--enable-log-rotation", "--log-outputs=a.log", `--log-rotation-config-json=${json}`],
+  });
+  assert.match(said(flags("/etc/rotation.json")), /not the path of a file: '\{"maxsize"/);
+  assert.match(said(flags("{maxsize: 1}")), /keys in double quotes/);
+  assert.match(said(flags('{"max_size": 1}')), /"max_size" has no effect. Did you mean maxsize\?/);
+  assert.doesNotMatch(said(flags('{"MaxSize": 1}')), /no effect/);
+  const file = (line: string): FlagCase => ({
+    args: ["--config-file=FILE"],
+    file: `enable-log-rotation: true\nlog-outputs: [a.log]\n${line}\n`,
+  });
+  const [, corrected] = /Write (.*)/.exec(said(file("log-rotation-config-json:\n  maxsize: 7")))!;
+  const { command } = run(file(corrected!));
+  assert.equal(command.kind === "start" && command.config.logging.rotation?.maxSizeMegabytes, 7);
+});
 
 for (const { case: flagCase, starting } of golden.accepted) {
   test(`taken as by etcd: ${flagCase.args.join(" ")} ${flagCase.file ?? ""}`, () => {

@@ -57,6 +57,8 @@ test("refusals have etcd's codes and words; what is no JSON says where it stops 
     ],
     ["/v3/lease/revoke", '{"ID":1}', 404, 5, "etcdserver: requested lease not found"],
     ["/v3/nothing", "{}", 404, 5, "Not Found"],
+    ["/v3/kv/get", "{}", 404, 5, "Not Found"],
+    ["/v3/kv/delete_range", "{}", 404, 5, "Not Found. Did you mean /v3/kv/deleterange?"],
     ["/v3/kv/range", '{"key":', 400, 3, "unexpected EOF"],
     ["/v3/kv/range", "abc", 400, 3, "invalid character 'a' looking for beginning of value"],
     ["/v3/kv/range", '{"key":"!!"}', 400, 3, 'proto: (line 1:8): invalid value for bytes field key: "!!"'],
@@ -159,7 +161,7 @@ test("hosts, origins and OPTIONS; without a gateway its paths are not there", as
   assert.deepEqual(statusAndBody(await http1(version, { method: "OPTIONS" })), [200, ""]);
   assert.deepEqual(statusAndBody(await http1(`${etcd.clientUrl}/v3/kv/range`, { body: "{}" })), [
     404,
-    "404 page not found\n",
+    "404 page not found: the JSON gateway is off; set enable-grpc-gateway to true, or use gRPC\n",
   ]);
   assert.deepEqual(statusAndBody(await http1(version, { method: "HEAD" })), [405, ""]);
   const redirect = await http1(`${etcd.clientUrl}//version/../health?a=b`);

@@ -8,6 +8,7 @@
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
+import { editDistance } from "../../base/text/closest-names.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { LongJobs } from "../../io/long-jobs.ts";
@@ -40,6 +41,16 @@ const BODY_TIMEOUT_MS = 300_000;
 const JSON_FACTOR = 4;
 /** Of large requests, at a time. */
 const CONVERSIONS_MAX = 2;
+/** Longer paths are compared with no route. */
+const PATH_LENGTH_MAX = 64;
+
+/** DIVERGES: etcd says only "Not Found". */
+function notFoundText(path: string): string {
+  // One edit at most: two lead from /v3/kv/get to /v3/kv/put.
+  const isClose = (route: string): boolean => route !== path && editDistance(path.toLowerCase(), route) <= 1;
+  const closest = path.length > PATH_LENGTH_MAX ? undefined : [...GATEWAY_ROUTES.keys()].find(isClose);
+  return closest === undefined ? "Not Found" : `Not Found. Did you mean ${closest}?`;
+}
 
 /** The handler of everything below /v3/. */
 export function gatewayHandler(options: GatewayOptions): HttpHandler {
@@ -54,7 +65,7 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
     const route = GATEWAY_ROUTES.get(exchange.path);
     const method = route === undefined ? undefined : options.methods.get(route.path);
     if (route === undefined || method === undefined) {
-      refuse(exchange, { code: GrpcCode.NotFound, message: "Not Found" });
+      refuse(exchange, { code: GrpcCode.NotFound, message: notFoundText(exchange.path) });
       return;
     }
     if (methodOf(exchange) !== "POST") {

@@ -5,6 +5,7 @@
 import { utf8, utf8Text } from "../bytes.ts";
 import { ipRefusal, isIpv4, splitHostPort } from "./go-address.ts";
 import { goQuote } from "./go-quote.ts";
+import { withBracketHint } from "./url-brackets.ts";
 
 /** A URL as Go reads it, in its parts and as it was written. */
 export interface GoUrl {
@@ -43,7 +44,8 @@ export function parseGoUrl(text: string): UrlResult {
       url: { scheme, host, hostname, port, path, text: print(parts, fragment, text.slice(hash + 1)) },
     };
   } catch (error) {
-    if (error instanceof Refusal) return { ok: false, reason: `parse ${goQuote(bare)}: ${error.message}` };
+    if (error instanceof Refusal)
+      return { ok: false, reason: withBracketHint(`parse ${goQuote(bare)}: ${error.message}`, { text }) };
     throw error;
   }
 }
@@ -59,7 +61,10 @@ export function parseUrlList(texts: readonly string[]): UrlListResult {
     const { url } = parsed;
     if (url.scheme === "http" || url.scheme === "https") {
       if (!splitHostPort(url.host).ok)
-        return { ok: false, reason: `URL address does not have the form "host:port": ${text}` };
+        return {
+          ok: false,
+          reason: withBracketHint(`URL address does not have the form "host:port": ${text}`, { text }),
+        };
       if (url.path !== "") return { ok: false, reason: `URL must not contain a path: ${text}` };
     } else if (url.scheme !== "unix" && url.scheme !== "unixs") {
       return { ok: false, reason: `URL scheme must be http, https, unix, or unixs: ${text}` };

@@ -44,6 +44,14 @@ export class DocumentDecoder {
   #assign(option: TableOption, path: string, given: { value: unknown; written: unknown }): void {
     const { written } = given;
     const value = Array.isArray(written) ? listValue(option, written) : scalarValue(option, given);
+    if (value === undefined && option.name === "log-rotation-config-json" && isMap(given.value)) {
+      const json = JSON.stringify(given.value, (_key, each: unknown) =>
+        typeof each === "bigint" ? Number(each) : each,
+      );
+      const quoted = `'${json.replaceAll("'", "''")}'`;
+      this.errors.push(`${path}: expected JSON in quotes, not a section. Write ${path}: ${quoted}`);
+      return;
+    }
     if (value === undefined) {
       this.errors.push(`${path}: expected ${expectedValue(option)}, not ${described(option, written)}`);
       return;

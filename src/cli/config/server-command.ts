@@ -30,7 +30,7 @@ import type { DefaultHost } from "./default-host.ts";
 import { setFromEnvironment } from "./environment.ts";
 import { flagWarnings, type SettingWarning, valueWarnings, variableWarnings } from "./setting-warnings.ts";
 import { validateDraft } from "./validate.ts";
-import { validateLogging } from "./validate-logging.ts";
+import { rotationWarnings, validateLogging } from "./validate-logging.ts";
 import { typingHint, yamlText } from "./yaml-document.ts";
 
 export interface Outside {
@@ -216,6 +216,9 @@ function fromFile(outside: Context, path: string): ServerCommand {
 function finish(outside: Context, draft: ConfigDraft, path: string | undefined): ServerCommand {
   const spelled = (option: TableOption): string => (path === undefined ? `--${option.name}` : keyOf(option));
   outside.warnings.push(...valueWarnings(draft, spelled));
+  outside.warnings.push(
+    ...rotationWarnings(draft.program.log, `${path === undefined ? "--" : ""}log-rotation-config-json`),
+  );
   const logging = validateLogging(draft.program.log);
   if (logging.kind === "panic") {
     outside.stderr(logging.text);

@@ -3,6 +3,8 @@ import { goQuote, goQuoteRune } from "../../base/go/go-quote.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
 import type { LoggingConfig, LogLevel, LogRotationConfig } from "../../server/config.ts";
 import type { LogDraft } from "./config-draft.ts";
+import { isMap } from "./document-decoder.ts";
+import type { SettingWarning } from "./setting-warnings.ts";
 
 export type LoggingResult =
   | { readonly kind: "ok"; readonly logging: LoggingConfig }
@@ -35,7 +37,9 @@ export function validateLogging(log: LogDraft): LoggingResult {
   if (log.rotates) {
     const files = outputs.filter((output) => ![DEFAULT_OUTPUT, "stderr", "stdout"].includes(output));
     if (files.length > 1 || (files.length === 0 && outputs.length === 1))
-      return refuse("--log-outputs requires a single file path when --log-rotate-config-json is defined");
+      return refuse(
+        "with --enable-log-rotation, there must be exactly one file in --log-outputs, as in --log-outputs=stderr,etcd.log",
+      );
     const parsed = parseRotation(log.rotationJson);
     if (!parsed.ok) return refuse(parsed.reason);
     rotation = parsed.rotation;
@@ -59,6 +63,29 @@ function levelRefusal(typed: string): string {
   return `invalid log-level: unrecognized level: ${goQuote(typed)}, expected one such as debug, info, warn or error.${hint}\n`;
 }
 
+/** Settings for rotation in a form that is refused, or with keys that etcd ignores. `name`: as the user spells it. */
+export function rotationWarnings({ rotates, rotationJson }: LogDraft, name: string): SettingWarning[] {
+  if (!rotates) return [];
+  let json: unknown;
+  try {
+    json = JSON.parse(rotationJson);
+  } catch {
+    const fault = /^\s*(\{|'|$)/.test(rotationJson) ? "with its keys in double quotes" : "not the path of a file";
+    return [{ setting: name, message: `${name} takes the JSON itself, ${fault}: ${ROTATION_EXAMPLE}` }];
+  }
+  const known = Object.keys(ROTATION_KINDS);
+  const unknown = Object.keys(isMap(json) ? json : {}).filter((key) => !known.includes(key.toLowerCase()));
+  return unknown.map((key) => {
+    const [closest] = closestNames(key.toLowerCase().replace(/[-_]/g, ""), known);
+    const hint =
+      closest === undefined
+        ? "The keys are maxsize, maxage, maxbackups, localtime and compress"
+        : `Did you mean ${closest}?`;
+    return { setting: name, message: `${name}: the key ${goQuote(key)} has no effect. ${hint}` };
+  });
+}
+
+const ROTATION_EXAMPLE = `'{"maxsize": 100, "maxbackups": 5}'`;
 const ROTATION_KINDS: Readonly<Record<string, "int" | "bool" | "string">> = {
   filename: "string",
   maxsize: "int",

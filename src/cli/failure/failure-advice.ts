@@ -17,6 +17,7 @@ import { RecordedRemovalError } from "../../server/start/refusal.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import { TlsFileError } from "../../tls/followed-files.ts";
 import { TlsSettingsError } from "../../tls/tls-settings.ts";
+import { limitAdvice } from "./file-system-limits.ts";
 import { type Advice, diskAdvice, listenAdvice } from "./system-advice.ts";
 
 const JOIN = "--join=CLIENT_URL_OF_ANOTHER_MEMBER";
@@ -33,10 +34,8 @@ export function failureAdvice(error: unknown, config: ServerConfig): Advice | un
   for (let cause = error; cause instanceof Error; cause = cause.cause)
     if (cause instanceof FileError) {
       const isWal = config.walDir !== "" && !`${cause.path}/`.startsWith(config.dataDir.replace(/\/*$/, "/"));
-      return diskAdvice(
-        cause.code,
-        isWal ? { flag: "--wal-dir", path: config.walDir } : { flag: "--data-dir", path: config.dataDir },
-      );
+      const place = isWal ? { flag: "--wal-dir", path: config.walDir } : { flag: "--data-dir", path: config.dataDir };
+      return limitAdvice(cause, place) ?? diskAdvice(cause.code, place);
     }
   return undefined;
 }

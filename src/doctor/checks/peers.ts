@@ -1,4 +1,5 @@
 /** Peer URLs that no longer lead to their member, and members that cannot reach each other. */
+import { parseGoUrl } from "../../base/go/go-url.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import {
   isConnected,
@@ -19,6 +20,7 @@ const LOOPBACK = /^https?:\/\/(localhost|127\.[\d.]+|\[::1\]):/;
 export function* checkPeers(survey: Survey, etcdctl: Etcdctl): Results {
   if (!survey.hasMemberList) return;
   const members = responding(survey);
+  yield* checkPacketSizes(survey);
   for (const [at, member] of members.entries()) {
     yield* checkPeerUrls(survey, member, etcdctl);
     for (const peer of members.slice(at + 1))
@@ -35,6 +37,31 @@ export function* checkPeers(survey: Survey, etcdctl: Etcdctl): Results {
             },
           ],
         };
+  }
+}
+
+function* checkPacketSizes(survey: Survey): Results {
+  for (const member of survey.members) {
+    const witnesses = responding(survey).filter((other) =>
+      activeLabels(metricsOf(other) ?? new Map(), "etcd_ts_network_peer_large_packets_lost").some(
+        ({ To }) => To === member.id,
+      ),
+    );
+    if (witnesses.length === 0) continue;
+    const url = parseGoUrl(member.peerUrls[0] ?? "");
+    yield {
+      code: "large-packets-lost",
+      severity: "warning",
+      memberId: member.id,
+      summary: `small packets reach member ${nameOf(member)}, but large ones do not: the MTU is probably wrong`,
+      evidence: [`it responds to small probes from ${namesOf(witnesses)}, and not to those of 10 kB`],
+      remedy: [
+        {
+          text: `Lower the MTU of the members' interfaces to that of the path, or let ICMP's "fragmentation needed" and "packet too big" through the firewalls. To find the path's MTU, run this on ${nameOf(witnesses[0]!)} with smaller sizes until it passes, and add 28 (48 for IPv6):`,
+          command: reading`ping -c 3 -M do -s 1472 ${url.ok ? url.url.hostname : "PEER_HOST"}`,
+        },
+      ],
+    };
   }
 }
 

@@ -1,7 +1,10 @@
 /** Errors of node:fs by their errno names, in Go's words, and as the FileError that users of a file system expect. */
+import { statfsSync } from "node:fs";
 import { constants } from "node:os";
+import { dirname } from "node:path";
 import { ERRNO_TEXTS } from "../../base/errors/errno-text.ts";
 import { FileError } from "../file-system.ts";
+import { systemPath } from "./system-path.ts";
 
 /** libuv has no name for some numbers, and says so in the place of the code. One of them is EDQUOT: a full disk to a user with a quota, and on ZFS. */
 const UNNAMED = /^Unknown system error -(\d+)$/;
@@ -23,7 +26,27 @@ export function fileErrorText(error: unknown): string {
 }
 
 export function fileError(operation: string, path: string, cause: NodeJS.ErrnoException): FileError {
-  return new FileError(operation, path, codeOf(cause) || "UNKNOWN", cause);
+  const code = codeOf(cause) || "UNKNOWN";
+  const lacksInodes =
+    code === "ENOSPC" && ["open", "mkdir"].includes(cause.syscall ?? "") && hasNoInodes(dirname(path));
+  return lacksInodes ? new NoInodesError(operation, path, cause) : new FileError(operation, path, code, cause);
+}
+
+/** The system reports this as a full disk, although `df` shows free space. */
+export class NoInodesError extends FileError {
+  constructor(operation: string, path: string, cause: unknown) {
+    super(operation, path, "ENOSPC", cause);
+    this.message += " (no free inodes)";
+  }
+}
+
+function hasNoInodes(directory: string): boolean {
+  try {
+    const { files, ffree } = statfsSync(systemPath(directory));
+    return files > 0 && ffree === 0;
+  } catch {
+    return false;
+  }
 }
 
 /** A path names nothing. */

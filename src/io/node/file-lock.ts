@@ -47,6 +47,8 @@ export const LOCK_FILE_PREFIX = ".lock-";
 
 /** A shell's status when there is no such program. */
 const NOT_FOUND = 127;
+/** What flock(1) exits with if flock(2) fails: 71 for ENOLCK, 65 for errors such as ENOSYS and EOPNOTSUPP. */
+const FLOCK_FAILED = [65, 71];
 /** Longer paths of sockets are cut off or refused. */
 const SOCKET_PATH_BYTES_MAX = 103;
 /** In the place of a start time that the system does not tell. */
@@ -64,7 +66,10 @@ export async function takeLock(target: LockTarget, program: string | null, log: 
     ]);
     if (end.kind === "exit") {
       if (end.status === 1) return undefined;
-      if (end.status !== 0) throw new FileError("lock", target.path, `flock ended with status ${end.status}`);
+      if (end.status !== 0) {
+        const cause = FLOCK_FAILED.includes(end.status) ? "; the file system may not support locks" : "";
+        throw new FileError("lock", target.path, `flock ended with status ${end.status}${cause}`);
+      }
       return isLockedByOthers ? undefined : "descriptor";
     }
     if (end.kind === "failed") {

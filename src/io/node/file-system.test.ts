@@ -251,7 +251,7 @@ describe("NodeFileSystem", () => {
   it("says why the program for a lock did not run, or how it ended", async () => {
     writeFileSync(path("failing"), "#!/bin/sh\nexit 65\n", { mode: 0o755 });
     for (const [flockProgram, reason] of [
-      [path("failing"), /^lock .*unlocked: flock ended with status 65$/],
+      [path("failing"), /^lock .*unlocked: flock ended with status 65; the file system may not support locks$/],
       [path("x".repeat(300)), /^start flock for .*unlocked: file name too long$/],
     ] as const) {
       const file = await new NodeFileSystem({ flockProgram }).open(path("unlocked"), "write");

@@ -16,6 +16,8 @@ export class PeerCounters {
   receivedFailures = 0;
   /** active_peers{Local,Remote}: 1 or 0; undefined before the peer was active for the first time. */
   active: number | undefined = undefined;
+  /** etcd_ts_network_peer_large_packets_lost{To} */
+  losesLargePackets = false;
   /** disconnected_peers_total{Local,Remote} */
   disconnected = 0;
   /** snapshot_send_success{To}, snapshot_send_failures{To}, snapshot_send_inflights_total{To} */

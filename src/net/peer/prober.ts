@@ -8,6 +8,7 @@ import type { Clock, Timer } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { dialStep, PEER_HOP } from "../transport/client/connection-advice.ts";
 import { type Dialed, IDLE_CONNECTION_MS, type PeerDialer } from "./dialer.ts";
+import { LargeProbe } from "./large-probe.ts";
 import type { PeerCounters } from "./peer-metrics.ts";
 import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
 
@@ -32,6 +33,7 @@ export interface ProberParts {
 export class Prober {
   readonly #parts: ProberParts;
   readonly #probing: Timer;
+  readonly #large: LargeProbe;
   #looking: Timer;
   #pinned: number;
   #dialed: Dialed | undefined;
@@ -44,6 +46,7 @@ export class Prober {
 
   constructor(parts: ProberParts) {
     this.#parts = parts;
+    this.#large = new LargeProbe(parts);
     this.#pinned = 0;
     this.#dialed = undefined;
     this.#healthy = false;
@@ -68,6 +71,7 @@ export class Prober {
     this.#probing.cancel();
     this.#looking.cancel();
     this.#dialed?.abort("stopped");
+    this.#large.reset();
   }
 
   /** Never rejects. */
@@ -89,7 +93,10 @@ export class Prober {
       const body = await response.body(ANSWER_BYTES_MAX);
       const theirMs = response.status === 200 ? probedTimeMs(utf8Text(body)) : undefined;
       if (theirMs === undefined) this.#failed(`unexpected answer to a probe (HTTP status ${response.status})`);
-      else this.#succeeded(clock.now() - startMs, theirMs);
+      else {
+        this.#succeeded(clock.now() - startMs, theirMs);
+        if (!this.#stopped) this.#large.onSmallPassed(urls[this.#pinned]!, startMs);
+      }
     } catch (error) {
       this.#failed(reasonOf(error));
     } finally {
@@ -109,6 +116,7 @@ export class Prober {
   #failed(reason: string): void {
     this.#healthy = false;
     this.#error = reason;
+    this.#large.reset();
     const endpoint = this.#parts.urls[this.#pinned] ?? "";
     this.#step = dialStep({ endpoint, reason, usesTls: /^(https|unixs):/.test(endpoint) }, PEER_HOP);
     this.#pinned = (this.#pinned + 1) % this.#parts.urls.length;

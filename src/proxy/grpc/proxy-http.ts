@@ -5,12 +5,12 @@
 
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
+import { refuseV2Api } from "../../api/http/absent-apis.ts";
 import { HealthPages } from "../../api/http/health.ts";
 import { MetricFamilies } from "../../api/http/metric-families.ts";
 import { metricsHandler, newScrapeCounters } from "../../api/http/metrics.ts";
 import { installProfiles } from "../../api/http/profiles.ts";
 import { HttpRouter } from "../../api/http/router.ts";
-import { refuseV2Api } from "../../api/http/v2-api.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { tlsServerName } from "../../base/go/go-address.ts";

@@ -171,6 +171,11 @@ export function peerFamilies(f: MetricFamilies, member: Member, metrics: PeerMet
     ...seen("From", (c) => c.receivedFailures)(),
     ...[...metrics.receivedFailuresByAddress].map(([From, value]) => ({ labels: { From }, value })),
   ]);
+  f.gauge(
+    "etcd_ts_network_peer_large_packets_lost",
+    "1 while small probes reach the peer and large ones do not, as with a wrong MTU.",
+    seen("To", (c) => Number(c.losesLargePackets)),
+  );
   snapshotFamilies(f, { metrics, peers, seen });
 }
 

@@ -63,7 +63,9 @@ export function comparableGrpc(method: MethodInfo, answer: GrpcAnswer): unknown 
 const IGNORED_HEADERS = ["date", "connection", "keep-alive", "content-length", "transfer-encoding"];
 
 export function comparableHttp(method: MethodInfo | undefined, { status, headers, body }: Answer): unknown {
-  const lines = body.split("\n").map((line) => {
+  // Our 404 adds its cause, or the closest path.
+  const bare = body.replace(/^(404 page not found): .*/, "$1").replace(/(Not Found)\. Did you mean \S+\?/, "$1");
+  const lines = bare.split("\n").map((line) => {
     try {
       const json = JSON.parse(plain(line).replace(/"etcdserver":"3\.7\.\d+"/, '"etcdserver":"3.7"')) as JsonObject;
       dropListedLeases(json);

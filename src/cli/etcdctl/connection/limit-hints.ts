@@ -8,6 +8,7 @@ export interface ClientLimits {
 
 const RAISE_ON_MEMBERS = "or restart every member with a higher --max-request-bytes (default 1.5 MiB).";
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
+const MEMBER_OVERHEAD_BYTES = 512 << 10;
 
 export function limitHint(reason: string, { sendBytesMax, receiveBytesMax }: ClientLimits): string | undefined {
   if (reason.includes("etcdserver: request is too large"))
@@ -21,16 +22,22 @@ export function limitHint(reason: string, { sendBytesMax, receiveBytesMax }: Cli
     /(grpc: )?(trying to send|received) message .*larger than max (?:\(\d+ vs\. )?(\d+)/.exec(reason) ?? [];
   if (verb === undefined) return undefined;
   const limit = Number(number);
+  const size = Number(/\((\d+) vs\./.exec(reason)?.[1] ?? 0);
+  // No member has so low a limit.
+  if (verb === "received" && limit !== receiveBytesMax && limit < MEMBER_OVERHEAD_BYTES)
+    return "a grpc-proxy refused the member's response, which exceeds its --max-recv-bytes. Raise that flag, or ask for fewer keys. If the request was a write, it has been applied.";
   if (verb === "received")
     return limit === receiveBytesMax
       ? "etcdctl refused the response, which exceeds its --max-recv-bytes. Raise that flag, or ask for fewer keys. If the request was a write, it has been applied."
-      : `the server refused a message above ${limit} bytes. A member allows its --max-request-bytes plus 512 KiB: make the request smaller, ${RAISE_ON_MEMBERS} ` +
-          "A grpc-proxy in between limits responses with its --max-recv-bytes.";
+      : `the server refused a message above ${limit} bytes. A member allows its --max-request-bytes plus 512 KiB: make the request smaller, ${RAISE_ON_MEMBERS}` +
+          // No request of this run is so large.
+          (size > sendBytesMax ? " A grpc-proxy in between limits responses with its --max-recv-bytes." : "");
   if (reason.includes("nothing was written"))
     return "the member refused the write, since its response exceeds the free memory. Delete a smaller range, write without --prev-kv, or read the keys in a request of their own.";
   if (reason.includes("the list does not fit"))
     return "the member refused the read, since it exceeds the free memory. Read a smaller range, unsorted, or one range at a time; ask for a lease without --keys. Or raise the members' memory limit.";
-  if (prefix !== undefined)
+  // On a stream, etcd leaves out the prefix.
+  if (prefix !== undefined || (limit === MESSAGE_BYTES_MAX && limit !== sendBytesMax))
     return (
       `the member did not send the response, which exceeds ${limit === MESSAGE_BYTES_MAX ? "gRPC's 2 GiB" : "what its memory limit allows"}. ` +
       "If the request was a write, it has been applied. Read fewer keys at a time with --limit, or write without --prev-kv."

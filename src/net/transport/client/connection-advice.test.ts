@@ -102,7 +102,9 @@ test("a member that dials a peer is told of the peer flags", () => {
     ["tls: failed to verify certificate: x509: certificate signed by unknown authority", /--peer-trusted-ca-file/],
     ["client certificate authentication failed", /--peer-cert-allowed-cn/],
     ["unexpected answer to a probe (HTTP status 404)", /not as etcd's peer port/],
-    ["unexpected answer to a probe (HTTP status 503)", /proxy's HTTP error/],
+    ["unexpected answer to a probe (HTTP status 404)", /^(?!.*proxy).*client and metrics ports/],
+    ["unexpected answer to a probe (HTTP status 503)", /^(?!.*proxy).*waits to join/],
+    ["unexpected answer to a probe (HTTP status 502)", /proxy's HTTP error/],
   ];
   for (const [reason, expected] of cases) {
     const advice = connectionAdvice({ endpoint: "https://10.0.0.2:2380", reason, usesTls: true }, PEER_HOP);

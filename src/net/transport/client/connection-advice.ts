@@ -3,6 +3,7 @@
  * that dials its peers. Each text starts with what was observed, and marks a guess with "may" or "probably". Advice
  * only adds words, so it can go by the messages of the system and of TLS.
  */
+import { bracketHint } from "../../../base/go/url-brackets.ts";
 import type { PortBehaviour } from "./port-behaviour.ts";
 
 /** The flags at the two ends of a connection. */
@@ -184,9 +185,21 @@ const TLS_RULES: readonly Rule[] = [
 
 const PROTOCOL_RULES: readonly Rule[] = [
   [
-    /HTTP status( code received from server:)? 50[234]|unhandled http status 50[234]/,
+    /HTTP status( code received from server:)? 503|unhandled http status 503/,
+    () =>
+      "responded that it is unavailable, as a member does while it stops, or waits to join or start a cluster: read " +
+      "its log. If the address is a load balancer's, check its backends.",
+  ],
+  [
+    /HTTP status( code received from server:)? 50[24]|unhandled http status 50[24]/,
     () =>
       "responded with a proxy's HTTP error. That proxy probably reaches no member: check its backends and their TLS.",
+  ],
+  [
+    /HTTP status( code received from server:)? 404/,
+    (hop) =>
+      `responded to HTTP, but not as etcd's ${hop.port} port. A member's ${otherPorts(hop)} ports respond like this. ` +
+      `Set ${hop.address} to one of its ${hop.listen}.`,
   ],
   [
     /unexpected HTTP status code|unexpected content-type|unexpected answer to a probe/,
@@ -197,13 +210,19 @@ const PROTOCOL_RULES: readonly Rule[] = [
   [
     /no application protocol|frame too large/,
     (hop) =>
-      "responded, but not in HTTP/2, which gRPC needs. It may be another service, or a proxy that must be set to pass " +
-      `TCP or gRPC. Set ${hop.address} to one of the member's ${hop.listen}.`,
+      `responded, but not in HTTP/2, which gRPC needs. etcd's ${otherPorts(hop)} ports respond like this. Set ` +
+      `${hop.address} to one of the member's ${hop.listen}. A load balancer in front of it must pass TCP or gRPC.`,
   ],
 ];
 
+function otherPorts({ port }: Hop): string {
+  return port === "client" ? "peer, metrics and HTTP-only" : "client and metrics";
+}
+
 /** Continues a sentence whose subject is the endpoint. */
 export function connectionAdvice(failure: ConnectionFailure, hop: Hop = CLIENT_HOP): string {
+  const brackets = failure.reason.includes("not a host and a port") ? bracketHint(failure.endpoint) : undefined;
+  if (brackets !== undefined) return `is not an address. In ${hop.address}, ${brackets}`;
   const advice =
     proxyAdvice(failure) ??
     observedAdvice(failure, hop) ??
@@ -258,11 +277,12 @@ function observedAdvice({ behaviour }: ConnectionFailure, hop: Hop): string | un
 function silenceAdvice({ reason, usesTls, behaviour }: ConnectionFailure, hop: Hop): string {
   if (behaviour === "unconnected" || /dial timeout|ETIMEDOUT|connect: connection timed out/.test(reason))
     return `did not accept a TCP connection in time. Its machine may be down, or a firewall may drop the packets. Check ${hop.address}.`;
+  const mtu = usesTls ? " If it runs normally, a wrong MTU may drop the large packets of the TLS handshake." : "";
   if (TIMED_OUT.test(reason))
     return behaviour === "accepts"
       ? "accepted the TCP connection, but did not respond in time. It may be overloaded, frozen or still starting, " +
-          "which needs a quorum: read its log."
-      : "did not respond in time. A firewall may drop the packets, or it may be overloaded, frozen or still starting: read its log.";
+          `which needs a quorum: read its log.${mtu}`
+      : `did not respond in time. A firewall may drop the packets, or it may be overloaded, frozen or still starting: read its log.${mtu}`;
   if (!/EOF|reset|ECONNRESET|EPIPE|broken pipe|closed|hang up|disconnected|without a response/.test(reason))
     return "failed for a reason that only the error gives. Its log may say more.";
   const closed = "closed the connection without a response.";

@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FileError } from "../../io/file-system.ts";
+import { NoInodesError } from "../../io/node/file-error.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../server/default-config.ts";
+import { failureAdvice } from "./failure-advice.ts";
+
+test("a file system's limit is not called a disk failure, a full disk or a missing permission", () => {
+  const db = "data/member/snap/db";
+  for (const [error, cause] of [
+    [new NoInodesError("open", db, undefined), /no free inodes/],
+    [new FileError("open", db, "ENOSPC"), /disk is full/],
+    [new FileError("write", db, "EFBIG"), /limit on its size/],
+    [new FileError("lock", db, "flock ended with status 71"), /does not grant file locks/],
+    [new FileError("lock", db, "EPERM", { syscall: "link" }), /no hard links/],
+    [new FileError("lock", db, "EPERM", { syscall: "open" }), /no permission/],
+    [new FileError("datasync", db, "EINVAL"), /does not support the operation datasync/],
+    [new FileError("rename", db, "EXDEV"), /one file system to another/],
+    [new FileError("datasync", db, "EIO"), /disk operation failed/],
+  ] as const)
+    assert.match(failureAdvice(error, { ...DEFAULT_SERVER_CONFIG, dataDir: "data" })!.cause, cause);
+});
