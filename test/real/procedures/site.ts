@@ -1,0 +1,191 @@
+/**
+ * The machines of one run of a procedure. It is a black box: processes, their directories, the JSON gateway and the
+ * command-line tools. Nothing here blocks the event loop, so that many runs go on at once.
+ */
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { closeSync, openSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { freePort } from "../../support/free-port.ts";
+import { OUR_ETCD, reference, temporaryFolder } from "../reference.ts";
+import { Harm, Refusal } from "./procedure.ts";
+
+export type Kind = "etcd" | "ours";
+
+export interface Machine {
+  readonly name: string;
+  readonly dataDir: string;
+  readonly clientUrl: string;
+  readonly peerUrl: string;
+  /** Given at every start, after the usual ones. */
+  flags: readonly string[];
+  running: { readonly child: ChildProcess; readonly ended: Promise<void> } | undefined;
+}
+
+export interface StartOptions {
+  readonly flags?: readonly string[];
+  /** Default: the site's server. */
+  readonly command?: readonly string[];
+  readonly uid?: number;
+}
+
+/** Only a failing run waits so long. */
+const PATIENCE_MS = 60_000;
+const QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--strict-reconfig-check=false"];
+
+export const base64 = (text: string): string => Buffer.from(text).toString("base64");
+export const clusterOf = (machines: readonly Machine[]): string =>
+  machines.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+
+/** Runs a program, and rejects with its output if it fails. */
+export async function shell(program: string, ...args: string[]): Promise<string> {
+  return (await promisify(execFile)(program, args, { timeout: PATIENCE_MS })).stdout;
+}
+
+export class Site {
+  readonly folder: string;
+  readonly server: readonly string[];
+  readonly etcdutl: readonly string[];
+  /** The keys that every member must have. A procedure that goes back in time resets it. */
+  acknowledged: readonly string[] = [];
+  readonly #machines: Machine[] = [];
+  readonly #removeFolder: () => void;
+  #written = 0;
+
+  constructor(kind: Kind) {
+    const { path, remove } = temporaryFolder(`procedure-${kind}`);
+    this.folder = path;
+    this.#removeFolder = remove;
+    const [node, etcd] = OUR_ETCD as [string, string];
+    this.server = kind === "ours" ? OUR_ETCD : [reference("etcd")!];
+    this.etcdutl = kind === "ours" ? [node, join(dirname(etcd), "etcdutl.js")] : [reference("etcdutl")!];
+  }
+
+  async machine(name: string): Promise<Machine> {
+    const clientUrl = `http://127.0.0.1:${await freePort()}`;
+    const peerUrl = `http://127.0.0.1:${await freePort()}`;
+    const flags = [`--initial-cluster=${name}=${peerUrl}`];
+    const machine = { name, dataDir: join(this.folder, name), clientUrl, peerUrl, flags, running: undefined };
+    this.#machines.push(machine);
+    return machine;
+  }
+
+  /** A new cluster of the members a, b and so on, with some keys. */
+  async cluster(size: number): Promise<[Machine, ...Machine[]]> {
+    const machines: Machine[] = [];
+    for (const name of "abcde".slice(0, size)) machines.push(await this.machine(name));
+    for (const machine of machines) machine.flags = [`--initial-cluster=${clusterOf(machines)}`];
+    await this.up(machines);
+    return machines as [Machine, ...Machine[]];
+  }
+
+  start(machine: Machine, { flags = [], command = this.server, uid }: StartOptions = {}): void {
+    const { name, dataDir, clientUrl, peerUrl } = machine;
+    const usual = [
+      ...[`--name=${name}`, `--data-dir=${dataDir}`, ...QUICK],
+      ...[`--listen-client-urls=${clientUrl}`, `--advertise-client-urls=${clientUrl}`],
+      ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
+    ];
+    const log = openSync(`${dataDir}.log`, "w");
+    const child = spawn(command[0]!, [...command.slice(1), ...usual, ...machine.flags, ...flags], {
+      cwd: this.folder,
+      stdio: ["ignore", log, log],
+      ...(uid === undefined ? {} : { uid, gid: uid }),
+    });
+    closeSync(log);
+    machine.running = { child, ended: new Promise((resolve) => child.once("close", () => resolve())) };
+  }
+
+  /** Starts them all, and then requires that they {@link serve}. */
+  async up(machines: readonly Machine[], options?: StartOptions): Promise<void> {
+    for (const machine of machines) this.start(machine, options);
+    await this.serve(machines);
+  }
+
+  async stop(machines: readonly Machine[], signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
+    const stopping = machines.flatMap(({ running }) => running ?? []);
+    for (const machine of machines) machine.running = undefined;
+    for (const { child } of stopping) child.kill(signal);
+    await Promise.all(stopping.map(({ ended }) => ended));
+  }
+
+  /** One call through the JSON gateway. Rejects with the error's text. */
+  async call<Response>(machine: Machine, path: string, request: object = {}, limitMs = 3000): Promise<Response> {
+    const asked = { method: "POST", body: JSON.stringify(request), signal: AbortSignal.timeout(limitMs) };
+    const response = await fetch(`${machine.clientUrl}/v3/${path}`, asked);
+    if (!response.ok) throw new Error(await response.text());
+    return (await response.json()) as Response;
+  }
+
+  /** Repeats the attempt until it succeeds. Gives up at once if a member has exited by itself. */
+  async insist<T>(machine: Machine, attempt: () => Promise<T>): Promise<T> {
+    for (const endMs = performance.now() + PATIENCE_MS; ; await sleep(100)) {
+      try {
+        return await attempt();
+      } catch (error) {
+        this.#requireRunning();
+        if (performance.now() > endMs) throw new Error(`${machine.name}: ${String(error)}\n${this.#logEnd(machine)}`);
+      }
+    }
+  }
+
+  /** Writes a new key, and adds it to {@link acknowledged}. */
+  async write(machine: Machine): Promise<void> {
+    const key = `/k/${this.#written++}`;
+    await this.insist(machine, () => this.call(machine, "kv/put", { key: base64(key), value: base64(key) }));
+    this.acknowledged = [...this.acknowledged, key];
+  }
+
+  /** Each member takes a write, and then has every acknowledged key. Throws {@link Harm} otherwise. */
+  async serve(machines: readonly Machine[]): Promise<void> {
+    for (const machine of machines) await this.write(machine);
+    for (const machine of machines) {
+      const range = { key: base64("/k/"), range_end: base64("/k0") };
+      type Listed = { kvs?: { key: string; value: string }[] };
+      const { kvs = [] } = await this.insist(machine, () => this.call<Listed>(machine, "kv/range", range));
+      const wrong = kvs.find(({ key, value }) => key !== value);
+      if (wrong !== undefined) throw new Harm("serves wrong data", `${machine.name} has ${JSON.stringify(wrong)}`);
+      const lost = this.acknowledged.filter((key) => !kvs.some((kv) => kv.key === base64(key)));
+      if (lost.length > 0) throw new Harm("loses an acknowledged write", `${machine.name} lacks ${lost.join(" ")}`);
+    }
+  }
+
+  /** etcd's own etcdctl. */
+  etcdctl(machine: Machine, ...args: string[]): Promise<string> {
+    return shell(reference("etcdctl")!, `--endpoints=${machine.clientUrl}`, "--command-timeout=30s", ...args);
+  }
+
+  /** Adds empty machines to the cluster of `first`, each as a learner that is then promoted. */
+  async grow(first: Machine, others: readonly Machine[]): Promise<void> {
+    const members = [first];
+    for (const machine of others) {
+      const request = { peerURLs: [machine.peerUrl], isLearner: true };
+      type Added = { member: { ID: string } };
+      const { member } = await this.insist(first, () => this.call<Added>(first, "cluster/member/add", request, 20_000));
+      members.push(machine);
+      machine.flags = [`--initial-cluster=${clusterOf(members)}`, "--initial-cluster-state=existing"];
+      this.start(machine);
+      await this.insist(first, () => this.call(first, "cluster/member/promote", { ID: member.ID }, 20_000));
+      await this.serve(members);
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.stop(this.#machines, "SIGKILL");
+    this.#removeFolder();
+  }
+
+  #requireRunning(): void {
+    for (const machine of this.#machines) {
+      const end = machine.running?.child.exitCode ?? machine.running?.child.signalCode ?? undefined;
+      if (end === undefined) continue;
+      const message = `${machine.name} exited with ${end}\n${this.#logEnd(machine)}`;
+      throw end === 1 ? new Refusal(message) : new Error(message);
+    }
+  }
+
+  #logEnd({ dataDir }: Machine): string {
+    return readFileSync(`${dataDir}.log`, "utf8").slice(-2500);
+  }
+}
