@@ -134,7 +134,8 @@ export function handleVoteRequest(raft: RaftState, message: Message): void {
     (raft.vote === NONE && raft.lead === NONE) ||
     // or a pre-vote for a term to come.
     (type === MessageType.MsgPreVote && message.term > raft.term);
-  const grant = canVote && !raft.abstains && raft.log.isUpToDate(message.index, message.logTerm);
+  const grant =
+    canVote && raft.mayElect(message.index, message.logTerm) && raft.log.isUpToDate(message.index, message.logTerm);
   raft.logger.info(
     `${raft.hexId} [logterm: ${raft.log.lastTerm()}, index: ${raft.log.lastIndex()}, vote: ${raft.vote.toString(16)}] ` +
       `${grant ? "cast" : "rejected"} ${messageTypeName(type)} ${grant ? "for" : "from"} ${from.toString(16)} ` +

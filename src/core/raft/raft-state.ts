@@ -8,8 +8,10 @@
  * leave only after everything unstable is durable (Raft thesis, 3.8).
  * Keeps the behaviour of raft.go (etcd-io/raft v3.7.0).
  */
+
 import { AssertionError } from "../../base/assert.ts";
 import type { ResolvedConfig } from "./config.ts";
+import type { Doubt } from "./doubt.ts";
 import { payloadsSize } from "./entry-size.ts";
 import { messageTypeName } from "./names.ts";
 import { PROPOSAL_DROPPED, type RaftError } from "./raft-error.ts";
@@ -33,6 +35,8 @@ export class RaftState {
   isLearner: boolean;
   /** DIVERGES (ADR 0061): its log may lack entries that it has acknowledged, so it neither votes nor campaigns. */
   abstains: boolean;
+  /** Set while its log may lack entries that it has acknowledged. */
+  doubt: Doubt | undefined;
   /** Target of the leadership transfer in progress (Raft thesis, 3.10), else NONE. */
   leadTransferee: bigint;
   /**
@@ -69,6 +73,7 @@ export class RaftState {
     this.lead = NONE;
     this.isLearner = false;
     this.abstains = false;
+    this.doubt = undefined;
     this.leadTransferee = NONE;
     this.pendingConfIndex = 0;
     this.uncommittedSize = 0;
@@ -132,7 +137,13 @@ export class RaftState {
   /** True when this node may become leader: a voter that has no snapshot to apply first. */
   promotable(): boolean {
     const progress = this.tracker.get(this.id);
-    return progress !== undefined && !progress.isLearner && !this.log.hasUnstableSnapshot() && !this.abstains;
+    if (progress === undefined || progress.isLearner || this.log.hasUnstableSnapshot()) return false;
+    return this.mayElect(this.log.lastIndex(), this.log.lastTerm());
+  }
+
+  /** False if this node abstains, or its doubt rules out a candidate whose log ends there. */
+  mayElect(index: number, term: number): boolean {
+    return !this.abstains && (this.doubt?.allows({ index, term }) ?? true);
   }
 
   /**

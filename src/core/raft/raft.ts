@@ -64,9 +64,14 @@ export class Raft extends RaftState {
 
   #tickElection(): void {
     this.electionElapsed++;
-    if (this.electionElapsed >= this.randomizedElectionTimeout && this.promotable()) {
+    this.doubt?.tick();
+    if (this.electionElapsed < this.randomizedElectionTimeout) return;
+    if (this.promotable()) {
       this.electionElapsed = 0;
       this.#stepSelf(MessageType.MsgHup);
+    } else if (this.doubt !== undefined && !this.isLearner) {
+      becomeFollower(this, this.term, NONE);
+      this.doubt.announce();
     }
   }
 
@@ -97,6 +102,8 @@ export class Raft extends RaftState {
    * Returns why a proposal was not taken, else undefined.
    */
   step(message: Message): RaftError | undefined {
+    if (this.doubt !== undefined && (message.type === MessageType.MsgVote || message.type === MessageType.MsgPreVote))
+      this.doubt.observe(message);
     if (message.term !== 0 && message.term !== this.term && !this.#admitTerm(message)) return undefined;
     switch (message.type) {
       case MessageType.MsgHup:

@@ -12,6 +12,7 @@ import { AssertionError, assert } from "../../base/assert.ts";
 import { asConfChangeV2, newConfChange } from "./conf-change.ts";
 import { confChangeEntry } from "./conf-change-codec.ts";
 import type { Config } from "./config.ts";
+import { Doubt, type DoubtOptions } from "./doubt.ts";
 import { hasConfChanges } from "./election.ts";
 import { entriesSize } from "./entry-size.ts";
 import { applyConfChange } from "./membership.ts";
@@ -97,6 +98,11 @@ export class RawNode {
   /** While it abstains, the node neither votes nor campaigns. For one whose storage may have lost entries. */
   abstain(abstains: boolean): void {
     this.#raft.abstains = abstains;
+  }
+
+  /** Restricts the elections of a node whose log may lack entries (`doubt.ts`). Undefined ends that. */
+  doubt(options: DoubtOptions | undefined): void {
+    this.#raft.doubt = options && new Doubt(this.#raft, options);
   }
 
   /** One unit of time; election and heartbeat timeouts are counted in these. */

@@ -132,7 +132,12 @@ export function handleAppend(raft: RaftState, message: Message): void {
 }
 
 export function handleHeartbeat(raft: RaftState, message: Message): void {
-  raft.log.commitTo(message.commit);
+  const { doubt, log } = raft;
+  if (doubt?.isCopy !== true) log.commitTo(message.commit);
+  // The leader takes for granted that the logs match up to its commit index. A copy may hold other entries there.
+  else if (message.commit <= log.lastIndex()) log.maybeCommit(message.commit, message.term);
+  else if (doubt.replaceLeader(message.from)) return;
+  else log.commitTo(message.commit);
   const answer = newMessage(MessageType.MsgHeartbeatResp, message.from);
   answer.context = message.context;
   raft.send(answer);
