@@ -78,6 +78,7 @@ export const LONG = [
   "test/sim/lying-disk.test.ts",
   "test/sim/memory-limit.test.ts",
   "test/sim/planted-bugs.test.ts",
+  "test/sim/repair/copies.test.ts",
   "test/sim/repair/damage.test.ts",
   "test/sim/repair/fault-pairs.test.ts",
   "test/sim/repair/maintenance.test.ts",

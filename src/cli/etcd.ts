@@ -17,7 +17,7 @@ import type { ServerConfig } from "../server/config.ts";
 import { fatalDamage, foreignDatabaseStep, nextStep } from "../server/damage/next-step.ts";
 import { DiscoveryError } from "../server/discovery/join-cluster.ts";
 import { startEtcdServer } from "../server/etcd-server.ts";
-import { ForeignDatabaseError } from "../server/start/refusal.ts";
+import { ForeignDatabaseError, UnusableFilesError } from "../server/start/refusal.ts";
 import { dataDir } from "../storage/data-dir.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
 import { inspectDataDir } from "./config/data-dir-kind.ts";
@@ -130,7 +130,7 @@ async function endIfDamaged(
   if (error instanceof ForeignDatabaseError) {
     logger.fatal("the member's database is another cluster's, and it stops", {
       error: error.message,
-      "next-step": await foreignDatabaseStep(config, machine.fileSystem),
+      "next-step": await foreignDatabaseStep(config, machine.fileSystem, error.clusterCase),
     });
     process.exit(1);
   }
@@ -138,7 +138,12 @@ async function endIfDamaged(
   if (damage === undefined) return;
   logger.fatal("the member's data is damaged, and it stops", {
     error: reasonOf(error),
-    "next-step": await nextStep(damage, config, machine),
+    "next-step": await nextStep(
+      damage,
+      config,
+      machine,
+      error instanceof UnusableFilesError ? error.clusterCase : undefined,
+    ),
   });
   process.exit(1);
 }

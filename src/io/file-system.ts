@@ -46,6 +46,8 @@ export interface FileStat {
   readonly isDirectory: boolean;
   /** The nine permission bits; undefined where a system has none. */
   readonly permissions?: number;
+  /** Stays the same through writes, renames and reboots, and differs in a copy: the inode and its time of creation. */
+  readonly identity?: string;
 }
 
 export interface LockOptions {

@@ -111,7 +111,7 @@ export async function runMember(
   const services = memberServices(member, { passwords, tokens, requests: network.requests });
   const { corruption, endStreams, gate } = services;
   const firstMark = { memberId: raft.memberId, heldIndex: 0, receivedIndex: 0, doubtIndex: 0 };
-  const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored?.mark ?? firstMark);
+  const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored ?? { mark: firstMark });
   member.upkeep.add(corruption, walMark);
   if (config.autoMaintenance) {
     const alarm = new QuotaAlarm(member, environment);
@@ -142,7 +142,8 @@ export async function runMember(
     },
   };
   // Must come last: a peer can answer in the next turn, and the caller has to hold the member by then.
-  connectMembers(member);
+  // A forced start dials nobody: a clone would take the streams of its original.
+  if (!(isRestarted && config.forceNewCluster)) connectMembers(member);
   return running;
 }
 

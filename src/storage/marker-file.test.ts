@@ -7,6 +7,8 @@ import { markerPath, overwriteWalMark, readMarker, writeMarker } from "./marker-
 
 const VALUES: MarkerValues = {
   walMark: { memberId: 0xabn, heldIndex: 155, receivedIndex: 0, doubtIndex: 0 },
+  identity: "12@34 56@78",
+  forced: 0xabn,
   bootstrap: { proposal: { token: "t", restorePoint: "" }, hasRun: false },
   rejoin: {
     clusterId: 1n,
@@ -32,6 +34,8 @@ const RELEASED: Record<keyof MarkerValues, string> = {
   rejoin: '{"clusterId":"1","peerUrls":["u"],"formerIds":["2"],"unalarmedIds":[],"asideNumber":1,"isMoving":true}',
   incarnation: '{"incarnation":"pod","clusterId":"1","memberId":"2","isRemoved":false}',
   // Newer than that release.
+  identity: "12@34 56@78",
+  forced: "ab",
   follow: '{"phase":"stopped","reason":"r","sourceId":"ab","term":2,"surplus":-7,"authRevision":3}',
   repairs: '{"repairs":[{"timeMs":5,"method":"peer"}],"replayTo":0}',
   quotaAlarm: "ab",

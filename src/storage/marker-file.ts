@@ -13,6 +13,7 @@ import { withClosing } from "../io/closing.ts";
 import type { FileSystem } from "../io/file-system.ts";
 import { isUnreadable } from "../io/uncached.ts";
 import { crc32c } from "./crc32c.ts";
+import { dataDir } from "./data-dir.ts";
 import { readSmallFile, removeSmallFile, writeSmallFile } from "./small-file.ts";
 
 type Name = keyof MarkerValues;
@@ -59,6 +60,24 @@ export async function overwriteWalMark(
     await file.writev([utf8(storedText("walMark", mark))], 0);
     if (syncs) await file.datasync();
   });
+}
+
+/** What the marker `identity` says if it was written here. Undefined if that cannot be told. */
+export async function presentIdentity(
+  location: MarkerLocation,
+  path: string = markerPath(location, "identity"),
+): Promise<string | undefined> {
+  const { fileSystem, dirs } = location;
+  const file = (await fileSystem.stat(path))?.identity;
+  const folder = file && (await fileSystem.stat(dataDir(dirs.root, "").snap))?.identity;
+  return folder && `${file} ${folder}`;
+}
+
+/** Records that the directory is the member's own, in a new file: an earlier copy that overwrites it will not match. */
+export function claimDirectory(location: MarkerLocation): Promise<void> {
+  return writeSmallFile(location.fileSystem, markerPath(location, "identity"), async (newPath) =>
+    storedText("identity", (await presentIdentity(location, newPath)) ?? "unknown unknown"),
+  );
 }
 
 export function removeMarker(location: MarkerLocation, name: Name): Promise<void> {

@@ -17,10 +17,15 @@ export async function readSmallFile(fileSystem: FileSystem, path: string): Promi
   }
 }
 
-export async function writeSmallFile(fileSystem: FileSystem, path: string, text: string): Promise<void> {
+/** A function as `text` gets the temporary path of the new file, once that exists. */
+export async function writeSmallFile(
+  fileSystem: FileSystem,
+  path: string,
+  text: string | ((newPath: string) => Promise<string>),
+): Promise<void> {
   const file = await fileSystem.open(`${path}.tmp`, "truncate");
   try {
-    await file.writev([utf8(text)], 0);
+    await file.writev([utf8(typeof text === "string" ? text : await text(`${path}.tmp`))], 0);
     await file.datasync();
   } finally {
     await file.close();

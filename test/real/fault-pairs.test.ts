@@ -8,6 +8,8 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
+import { NodeFileSystem } from "../../src/io/node/file-system.ts";
+import { claimDirectory } from "../../src/storage/marker-file.ts";
 import { SeededRandom } from "../sim/random.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import {
@@ -113,6 +115,9 @@ async function runPlan(plan: Plan): Promise<void> {
         mkdirSync(dirname(join(dataDir, path)), { recursive: true });
         writeFileSync(join(dataDir, path), bytes);
       }
+      // The faults have struck the member's own files.
+      if (files.has("member/identity"))
+        await claimDirectory({ fileSystem: new NodeFileSystem(), dirs: { root: dataDir } });
     }
     const { serving } = expectationOf(plan);
     const startsMs = plan.size === 1 ? [0] : plan.isFirstLate ? [2 * LATE_MS, LATE_MS, 0] : [0, LATE_MS, 0];

@@ -6,8 +6,16 @@ import type { DiskOperations } from "./disk-operations.ts";
 import type { SeededRandom } from "./random.ts";
 
 /** A file, under any name or none. */
+let inodes = 0;
+
+/** Of one width, so that the size of a file that holds it does not depend on earlier simulations. */
+export function newIdentity(): string {
+  return String(++inodes).padStart(12, "0");
+}
+
 export class FileNode {
   readonly kind = "file";
+  identity: string = newIdentity();
   content: DiskContent = new DiskContent();
   lockedBy: SimulatedFile | undefined = undefined;
 }

@@ -11,7 +11,7 @@
  */
 import type { Clock } from "../../src/io/clock.ts";
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../../src/io/file-system.ts";
-import { type DiskWrite, type FileDisk, FileNode, SimulatedFile } from "./disk-file.ts";
+import { type DiskWrite, type FileDisk, FileNode, newIdentity, SimulatedFile } from "./disk-file.ts";
 import { type DiskFault, DiskOperations } from "./disk-operations.ts";
 import type { SeededRandom } from "./random.ts";
 
@@ -29,6 +29,7 @@ export interface SimulatedDiskOptions {
 
 class FolderNode {
   readonly kind = "folder";
+  identity: string = newIdentity();
   readonly entries: Map<string, Node> = new Map();
   /** What power loss would leave. */
   readonly durable: Map<string, Node> = new Map();
@@ -153,11 +154,13 @@ export class SimulatedDisk implements FileSystem {
       if (known !== undefined) return known;
       if (node.kind === "file") {
         const file = new FileNode();
+        file.identity = node.identity;
         file.content = node.content.afterCrash(this.#random, contents);
         copies.set(node, file);
         return file;
       }
       const folder = new FolderNode();
+      folder.identity = node.identity;
       copies.set(node, folder);
       copyNames(powerLoss ? node.durable : node.entries, folder.entries);
       copyNames(node.durable, folder.durable);
@@ -208,7 +211,7 @@ export class SimulatedDisk implements FileSystem {
       const node = this.#node(path);
       if (node === undefined) return undefined;
       const isDirectory = node.kind === "folder";
-      return { size: isDirectory ? 4096 : node.content.size, isDirectory };
+      return { size: isDirectory ? 4096 : node.content.size, isDirectory, identity: node.identity };
     });
   }
 

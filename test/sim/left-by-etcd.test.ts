@@ -61,7 +61,7 @@ test("a first start is not made again where the database has more than that, tho
   await checkSame(cluster, others[0]!, node!);
 });
 
-test("a received database that was passed over does not take the place of a newer one", async () => {
+test("a received database that was passed over loses nothing: the log continues it", async () => {
   const { cluster, leader } = await clusterOf(3, 1);
   const node = cluster.nodes.find((each) => each !== leader)!;
   for (let i = 0; i < 70; i++) await put(cluster, leader, "key", "earlier");
@@ -80,13 +80,7 @@ test("a received database that was passed over does not take the place of a newe
     await file.close();
   };
   await cluster.await(leave(), 1000, "the copy");
-  let revisionAtStart: number | undefined;
-  const { onStart } = node;
-  node.onStart = (running) => {
-    revisionAtStart = running.member.state.store.revision;
-    onStart!(running);
-  };
   cluster.start(node);
-  assert.ok(await cluster.runUntil(() => node.alive, 5000));
-  assert.equal(revisionAtStart, revision);
+  assert.ok(await cluster.runUntil(() => node.alive && node.running!.member.isPublished, 5000));
+  assert.equal(node.running!.member.state.store.revision, revision);
 });

@@ -167,11 +167,14 @@ for (const [size, expected] of [
     rmSync(join(dataDir, "member/wal-mark"));
     const { code, stdout } = await etcdutl("verify", dataDir);
     assert.match(`${code} ${stdout}`, expected);
-    // As a follower of etcd leaves it.
-    writeFileSync(databaseOf(dataDir), withoutChecksums(readFileSync(databaseOf(dataDir))));
-    assert.equal((await etcdutl("verify", dataDir)).code, size === 1 ? 1 : 0);
     writeFileSync(join(dataDir, "member/wal-mark"), `${id} 1000`);
     assert.match((await etcdutl("verify", dataDir)).stdout, /wal: damaged: .*\nstart: .* would refuse/);
+    cpSync(dataDir, `${dataDir}-copy`, { recursive: true });
+    const copy = await etcdutl("verify", `${dataDir}-copy`);
+    assert.match(`${copy.code} ${copy.stdout}`, /^0 .*\nwal: a copy .*had reached entry 1000\nstart: .* would start/);
+    // As a follower of etcd leaves it. The mark is stale then.
+    writeFileSync(databaseOf(dataDir), withoutChecksums(readFileSync(databaseOf(dataDir))));
+    assert.equal((await etcdutl("verify", dataDir)).code, size === 1 ? 1 : 0);
   });
 
 test("recover reports what a start holds against the WAL", { timeout }, async (t) => {
@@ -235,7 +238,7 @@ test("another cluster's snapshot was copied over the database: the named command
   assert.match((await etcdutl("verify", member.dataDir)).stdout, /^database: damaged: .*is of another cluster/);
   await assert.rejects(member.cluster.startMember(0), ForeignDatabaseError);
   const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(
-    await foreignDatabaseStep(member.config, new NodeFileSystem()),
+    await foreignDatabaseStep(member.config, new NodeFileSystem(), "alone"),
   )!;
   const { code, stderr } = await etcdutl(...command!.replace("SNAPSHOT_FILE", other.backup).split(" "));
   assert.equal(code, 0, stderr);
@@ -269,8 +272,8 @@ test("a restored member refuses its old --wal-dir, and each way out serves the s
   for (let starts = 0; starts < 2; starts++)
     assert.equal(await withClient({ dataDir: restored, walDir: `${walDir}-copied` }), VALUE);
 
-  const step = await foreignDatabaseStep({ ...config, walDir }, new NodeFileSystem());
-  assert.match(step, /have a quorum, first add `--join=.*then run `mv .*Only if this is the only member/);
+  const step = await foreignDatabaseStep({ ...config, walDir }, new NodeFileSystem(), "alone");
+  assert.match(step, /cannot use its old --wal-dir.*this is the only voter: run `etcdutl/);
   const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(step)!;
   assert.equal((await etcdutl(...command!.replace("SNAPSHOT_FILE", backup).split(" "))).code, 0);
   const oldLog = `${walDir}/set-aside/restore-1`;

@@ -19,7 +19,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
+import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import { startEtcd } from "../../src/server/index.ts";
+import { claimDirectory } from "../../src/storage/marker-file.ts";
 import { OUR_ETCD } from "../real/reference.ts";
 import { http1 } from "../support/http-client.ts";
 import { withoutChecksums } from "../support/page-checksums.ts";
@@ -223,6 +225,8 @@ function copyOf(dataDir: string): string {
 for (const { name, from, harm, expected } of CASES)
   test(`${name} is refused by file, place and reason, and nothing is written`, async () => {
     const dataDir = copyOf(await from);
+    // The damage is to the member's own files, not to a copy.
+    await claimDirectory({ fileSystem: new NodeFileSystem(), dirs: { root: dataDir } });
     await harm(dataDir);
     const before = contents(dataDir);
     await assert.rejects(startEtcd({ dataDir }), (error: Error) => {

@@ -28,6 +28,8 @@ const NO_LOG: LogFacts = {
   roles: new Map(),
   joinedIndex: Number.POSITIVE_INFINITY,
   isRestored: false,
+  isTermMarked: false,
+  hasHole: false,
 };
 
 /** `expected`: the snapshot that the log probably has as its newest. */
@@ -40,7 +42,8 @@ export async function surveyLog(
   if (log instanceof Error || !log.ok) {
     const owner = await ownerOfAnySegment(fileSystem, dirs.wal);
     if (log instanceof Error) return { ...NO_LOG, owner, state: "unreadable", problem: log.message };
-    return { ...NO_LOG, owner, state: "damaged", problem: problemText(log.problem) };
+    const hasHole = log.problem.isHole === true;
+    return { ...NO_LOG, owner, state: "damaged", problem: problemText(log.problem), hasHole };
   }
   const { entries, hardState, metadata } = log.contents;
   const { index, term } = log.start;
@@ -59,6 +62,8 @@ export async function surveyLog(
     roles: rolesAfter(first, entries),
     joinedIndex: first.has(owner.memberId) ? index : (joining?.index ?? Number.POSITIVE_INFINITY),
     isRestored: index > 0 && term === RESTORE_TERM && hardState?.term === RESTORE_TERM,
+    isTermMarked: log.isTermMarked,
+    hasHole: false,
     read: { ...log, start: { index, term, confState } },
   };
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { damageText } from "../../../test/sim/bit-rot.ts";
 import { SimulatedCluster } from "../../../test/sim/cluster.ts";
+import { overwrite } from "../../../test/sim/repair/healing-cluster.ts";
 import { put } from "../../../test/sim/serving-cluster.ts";
 import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
 import { dataDir } from "../../storage/data-dir.ts";
@@ -51,12 +52,14 @@ test("a read error is a fault only if it stays", async () => {
   }
 });
 
-test("the database that came with the log's snapshot counts only in place of one that has not reached it", async () => {
+test("the database that came with the log's snapshot counts, whatever index `db` names, unless it is empty", async () => {
   const { disk, appliedIndex, run, survey } = await stoppedMember();
   const received = `${dirs.snap}/${databaseFileName((await survey(false)).log.snapshot.index)}`;
   await run(disk.open(received, "create").then((file) => file.close()));
   assert.equal((await survey(false)).database.path, dirs.db);
-  await run(disk.rename(dirs.db, received));
+  await run(overwrite(disk, received, 0, disk.contents(dirs.db)));
+  assert.equal((await survey(false)).database.path, received);
+  await run(disk.remove(dirs.db));
   const { database } = await survey(false);
   assert.deepEqual([database.path, database.index], [received, appliedIndex]);
 });

@@ -8,7 +8,7 @@ import { MARKERS, type MarkerValues } from "../../core/start/markers.ts";
 import type { Clock } from "../../io/clock.ts";
 import { DISPLACED_SUFFIX, type FileSystem } from "../../io/file-system.ts";
 import { type DataDir, dataDir, RESTORE_MARK } from "../../storage/data-dir.ts";
-import { readMarker } from "../../storage/marker-file.ts";
+import { presentIdentity, readMarker } from "../../storage/marker-file.ts";
 import type { IntactLog } from "../../storage/wal/wal-check.ts";
 import { type SurveyOptions, surveyDatabase } from "./database-survey.ts";
 import { surveyLog } from "./log-survey.ts";
@@ -33,17 +33,24 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
   const databaseAt = (path: string): Promise<DatabaseFacts> => confirmed(() => surveyDatabase(location, path, options));
   const isDisplaced = snapNames?.includes(`db${DISPLACED_SUFFIX}`) === true && !snapNames.includes("db");
   let database = await databaseAt(isDisplaced ? dirs.db + DISPLACED_SUFFIX : dirs.db);
-  // A crash between the receipt of a snapshot and its installation.
-  const received = databaseFileName(log.snapshot.index);
-  if (database.index < log.snapshot.index && snapNames?.includes(received) === true)
-    database = await databaseAt(`${dirs.snap}/${received}`);
+  // A snapshot's installation was interrupted. The index of `db` proves nothing then: etcd writes the new index into its
+  // old database, and a power cut can undo the rename. The log continues the received database in any case.
+  const receivedName = databaseFileName(log.snapshot.index);
+  if (snapNames?.includes(receivedName) === true) {
+    const received = await databaseAt(`${dirs.snap}/${receivedName}`);
+    const reach = received.state === "intact" ? Math.max(log.lastIndex, received.index) : log.snapshot.index;
+    if (database.index < log.snapshot.index || (received.state !== "absent" && database.index <= reach))
+      database = received;
+  }
   const markers: Partial<Record<keyof MarkerValues, unknown>> = {};
   for (const name of Object.keys(MARKERS) as (keyof MarkerValues)[])
     markers[name] = await confirmed(() => readMarker(location, name));
   const mark = await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`);
   const restore = { isRestoring: mark !== undefined, isReplacing: mark !== undefined && mark.size > 0 };
   const hiddenLog = await surveyHiddenLog(location);
-  return { dirs, log, readLog, database, markers: markers as Markers, snapNames, ...restore, hiddenLog };
+  const recorded = (markers as Markers).identity.value;
+  const isCopy = recorded !== undefined && recorded !== ((await presentIdentity(location)) ?? recorded);
+  return { dirs, log, readLog, database, markers: markers as Markers, isCopy, snapNames, ...restore, hiddenLog };
 }
 
 async function surveyHiddenLog(location: Location): Promise<Facts["hiddenLog"]> {

@@ -84,8 +84,11 @@ async function verifyDirectory(environment: ToolEnvironment, dirs: DataDir): Pro
         : damaged(found.databaseProblem ?? `${dirs.db} has no data`);
     const names = Object.keys(survey.markers) as (keyof MarkerValues)[];
     const markers = names.filter((name) => isFaulty(survey.markers[name])).map((name) => markerPath(survey, name));
+    const isReceived = survey.database.path.endsWith(".snap.db");
+    const received = `${survey.database.path} is the database that counts. ${dirs.db} may be stale: etcd-ts replaces it at its start, and etcd may not`;
     return {
       database,
+      ...(isReceived ? { received: { isDamaged: false, text: received } } : {}),
       wal: judgeLog(survey, found),
       ...(markers.length === 0 ? {} : { markers: damaged(markers.join(", ")) }),
       start: { isDamaged: false, text: describeStart(found, repairsLeft(survey.markers.repairs, clock.wallNow())) },
@@ -98,6 +101,8 @@ async function verifyDirectory(environment: ToolEnvironment, dirs: DataDir): Pro
 
 function judgeLog({ dirs, log, database }: Survey, found: Assessment): Verdict {
   if (log.state === "absent") return damaged(found.logProblem ?? `wal: ${dirs.wal}: no segment file`);
+  if (found.log === "behind" && log.state === "intact")
+    return { isDamaged: false, text: `a copy of a running member's, without its last writes: ${found.logProblem}` };
   const isAhead = log.state === "intact" && log.lastIndex < database.index;
   if (isAhead && found.log === "lost")
     return damaged(

@@ -34,6 +34,10 @@ export interface LogFacts {
   readonly joinedIndex: number;
   /** A restore wrote it, and it has seen no election since. */
   readonly isRestored: boolean;
+  /** Its last term has a sync mark, which only this server writes. */
+  readonly isTermMarked: boolean;
+  /** Its damage is a run of zeros in the last segment, with later writes after it. */
+  readonly hasHole: boolean;
 }
 
 /** A database's last applied entry, and its members there. */
@@ -73,6 +77,8 @@ export interface Facts {
   readonly log: LogFacts;
   readonly database: DatabaseFacts;
   readonly markers: Markers;
+  /** The files were copied or restored, and the member has not caught up since: the marker `identity` is another file's. */
+  readonly isCopy: boolean;
   /** The names in `member/snap`; undefined if that folder is absent. */
   readonly snapNames: readonly string[] | undefined;
   /** `restore.unfinished` exists. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createMember } from "../membership/member.ts";
 import type { DatabaseFacts, Facts, LogFacts, Marker } from "./facts.ts";
-import { assess, DEFAULT_SETTINGS } from "./findings.ts";
+import { assess, DEFAULT_SETTINGS, isForceSpent, knownVoters } from "./findings.ts";
 import { LOST, MARKERS, type WalMark } from "./markers.ts";
 
 const [OWN, OTHER] = [0xan, 0xbn];
@@ -18,16 +18,24 @@ interface Changes {
   readonly log?: Partial<LogFacts>;
   readonly database?: Partial<DatabaseFacts>;
   readonly mark?: Marker<WalMark>;
+  readonly isCopy?: boolean;
 }
 
 /** A healthy member of two, with a snapshot at entry 10 and all files at entry 20. */
-function factsOf({ ids = [OWN, OTHER], log, database, mark = markOf({ heldIndex: 20 }) }: Changes): Facts {
+function factsOf({
+  ids = [OWN, OTHER],
+  log,
+  database,
+  mark = markOf({ heldIndex: 20 }),
+  isCopy = false,
+}: Changes): Facts {
   const markers = Object.fromEntries(Object.keys(MARKERS).map((name) => [name, ABSENT]));
   return {
     dirs: { root: "d", member: "d/member", wal: "d/member/wal", snap: "d/member/snap", db: "d/member/snap/db" },
     log: {
       ...{ state: "intact", problem: undefined, owner: { memberId: OWN, clusterId: 1n }, end: "0.wal at byte 9" },
       ...{ snapshot: { index: 10, term: 2 }, lastIndex: 20, commit: 15, joinedIndex: 10, isRestored: false },
+      ...{ isTermMarked: true, hasHole: false },
       roles: new Map(ids.map((id) => [id, false])),
       ...log,
     },
@@ -38,6 +46,7 @@ function factsOf({ ids = [OWN, OTHER], log, database, mark = markOf({ heldIndex:
       ...database,
     },
     markers: { ...markers, walMark: mark } as Facts["markers"],
+    isCopy,
     snapNames: [],
     isRestoring: false,
     isReplacing: false,
@@ -112,4 +121,55 @@ test("the mark of a restore counts only where there is no log, unless it names a
   const pending = (changes: Changes) => assess({ ...factsOf(changes), isRestoring: true }, DEFAULT_SETTINGS).pending;
   assert.deepEqual([pending({}), pending({ log: { state: "absent" } })], ["none", "restore"]);
   assert.equal(assess({ ...factsOf({}), isRestoring: true, isReplacing: true }, DEFAULT_SETTINGS).pending, "restore");
+});
+
+test("in a copy, a mark or an intact database that is ahead of the log is no damage", () => {
+  for (const ids of [[OWN], [OWN, OTHER]]) {
+    const copy = (changes: Changes) => found({ ids, isCopy: true, ...changes });
+    assert.deepEqual([copy({}).log, copy({}).origin], ["whole", "copied"]);
+    assert.equal(copy({ mark: markOf({ heldIndex: 25 }) }).log, "behind");
+    assert.match(
+      copy({ mark: markOf({ heldIndex: 25 }) }).logProblem!,
+      /entry 20, but the original had reached entry 25/,
+    );
+    assert.equal(copy({ database: { index: 25 } }).log, "behind");
+    assert.equal(copy({ database: { index: 25, ...BROKEN } }).log, ids.length === 1 ? "lost" : "doubtful");
+    assert.equal(copy({ log: { ...BROKEN, hasHole: true } }).log, "behind");
+    assert.equal(copy({ log: { ...BROKEN, hasHole: true }, database: BROKEN }).log, "lost");
+    assert.equal(copy({ log: BROKEN }).log, "lost");
+    assert.equal(found({ ids, log: { ...BROKEN, hasHole: true } }).log, "lost");
+  }
+  const foreign = found({ isCopy: true, database: { index: 25, members: [createMember({ id: OTHER })] } });
+  assert.deepEqual([foreign.origin, foreign.log], ["foreign", "doubtful"]);
+});
+
+test("the mark is stale only if etcd wrote both the log and the database last", () => {
+  const logOf = (isTermMarked: boolean, isSealed: boolean) =>
+    found({ log: { isTermMarked }, database: { isSealed }, mark: markOf({ heldIndex: 99 }) }).log;
+  assert.deepEqual([logOf(false, false), logOf(true, false), logOf(false, true)], ["whole", "short", "short"]);
+});
+
+test("--force-new-cluster is spent if the last start had it, and another member has run since", () => {
+  const isSpent = (forced: Marker<bigint>, clientURLs: string[], changes: Changes = {}) => {
+    const members = [createMember({ id: OWN, clientURLs: ["a"] }), createMember({ id: OTHER, clientURLs })];
+    const facts = factsOf({ ...changes, database: { members, ...changes.database } });
+    return isForceSpent({ ...facts, markers: { ...facts.markers, forced } });
+  };
+  const own = { state: "intact", value: OWN } as const;
+  assert.deepEqual(
+    [isSpent(own, ["b"]), isSpent(DAMAGED, ["b"]), isSpent(own, [], { database: GONE })],
+    [true, true, true],
+  );
+  assert.deepEqual(
+    [isSpent(own, []), isSpent(ABSENT, ["b"]), isSpent({ ...own, value: OTHER }, ["b"])],
+    [false, false, false],
+  );
+});
+
+test("the number of voters is unknown only if neither the database nor the log names one", () => {
+  const voters = (changes: Changes) => knownVoters(factsOf(changes), found(changes));
+  const noLog = { ...BROKEN, roles: new Map() };
+  assert.deepEqual([voters({}), voters({ database: GONE }), voters({ log: noLog })], ["several", "several", "several"]);
+  assert.deepEqual([voters({ ids: [OWN] }), voters({ ids: [OWN], log: noLog })], ["one", "one"]);
+  assert.equal(voters({ log: noLog, database: GONE }), "unknown");
 });

@@ -14,11 +14,12 @@ export const FINDINGS = {
   pending: ["none", "move", "own-restore", "restore"],
   /**
    * - `none`, `erased`: there is no log and no data, and no or some sign that a member has run here.
+   * - `behind`: in a copy, it ends before entries that the other files show, as when a running member is copied.
    * - `doubtful`: it may have lost entries, or merely lag behind the database, as a follower of etcd leaves it.
    * - `short`: it has lost entries. `lost`: it cannot be used at all.
    * - `misplaced`: `--wal-dir` names another log than that of the database.
    */
-  log: ["none", "erased", "whole", "doubtful", "short", "lost", "misplaced"],
+  log: ["none", "erased", "whole", "behind", "doubtful", "short", "lost", "misplaced"],
   /**
    * - `missing`: it is absent or empty, and the log begins with the first entry.
    * - `damaged`: also unreadable, or older than the log's newest snapshot.
@@ -26,10 +27,11 @@ export const FINDINGS = {
    */
   database: ["intact", "missing", "damaged", "unfinished", "unsupported"],
   /**
+   * - `copied`: the member's own files, copied or put back from a file backup.
    * - `restored`: never started since a restore. `earlier`: from before an earlier start of the only voter.
    * - `unflagged`: a follower's copy, without --follow. `uncopied`: no copy, with --follow. `discarded`: a copy that was given up.
    */
-  origin: ["own", "restored", "earlier", "foreign", "unflagged", "uncopied", "discarded"],
+  origin: ["own", "copied", "restored", "earlier", "foreign", "unflagged", "uncopied", "discarded"],
   /** `readmitted`: removed, under another --join-incarnation. */
   standing: ["member", "alone", "removed", "readmitted"],
 } as const;
@@ -83,9 +85,11 @@ export const RESTORE_TERM = 1;
 export function assess(facts: Facts, settings: Settings, observed: Observed = {}): Assessment {
   const standing = standingOf(facts, settings, observed);
   const mark = ownMark(facts);
-  const [log, logText] = judgeLog(facts, settings, observed, mark);
   const [database, databaseText] = judgeDatabase(facts, observed);
   const origin = followingOf(facts, settings) ?? originOf(facts, settings);
+  const isCopy = origin === "copied" && observed.damage?.part !== "wal";
+  const lack = isCopy ? lackOfCopy(facts, mark, { database, standing }) : undefined;
+  const [log, logText] = lack === undefined ? judgeLog(facts, settings, observed, mark) : (["behind", lack] as const);
   const databaseProblem = origin === "foreign" ? foreignText(facts) : databaseText;
   const isLogFirst = log !== "doubtful" && logText !== undefined;
   // Without a WAL, what is left to say is about the database.
@@ -110,6 +114,23 @@ export function assess(facts: Facts, settings: Settings, observed: Observed = {}
   };
 }
 
+/** Whether --force-new-cluster is left over from the last start, and would now eject members that have joined since. */
+export function isForceSpent({ markers, log, database }: Facts): boolean {
+  const memberId = log.owner?.memberId ?? markers.forced.value;
+  if (markers.forced.value !== memberId && !isFaulty(markers.forced)) return false;
+  const isCurrent = database.state === "intact" && database.index >= log.commit;
+  // A member has client URLs once it has run. One that was only added has nothing to lose.
+  const hasOther = database.members.some(({ id, clientURLs }) => id !== memberId && clientURLs.length > 0);
+  return markers.forced.state !== "absent" && (hasOther || (!isCurrent && log.roles.size > 1));
+}
+
+/** How many voters the member's own files name. Another cluster's database does not count. */
+export function knownVoters(facts: Facts, { origin }: Pick<Findings, "origin">): "one" | "several" | "unknown" {
+  const members = origin === "foreign" ? [] : facts.database.members;
+  if (members.length === 0 && facts.log.roles.size === 0) return "unknown";
+  return isAlone({ ...facts, database: { ...facts.database, members } }) ? "one" : "several";
+}
+
 /** A damaged record may have counted the last repair that is allowed. */
 export function repairsLeft(record: Facts["markers"]["repairs"], nowMs: number): "on" | "spent" {
   return isFaulty(record) || repeatRefusal(record.value?.repairs ?? [], nowMs) !== undefined ? "spent" : "on";
@@ -124,12 +145,34 @@ function pendingOf({ markers, isRestoring, isReplacing, log }: Facts): Findings[
   return log.state === "absent" ? "restore" : "none";
 }
 
-/** Undefined if it is another member's, or from before the restore whose files were put beside it. */
+/** Undefined if it is another member's, or from before a run of etcd or a restore whose files were put beside it. */
 function ownMark({ markers: { walMark }, log, database }: Facts): WalMark | undefined {
   const mark = walMark.value;
   if (mark === undefined || mark.memberId !== log.owner?.memberId) return undefined;
+  const hasEtcdRun = log.state === "intact" && !log.isTermMarked && database.state === "intact" && !database.isSealed;
+  if (hasEtcdRun && mark.heldIndex > log.lastIndex) return undefined;
   const isReplaced = log.isRestored && database.state === "intact" && database.index === log.lastIndex;
   return isReplaced && mark.heldIndex > log.lastIndex ? undefined : mark;
+}
+
+/** What the other files of a copy show beyond its log. They were copied at other moments, so that is no damage. */
+function lackOfCopy(
+  { dirs, log, database }: Facts,
+  mark: WalMark | undefined,
+  found: Pick<Findings, "database" | "standing">,
+): string | undefined {
+  // Beside a damaged database, `etcdutl recover` can use the records after the hole.
+  if (log.hasHole) return found.database === "intact" ? log.problem : undefined;
+  if (log.state !== "intact") return undefined;
+  const end = `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}`;
+  const hasDatabase = found.database === "intact" && database.term > 0 && database.index > log.lastIndex;
+  const lastIndex = hasDatabase ? database.index : log.lastIndex;
+  const ends = hasDatabase ? `${end} and the database with entry ${lastIndex}` : end;
+  const knownIndex = Math.max(mark?.heldIndex ?? 0, mark?.doubtIndex ?? 0);
+  if (knownIndex === LOST) return `${ends}, but the leader has counted on later ones`;
+  if (knownIndex > Math.max(1, lastIndex)) return `${ends}, but the original had reached entry ${knownIndex}`;
+  const isDoubted = found.standing === "alone" && (mark?.doubtIndex ?? 0) > 0;
+  return hasDatabase || isDoubted ? `${ends}; the original may have had later ones` : undefined;
 }
 
 function judgeLog(
@@ -249,15 +292,16 @@ function followingOf(
 function originOf(facts: Facts, { hasBackup }: Settings): Findings["origin"] {
   const { log, database, markers } = facts;
   const memberId = log.owner?.memberId;
-  if (log.state !== "intact" || memberId === undefined || database.index === 0) return "own";
+  const own = facts.isCopy && memberId !== undefined ? "copied" : "own";
+  if (log.state !== "intact" || memberId === undefined || database.index === 0) return own;
   if (database.index < log.snapshot.index)
     // A disk loses recent commits, not those of earlier starts. Replaying the log could undo an attempt at a restore.
-    return isAlone(facts) && !hasBackup && database.term < log.snapshot.term ? "earlier" : "own";
+    return isAlone(facts) && !hasBackup && database.term < log.snapshot.term ? "earlier" : own;
   const isKnown = database.members.some(({ id }) => id === memberId) || database.removedIds.has(memberId);
   // A member that joins lacks itself until it has the entry that added it. A damaged file may have lost its members.
   const mustKnow = log.joinedIndex <= database.index && (database.state === "intact" || database.members.length > 0);
   if (!isKnown && mustKnow) return "foreign";
-  return log.isRestored && markers.bootstrap.state === "absent" ? "restored" : "own";
+  return log.isRestored && markers.bootstrap.state === "absent" ? "restored" : own;
 }
 
 function foreignText({ dirs, log, database }: Facts): string {

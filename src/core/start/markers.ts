@@ -106,6 +106,10 @@ export const NO_SOURCE: FollowRecord = {
 
 export interface MarkerValues {
   readonly walMark: WalMark;
+  /** The identities that this file and `member/snap` had when it was written. They differ in a copy. */
+  readonly identity: string;
+  /** The member whose last start had --force-new-cluster. */
+  readonly forced: bigint;
   readonly bootstrap: BootstrapRecord;
   readonly rejoin: RejoinRecord;
   readonly incarnation: IncarnationRecord;
@@ -140,6 +144,12 @@ export const MARKERS: { readonly [Name in keyof MarkerValues]: Format<MarkerValu
     },
     format: (mark) => `${idHex(mark.memberId)} ${mark.heldIndex} ${mark.receivedIndex} ${mark.doubtIndex}`,
   },
+  identity: {
+    path: "member/identity",
+    parse: (text) => (/^[\w@-]+ [\w@-]+$/.test(text) ? text : undefined),
+    format: String,
+  },
+  forced: { path: "member/forced", parse: idOf, format: idHex },
   bootstrap: json("bootstrap.json", (fields) => {
     const proposal = proposalFromJson(fields.proposal);
     return proposal && { proposal, hasRun: fields.hasRun !== false };

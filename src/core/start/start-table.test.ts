@@ -68,7 +68,7 @@ test("every combination of findings, flags and answers has a row, keeps the rule
       reached.add(action + reason);
       if (["found", "join", "restart", "catch-up", "force", "repair"].includes(action)) {
         holds("nothing runs on unfinished work", pending === "none" && log !== "misplaced");
-        holds("a lost log is never used", log !== "lost");
+        holds("a lost log is never used", log !== "lost" && log !== "behind");
       }
       if (action === "restart" || action === "catch-up" || action === "repair") {
         holds("a short log is used only by force", log !== "short" && !force);
@@ -76,6 +76,7 @@ test("every combination of findings, flags and answers has a row, keeps the rule
           "only its own data is used",
           origin !== "foreign" && origin !== "earlier" && situation.siblings !== "known",
         );
+        holds("no member runs twice", situation.cloned !== true);
         holds("a removed member stays out", standing === "member" || standing === "alone");
       }
       if (action === "restart") holds("a log in doubt has no vote", log === "whole" && situation.outrun !== true);
@@ -88,7 +89,8 @@ test("every combination of findings, flags and answers has a row, keeps the rule
       if (action === "force") holds("force leaves no archived write behind", situation.outrun === false);
       if (action === "adopt") holds("only an unused restore takes another ID", origin === "restored" && !force);
       if (action === "join") holds("only an empty member joins", isEmpty);
-      if (action === "force") holds("force spares a running majority", force && situation.quorum !== true);
+      if (action === "force")
+        holds("force spares a running majority", force && (situation.quorum !== true || situation.cloned === true));
       if (action === "repair") holds("a repair needs a copy", repairs === "on" && situation.copy === true);
       if (action === "rejoin" && standing !== "readmitted")
         holds("data is given up only to a quorum", replaces && !force && situation.place === "held");
@@ -128,6 +130,7 @@ const FURTHER_FAULTS: readonly (readonly [keyof Situation, string, string])[] = 
   ["log", "short", "lost"],
   ["database", "intact", "missing"],
   ["database", "missing", "damaged"],
+  ["origin", "own", "copied"],
   ["origin", "own", "restored"],
   ["origin", "own", "earlier"],
   ["origin", "own", "foreign"],

@@ -33,6 +33,8 @@ export const QUESTIONS = {
   founders: ["none", "running", "known", "rival"],
   /** Does a quorum of the other voters run, and list this member at its peer URLs? After a restore: of those that dial it. */
   quorum: [false, true],
+  /** Does this very member still run at its peer URLs, in another process? */
+  cloned: [false, true],
   /** Does a quorum without this member hold a place for it? */
   place: ["held", "none", "silent"],
   /** Does the archive have later entries of this very log? */
@@ -54,7 +56,7 @@ export type Question = keyof typeof QUESTIONS;
 export type Answers = OneOf<typeof QUESTIONS>;
 export type Situation = Findings & Flags & Partial<Answers>;
 
-/** These run the member. `catch-up` does so without a vote, until it has caught up with a leader. */
+/** These run the member. `catch-up` does so in doubt (`core/raft/doubt.ts`), until it has caught up with a leader. */
 export type Launch = "found" | "join" | "restart" | "catch-up" | "force";
 /** These change the files, or what is known of them. A new survey follows. */
 export type Change =
@@ -63,6 +65,7 @@ export type Change =
   | "remember"
   | "restore"
   | "adopt"
+  | "accept"
   | "distrust"
   | "repair"
   | "rejoin"
@@ -87,9 +90,9 @@ export const ROWS: readonly Row[] = [
   [{ pending: "move" }, "resume", "setting the data aside was interrupted"],
   [{ pending: "own-restore", state: "search" }, "discard", "its own restore was interrupted, and it has never run"],
   [{ pending: ["own-restore", "restore"] }, "refuse", "a restore has failed here, or still runs"],
-  [{ origin: "unflagged" }, "refuse", "it is a follower's copy, and --follow is not set"],
-  [{ origin: "uncopied" }, "refuse", "--follow is set, and the data is no follower's copy"],
-  [{ origin: "discarded" }, "reset", "the operator has given this follower's copy up"],
+  [{ origin: "unflagged" }, "refuse", "it is a standby's copy, and --follow is not set"],
+  [{ origin: "uncopied" }, "refuse", "--follow is set, and the data is no standby's copy"],
+  [{ origin: "discarded" }, "reset", "the operator has given this standby's copy up"],
   [{ standing: "readmitted" }, "rejoin", "its cluster has removed it, and --join-incarnation has changed"],
   [{ log: "misplaced" }, "refuse", "--wal-dir does not hold the log of this database"],
   [{ database: "unsupported" }, "refuse", "this release cannot open the database"],
@@ -106,8 +109,10 @@ export const ROWS: readonly Row[] = [
   [{ log: "none", state: "new", founders: "known" }, "refuse", "it is empty, but has already run in its cluster"],
   [{ log: "none", state: "new", founders: "rival" }, "refuse", "it is empty, and other initial members were restored or run another cluster"],
   [{ log: "none" }, "found", "the data directory is empty"],
+  // A copy is not damage.
+  [{ log: "behind" }, "accept", "it is a copy, and goes on with the entries that it has"],
   // The operator has chosen this member's data, whatever it lacks.
-  [{ force: true, standing: "member", quorum: true }, "refuse", "the other members have a quorum, and it would remove them"],
+  [{ force: true, standing: "member", quorum: true, cloned: false }, "refuse", "the other members have a quorum, and it would remove them"],
   [{ force: true, log: READABLE, database: OPENS, outrun: true }, "refuse", "its backup has later entries"],
   [{ force: true, log: READABLE, database: OPENS }, "force", "--force-new-cluster is set"],
   [{ force: true }, "refuse", "--force-new-cluster needs intact files"],
@@ -115,6 +120,7 @@ export const ROWS: readonly Row[] = [
   [{ origin: "foreign" }, "refuse", "the database is another cluster's"],
   [{ standing: "removed", replaces: true, place: "held" }, "rejoin", "a successor holds its name and peer URLs, as after a start before the volume was mounted"],
   [{ standing: "removed" }, "refuse", "its cluster has removed it"],
+  [{ origin: "copied", standing: "member", cloned: true }, "refuse", "it is a copy of a member that still runs"],
   // It has lost entries, and never runs under its ID again.
   [{ log: "whole", standing: "alone", repairs: ["on", "spent"], restores: true, outrun: true }, "distrust", "its backup has later entries"],
   [{ log: LOST, repairs: "off" }, "refuse", "--auto-maintenance is off"],
@@ -164,7 +170,7 @@ function firstUnmet(conditions: Conditions, situation: Situation): keyof Situati
 /** The rules that no row may break, whatever the order of the rows. */
 function assertSafe(action: Row[1], { log, database, origin, standing, place, covered }: Situation): void {
   if (action === "found" || action === "restore") assert(log === "none", "no cluster is founded over data");
-  if (action === "restart") assert(log === "whole", "only a member with a whole log votes");
+  if (action === "restart") assert(log === "whole", "only a member with a whole log votes freely");
   if (action === "restart" || action === "catch-up" || action === "force")
     assert(OPENS.includes(database), "no member runs on a damaged database");
   if (action === "repair")

@@ -6,6 +6,7 @@ import { type Answers, type Decision, decide, type Flags } from "./start-table.t
 const VERBS: Partial<Record<Decision["action"], string>> = {
   found: "found a cluster",
   "catch-up": "restart without a vote until it has caught up",
+  accept: "start",
   resume: "finish moving its data",
   discard: "discard what is there",
   repair: "repair the database",
@@ -18,6 +19,7 @@ const NO_OBJECTION: Omit<Answers, "copy"> = {
   archived: false,
   founders: "none",
   quorum: false,
+  cloned: false,
   place: "silent",
   outrun: false,
   covered: false,

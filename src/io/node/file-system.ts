@@ -76,6 +76,7 @@ export class NodeFileSystem implements FileSystem {
           resolve({
             size: stat.size,
             isDirectory: stat.isDirectory(),
+            identity: `${stat.ino}@${Math.floor(stat.birthtimeMs)}`,
             ...(isWindows() ? {} : { permissions: stat.mode & 0o777 }),
           });
         else if (isAbsent(error)) resolve(undefined);

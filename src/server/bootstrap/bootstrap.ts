@@ -6,15 +6,17 @@
  */
 import { idHex, utf8 } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
+import type { WalSnapshot } from "../../codec/wal/record-data.ts";
 import { learnersRefusal, staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { memberText } from "../../core/membership/member.ts";
 import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
+import type { DoubtOptions } from "../../core/raft/doubt.ts";
 import { MemoryStorage } from "../../core/raft/memory-storage.ts";
 import { type Entry, EntryType, type HardState, NONE, type Peer } from "../../core/raft/types.ts";
 import type { WalMark } from "../../core/start/markers.ts";
-import { closeAfterFailure } from "../../io/closing.ts";
+import { closeAfterFailure, withClosing } from "../../io/closing.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { AppliedEntry } from "../../storage/wal/opened-log.ts";
@@ -38,6 +40,8 @@ export interface StoredData {
   /** The log held this entry when it was surveyed, and the database has it. */
   readonly requiredIndex: number;
   readonly mark: WalMark;
+  /** Restricts its elections until it has caught up. */
+  readonly doubt?: DoubtOptions | undefined;
 }
 
 export interface BootstrappedRaft {
@@ -127,7 +131,7 @@ export async function bootstrapRestart(
 ): Promise<BootstrappedRaft> {
   // The survey read the log before it was locked.
   const applied = { index: stored.requiredIndex, isRequired: () => true };
-  const log = await openWal(environment, stored.log, applied);
+  const log = await openWal(walOptions(environment), stored.log, applied);
   try {
     return await restartFromLog(environment, stored, log, database);
   } catch (error) {
@@ -190,9 +194,25 @@ async function restartFromLog(
   return { wal, memberId, clusterId, storage, hardState, peers: [], seed: undefined };
 }
 
+/** Makes the log begin after `snapshot`, which is ahead of it, as when a leader has sent that. */
+export async function skipLogTo(
+  options: WalOptions,
+  { start, tail }: StoredData["log"],
+  snapshot: WalSnapshot,
+): Promise<void> {
+  const { wal, contents } = await openWal(options, { start, tail }, undefined);
+  const { term, vote } = contents.hardState ?? NO_HARD_STATE;
+  await withClosing(wal, async () => {
+    await wal.saveSnapshot(snapshot);
+    const commit = snapshot.index;
+    await wal.save(snapshot.term > term ? { term: snapshot.term, vote: NONE, commit } : { term, vote, commit }, []);
+    await wal.sync();
+  });
+}
+
 /** Makes what can be read of the log durable, as every start does before it promises anything. */
 export async function syncLog(environment: MemberEnvironment, log: StoredData["log"]): Promise<void> {
-  const { wal } = await openWal(environment, log, undefined);
+  const { wal } = await openWal(walOptions(environment), log, undefined);
   await wal.close();
 }
 
@@ -202,16 +222,15 @@ interface OpenLog {
 }
 
 async function openWal(
-  environment: MemberEnvironment,
+  options: WalOptions,
   { start, tail }: StoredData["log"],
   applied: AppliedEntry | undefined,
 ): Promise<OpenLog> {
-  const options = walOptions(environment);
   let opened = await Wal.open(options, start, applied, tail);
   if (!opened.ok && opened.problem.kind === "torn") {
-    const repaired = await repairWal(environment.fileSystem, environment.dirs.wal, environment.logger);
+    const repaired = await repairWal(options.fileSystem, options.directory, options.log);
     if (!repaired.ok) throw new BootstrapError(`failed to repair the WAL: ${problemText(repaired.problem)}`);
-    environment.logger.info("repaired WAL", { path: repaired.path, "truncated-at": repaired.truncatedAt });
+    options.log.info("repaired WAL", { path: repaired.path, "truncated-at": repaired.truncatedAt });
     opened = await Wal.open(options, start, applied);
   }
   if (opened.ok) return { wal: opened.wal, contents: opened.contents };

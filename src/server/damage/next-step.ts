@@ -1,9 +1,10 @@
 /** What the operator of a member that damage has stopped can do, as commands for its last log line. */
 import { type Location, surveyDataDir } from "../../backup/survey/survey.ts";
+import { unreachable } from "../../base/assert.ts";
 import { DamageError } from "../../base/errors/damage-error.ts";
 import { changing, inlineCommand, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
-import { assess, DEFAULT_SETTINGS } from "../../core/start/findings.ts";
+import { assess, DEFAULT_SETTINGS, knownVoters } from "../../core/start/findings.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
 import { isUnreadable } from "../../io/uncached.ts";
 import { dataDir } from "../../storage/data-dir.ts";
@@ -33,23 +34,67 @@ export function fatalDamage(error: unknown, config: Settings): DamageError | und
   return error instanceof Error ? fatalDamage(error.cause, config) : undefined;
 }
 
-/** The member's files may be unreadable, so it is not known whether it has peers: both cases are named. */
+/**
+ * - `alone`: it is the only voter. `clone`: it is a copy of a member that still runs.
+ * - `quorum`, `no-quorum`: there are other voters, which have or lack a quorum without it.
+ * - `several`: there are other voters, and they were not asked. `unknown`: no file, flag or peer tells.
+ */
+export type ClusterCase = "alone" | "clone" | "quorum" | "no-quorum" | "several" | "unknown";
+
+/** Without `asked`, the case is taken from the files. */
 export async function nextStep(
   damage: DamageError,
   config: Settings,
   machine: Omit<Location, "dirs">,
+  asked?: ClusterCase,
 ): Promise<string> {
   const { fileSystem } = machine;
   const dirs = dataDir(config.dataDir, config.walDir);
-  if (damage.part === "database" && (await hasWholeHistory({ ...machine, dirs })))
+  const survey = await surveyDataDir({ ...machine, dirs }, { isThorough: false }).catch(unlessFileError);
+  const found = survey && assess(survey, DEFAULT_SETTINGS);
+  // Without the database, nothing might show any more that the log is short.
+  if (damage.part === "database" && survey?.log.snapshot.index === 0 && found?.log === "whole")
     return `the WAL holds the whole history: run ${await moveAside(fileSystem, dirs.db)} and start the member again, which restores the database`;
-  const restore =
-    damage.part === "wal" ? "" : `, or restore a backup with ${inlineCommand(rebuildCommand("restore", config))}`;
-  return (
-    `${await replacementStep(config, fileSystem)}. ` +
-    `If this is the only member, recover what is intact with ${inlineCommand(rebuildCommand("recover", config))}${restore}. ` +
-    "Then start the member again"
+  const voters = survey === undefined ? "unknown" : knownVoters(survey, found!);
+  const clusterCase = asked ?? (voters === "one" ? "alone" : voters);
+  const command = (way: Way): string => inlineCommand(rebuildCommand(way, config, clusterCase));
+  const restore = damage.part === "wal" ? "" : `, or restore a backup with ${command("restore")}`;
+  const others = clusterCase === "alone" ? "" : " (add copies of the other members' directories as further arguments)";
+  return await stepFor(
+    clusterCase,
+    `recover what is intact with ${command("recover")}${others}${restore}`,
+    config,
+    fileSystem,
   );
+}
+
+/** `rebuild`: how to get the data back without other members. */
+async function stepFor(
+  clusterCase: ClusterCase,
+  rebuild: string,
+  config: Settings,
+  fileSystem: FileSystem,
+): Promise<string> {
+  const withoutQuorum = `stop all members, ${rebuild}, and follow what that prints`;
+  switch (clusterCase) {
+    case "alone":
+      return `this is the only voter: ${rebuild}. Then start the member again`;
+    case "clone":
+      return (
+        "this directory is a copy of a member that still runs, and the copy is unusable. Leave that cluster as it is: " +
+        "take a snapshot of it with `etcdctl snapshot save`, and restore that here"
+      );
+    case "quorum":
+      return `the other members have a quorum: ${await replacementStep(config, fileSystem)}`;
+    case "several":
+      return "start the member again: it asks the other members, and prints the step that fits";
+    case "no-quorum":
+      return `the other members have no quorum now. Start them, and then this member again. If they cannot get one, ${withoutQuorum}`;
+    case "unknown":
+      return `no other member responds. If there are any, start them, and then this member again. Otherwise ${withoutQuorum}`;
+    default:
+      return unreachable(clusterCase);
+  }
 }
 
 /** The flags come first: a supervisor may start the member as soon as its directory is empty. */
@@ -61,7 +106,7 @@ async function replacementStep(config: Settings, fileSystem: FileSystem): Promis
   );
   const joinFlags = config.join?.length ? "--join-replace" : "--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace";
   const flags = config.autoBootstrap === true ? "" : `first add \`${joinFlags}\` to this member's flags, then `;
-  return `if the other members have a quorum, ${flags}run ${moves.join(" and ")}, and start it again`;
+  return `${flags}run ${moves.join(" and ")}, and start it again`;
 }
 
 /** To a name of its own, or `mv` would move a directory into the one from an earlier time. */
@@ -72,41 +117,44 @@ async function moveAside(fileSystem: FileSystem, path: string): Promise<string> 
 }
 
 /** For a ForeignDatabaseError. */
-export async function foreignDatabaseStep(config: Settings, fileSystem: FileSystem): Promise<string> {
-  const restore = inlineCommand(rebuildCommand("restore", { ...config, backupUrl: "" }));
+export async function foreignDatabaseStep(
+  config: Settings,
+  fileSystem: FileSystem,
+  clusterCase: ClusterCase,
+): Promise<string> {
+  const restore = inlineCommand(rebuildCommand("restore", { ...config, backupUrl: "" }, clusterCase));
   const oldLog = config.walDir === "" ? "" : ", and a restored member cannot use its old --wal-dir";
   return (
-    `copying a snapshot over the database does not restore it${oldLog}. Put this member's own database back, or, ` +
-    `${await replacementStep(config, fileSystem)}. Only if this is the only member, or all others are stopped for good, ` +
-    `run ${restore} and start the member again`
+    `copying a snapshot over the database does not restore it${oldLog}. Put this member's own database back. ` +
+    `Failing that, ${await stepFor(clusterCase, `run ${restore}`, config, fileSystem)}`
   );
 }
 
 /** For a member whose files are usable, and whose backup has more. */
 export function recoveryStep(config: Settings): string {
-  return `run ${inlineCommand(rebuildCommand("recover", config))}, and start the member again`;
+  return `run ${inlineCommand(rebuildCommand("recover", config, "alone"))}, and start the member again`;
 }
 
-/** For a cluster of this member alone. Its old data is set aside. */
-function rebuildCommand(way: "recover" | "restore", config: Settings): PrintedCommand {
+type Way = "recover" | "restore";
+
+/**
+ * Sets the old data aside. Unless the member is known to be alone, the new cluster keeps the members of the data and
+ * needs a majority of them. So if every member's command is pasted, there is still one cluster at most.
+ */
+function rebuildCommand(way: Way, config: Settings, clusterCase: ClusterCase): PrintedCommand {
+  const itself = config.advertisePeerUrls.map(({ text }) => `${config.name}=${text}`).join(",");
   const { root } = dataDir(config.dataDir, config.walDir);
   const target = [
     `--member=${config.name}`,
     `--data-dir=${root}`,
     ...(config.walDir === "" ? [] : [`--wal-dir=${config.walDir}`]),
-    `--initial-cluster=${config.advertisePeerUrls.map(({ text }) => `${config.name}=${text}`).join(",")}`,
+    ...(clusterCase === "alone" ? [`--initial-cluster=${itself}`] : []),
   ];
   const archive = config.backupUrl ? redactUrls(config.backupUrl) : undefined;
   if (way === "recover")
     return changing`etcdutl recover ${root} ${archive === undefined ? [] : [`--backup-url=${archive}`]} ${target}`;
   if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${target}`;
   return changing`etcdutl snapshot restore SNAPSHOT_FILE ${target}`;
-}
-
-/** Without the database, nothing might show any more that the log is short. */
-async function hasWholeHistory(location: Location): Promise<boolean> {
-  const survey = await surveyDataDir(location, { isThorough: false }).catch(unlessFileError);
-  return survey?.log.snapshot.index === 0 && assess(survey, DEFAULT_SETTINGS).log === "whole";
 }
 
 async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {

@@ -11,6 +11,7 @@ import { readmit } from "../join/readmission.ts";
 import { finishSettingAside, setDataAside } from "../join/set-aside.ts";
 import { installStaged, setDatabaseAside } from "../repair/database-files.ts";
 import { whileListening } from "../repair/peer-search.ts";
+import { acceptCopy } from "./copied-start.ts";
 import type { Inquiry, Memory } from "./inquiry.ts";
 import { adoptClusterId } from "./restored-start.ts";
 
@@ -52,6 +53,8 @@ export async function change(
     case "adopt":
       await adoptClusterId(environment, survey, identity.clusterId);
       return { memory: {} };
+    case "accept":
+      return { memory: await acceptCopy(inquiry.round) };
     case "distrust":
       return { memory: { ...memory, damage: { part: "wal", text: inquiry.obstacle! } } };
     case "repair": {
@@ -83,7 +86,7 @@ export async function change(
     case "reset": {
       const path = await setDataAside(environment, identity, []);
       await removeMarker(environment, "rejoin");
-      logger.warn("set this follower's copy aside", { path });
+      logger.warn("set this standby's copy aside", { path });
       return { memory: {} };
     }
     default:

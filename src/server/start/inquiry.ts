@@ -20,7 +20,7 @@ import { findReplacement, type Replacement } from "../repair/database-repair.ts"
 import { memberLists, PEER_PATIENCE_MS, PEER_RETRY_MS, probeAll, whileListening } from "../repair/peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "../repair/repair-environment.ts";
 import { awaitRestoredPeers } from "./restored-start.ts";
-import { isDialedByQuorum, runsWithout } from "./running-quorum.ts";
+import { isDialedByQuorum, runsElsewhere, runsWithout } from "./running-quorum.ts";
 
 /** Members dial a missing peer every 100 ms, so those that the files do not name show themselves within this time. */
 const ALONE_PATIENCE_MS = 2000;
@@ -85,6 +85,7 @@ export class Inquiry {
       archived: async () => this.#obstructs(await emptyStartRefusal(this.round.environment)),
       founders: () => this.#founders(),
       quorum: () => this.#hasQuorum(),
+      cloned: () => this.#isCloned(),
       place: () => this.#place(),
       outrun: () => this.#isOutrun(),
       covered: () => this.#isCovered(),
@@ -137,6 +138,13 @@ export class Inquiry {
     if (!(await ports.isDialed())) return false;
     ports.release();
     return await isDialedByQuorum(environment, ALONE_PATIENCE_MS);
+  }
+
+  #isCloned(): Promise<boolean> {
+    const { environment, ports } = this.round;
+    ports.release();
+    // A probe that reaches this process must get its response at once.
+    return whileListening(environment, () => runsElsewhere(environment, this.identity));
   }
 
   async #siblings(): Promise<Answers["siblings"]> {

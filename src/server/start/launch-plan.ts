@@ -3,6 +3,7 @@
 import { assert } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import type { BootstrapProposal } from "../../core/membership/bootstrap-step.ts";
+import type { DoubtOptions } from "../../core/raft/doubt.ts";
 import type { Repair } from "../../core/repair/repair-plan.ts";
 import { isFaulty, type Markers } from "../../core/start/facts.ts";
 import type { FollowRecord, MarkerValues } from "../../core/start/markers.ts";
@@ -30,6 +31,9 @@ import type { RunningMember } from "../running-member.ts";
 import type { Inquiry, Round } from "./inquiry.ts";
 import { searches } from "./start-flags.ts";
 
+/** Election timeouts for which a copy waits to hear from all voters. */
+const COPY_PATIENCE_TIMEOUTS = 5;
+
 export interface LaunchPlan {
   /** With the state and the token to start from. */
   readonly config: MemberConfig & { readonly givenClusterToken?: string };
@@ -41,7 +45,8 @@ export interface LaunchPlan {
   attach(running: Pick<RunningMember, "member" | "corruption">): Promise<{ readonly ready: Promise<void> }>;
 }
 
-export async function planLaunch(launch: Launch, inquiry: Inquiry): Promise<LaunchPlan> {
+/** `hasForceFlag`: --force-new-cluster is set, even if this start ignores it. */
+export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag: boolean): Promise<LaunchPlan> {
   const { environment, survey, found, memory } = inquiry.round;
   const { config, logger } = environment;
   const { markers } = survey;
@@ -87,7 +92,7 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry): Promise<Laun
     }),
     stored,
     repairs: markers.repairs.value?.repairs ?? [],
-    attach: attachment(environment, { markers, proposal, actions, follow }),
+    attach: attachment(environment, { markers, proposal, actions, follow, hasForceFlag }),
   };
 }
 
@@ -104,7 +109,9 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
   if (launch === "catch-up")
     environment.logger.warn("this member does not vote until it has caught up with a leader", {
       reason: found.logProblem,
-      hint: "start the other members. If they cannot form a quorum, stop all, and run `etcdutl recover` on their directories",
+      hint:
+        "start the other members. If the rest has no quorum, all voters together elect the longest log. " +
+        "If one is lost for good, stop all, and run `etcdutl recover` on their directories",
     });
   // Before the log grows, which hides the reason for the doubt. A full disk keeps the log from growing too.
   if (mark.doubtIndex > 0 || launch === "force") await writeMarker(environment, "walMark", mark).catch(passFileError);
@@ -114,7 +121,18 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
     receivedPath: isReceived ? database.path : undefined,
     requiredIndex: Math.min(database.index, log.lastIndex),
     mark,
+    doubt: doubtOf(launch, { survey, found }),
   };
+}
+
+/** A copy that lacks nothing by its own files may still be older than the other members' copies. */
+function doubtOf(launch: Launch, { survey, found }: Pick<Round, "survey" | "found">): DoubtOptions | undefined {
+  const { index, term } = survey.database;
+  const isCopy = found.origin === "copied";
+  const doubt = { applied: { index, term }, isCopy };
+  if (launch === "catch-up") return { ...doubt, patienceTimeouts: Number.POSITIVE_INFINITY };
+  const hasPeers = launch === "restart" && found.standing === "member";
+  return isCopy && hasPeers ? { ...doubt, patienceTimeouts: COPY_PATIENCE_TIMEOUTS } : undefined;
 }
 
 interface Outcome {
@@ -122,17 +140,20 @@ interface Outcome {
   readonly proposal: BootstrapProposal | undefined;
   readonly actions: readonly MaintenanceAction[];
   readonly follow: FollowRecord | undefined;
+  readonly hasForceFlag: boolean;
 }
 
 function attachment(
   environment: RepairEnvironment,
-  { markers, proposal, actions, follow }: Outcome,
+  { markers, proposal, actions, follow, hasForceFlag }: Outcome,
 ): LaunchPlan["attach"] {
   const { config, admin } = environment;
   return async ({ member, corruption }) => {
     const follower = follow && new Follower(environment, member, follow);
     member.follower = follower;
     await dropFaultyMarkers(environment, markers);
+    if (hasForceFlag) await writeMarker(environment, "forced", member.memberId).catch(passFileError);
+    else if (markers.forced.state === "intact") await removeMarker(environment, "forced").catch(passFileError);
     member.upkeep.add(follower, rejoinCheck(member, config, searches(config) ? admin : undefined));
     if (!searches(config)) return { ready: member.ready };
     for (const action of actions) member.metrics.maintenance.count(action);

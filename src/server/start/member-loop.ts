@@ -14,6 +14,7 @@ import { makeDurableDirectory } from "../../storage/data-dir.ts";
 import { readMarker, writeMarker } from "../../storage/marker-file.ts";
 import { fatalDamage } from "../damage/next-step.ts";
 import { identityOf } from "../join/rejoin.ts";
+import type { MemberConfig } from "../member-config.ts";
 import { stagedPath } from "../repair/database-files.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
 import { RepairJob, RepairStop } from "../repair/repair-job.ts";
@@ -127,15 +128,16 @@ export class MemberLoop implements EtcdServer {
     } catch (error) {
       // The table has launched it in spite of that damage, and would do so again.
       if (memory.damage !== undefined) throw error;
-      return this.#afterFailure(error as Error, {});
+      return this.#afterFailure(error as Error, step.plan.config);
     }
   }
 
   async #live({ life, attach, repairs }: Launched): Promise<Memory> {
     const environment = this.#environment;
-    const { config, fileSystem, dirs } = environment;
+    const { fileSystem, dirs } = environment;
     const { mayRestart, closing } = this.#host;
     const { member, walMark } = life.running;
+    const { config } = member;
     const repairsItself = config.autoMaintenance && mayRestart;
     const job = new RepairJob(environment, member, async (damage, method, asidePath) => {
       member.damage.repairs = await this.#record({ method, damage: damage.message, asidePath });
@@ -173,14 +175,14 @@ export class MemberLoop implements EtcdServer {
     await closeAfterFailure(life);
     this.#host.ports.release();
     await job.idle;
-    if (!(failure instanceof SnapshotRestart)) return this.#afterFailure(failure, { ran });
+    if (!(failure instanceof SnapshotRestart)) return this.#afterFailure(failure, config, ran);
     member.state.release();
     return {};
   }
 
   /** Throws `failure` unless the next survey may lead on from it. */
-  #afterFailure(failure: Error, { ran }: Pick<Memory, "ran">): Memory {
-    const { config, clock } = this.#environment;
+  #afterFailure(failure: Error, config: MemberConfig, ran?: Memory["ran"]): Memory {
+    const { clock } = this.#environment;
     // The table would force the same start again.
     if (config.forceNewCluster) throw failure;
     if (failure instanceof MemberRemovedError) return { ran, failure, isRemoved: true };

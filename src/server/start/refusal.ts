@@ -9,18 +9,29 @@ import type { Situation } from "../../core/start/start-table.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { RESTORE_MARK } from "../../storage/data-dir.ts";
 import { markerPath } from "../../storage/marker-file.ts";
-import { recoveryStep } from "../damage/next-step.ts";
+import { type ClusterCase, recoveryStep } from "../damage/next-step.ts";
 import { mayReplace } from "../join/join-environment.ts";
 import { mayBeReadmitted, recordRemoval } from "../join/readmission.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
+import { findClusterCase } from "./cluster-case.ts";
 import type { Inquiry } from "./inquiry.ts";
 import { searches } from "./start-flags.ts";
 
 /** The member's own database records its removal. */
 export class RecordedRemovalError extends BootstrapError {}
 
+/** The files cannot be used. What to do about that depends on the other members. */
+export class UnusableFilesError extends BootstrapError {
+  readonly clusterCase: ClusterCase;
+
+  constructor(message: string, clusterCase: ClusterCase, options?: ErrorOptions) {
+    super(message, options);
+    this.clusterCase = clusterCase;
+  }
+}
+
 /** The database is another cluster's, as when a snapshot file was copied over it. No repair may undo that unasked. */
-export class ForeignDatabaseError extends BootstrapError {}
+export class ForeignDatabaseError extends UnusableFilesError {}
 
 export async function refusalOf(inquiry: Inquiry): Promise<Error> {
   const { environment, survey, found, memory } = inquiry.round;
@@ -34,13 +45,13 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
     );
   if (found.origin === "unflagged")
     return new BootstrapError(
-      `${dirs.root} is a follower's copy of another cluster, and takes no writes: start it with --follow again. ` +
+      `${dirs.root} is a standby's copy of another cluster, and takes no writes: start it with --follow again. ` +
         "To make it writable, then run `etcdctl follow promote`, which also works if the source is gone",
     );
   if (found.origin === "uncopied")
     return new BootstrapError(
-      `--follow: ${dirs.root} has the data of a cluster, and is no follower's copy. Remove the flag to run that cluster, ` +
-        "or give the follower an empty --data-dir",
+      `--follow: ${dirs.root} has the data of a cluster, and is no standby's copy. Remove the flag to run that cluster, ` +
+        "or give the standby an empty --data-dir",
     );
   if (found.log === "misplaced") return new BootstrapError(found.logProblem);
   if (found.database === "unsupported") return new BootstrapError(found.databaseProblem);
@@ -61,9 +72,12 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
         "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
     );
   // DIVERGES: in etcd the others exit as removed when they next reach this member.
-  if (answers.quorum === true)
+  if (answers.quorum === true && answers.cloned !== true)
     return new BootstrapError(
       `--force-new-cluster: the other members of the cluster of ${name} are running and have a quorum. ` +
+        (survey.isCopy
+          ? "If this copy is to be a separate cluster, give it other --initial-advertise-peer-urls. "
+          : "") +
         "Start without that flag to go on with them, or stop them first to give up their data",
     );
   if (answers.siblings === "known")
@@ -73,12 +87,24 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
         "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
     );
   const { forceNewCluster } = environment.config;
+  const isUnusable = found.log === "lost" || found.database === "damaged";
+  // DIVERGES: in etcd both processes act as that member, and take each other's connections.
+  if (answers.cloned === true && !forceNewCluster && !isUnusable)
+    return new BootstrapError(
+      `${dirs.root} is a copy of ${name}, which still runs. To run the copy as a cluster of its own, start it once ` +
+        "with --force-new-cluster. To move the member here, stop the original first, and copy it again",
+    );
+  if (answers.outrun === true && answers.cloned === true)
+    return new BootstrapError(
+      `${dirs.root} is a copy of ${name}, which still runs and writes to this --backup-url: give the copy another one, or none`,
+    );
   if (answers.outrun === true && forceNewCluster)
     return new BootstrapError(
       `--force-new-cluster would leave acknowledged writes behind: ${inquiry.obstacle}. ` +
         `To keep them, ${recoveryStep(environment.config)} and without that flag. To give them up, use another --backup-url`,
     );
-  if (found.origin === "foreign" && !forceNewCluster) return new ForeignDatabaseError(found.databaseProblem);
+  if (found.origin === "foreign" && !forceNewCluster)
+    return new ForeignDatabaseError(found.databaseProblem!, await findClusterCase(inquiry));
   if (found.standing === "removed" && !forceNewCluster) {
     await stayOut(environment, identity);
     const text = `${name} has been permanently removed from the cluster; its data directory (${dirs.root}) must be removed`;
@@ -93,7 +119,7 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
     });
   const { part, text } = found.problem!;
   const place = { part, path: part === "wal" ? dirs.wal : dirs.db, offset: -1, reason: text };
-  return new BootstrapError(text, { cause: new DamageError(text, place) });
+  return new UnusableFilesError(text, await findClusterCase(inquiry), { cause: new DamageError(text, place) });
 }
 
 export function repairHint({ repairs }: Situation, facts: Facts): string | undefined {

@@ -8,6 +8,8 @@ import type { FormerIdentity } from "../join/set-aside.ts";
 import { probeAll, probeMembers, whileListening } from "../repair/peer-search.ts";
 
 const RETRY_MS = 100;
+/** The start of a member that has moved takes this much longer, if its old address drops packets. */
+const ORIGINAL_PATIENCE_MS = 1500;
 
 function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): boolean {
   return urlTexts(config.advertisePeerUrls).some((url) => peerURLs.includes(url));
@@ -30,7 +32,22 @@ export async function runsWithout(
   return dialing.length >= quorumOf(voters.length);
 }
 
-/** The same for the cluster of any member that dials this one within `patienceMs`. */
+/** Whether the member runs in another process, at the peer URLs that its cluster has for it. */
+export async function runsElsewhere(
+  environment: JoinEnvironment,
+  { clusterId, memberId, members }: FormerIdentity,
+): Promise<boolean> {
+  const stored = members.find(({ id }) => id === memberId)?.peerURLs ?? [];
+  const urls = new Set([...stored, ...urlTexts(environment.config.advertisePeerUrls)]);
+  return [...(await probeAll(environment, urls, ORIGINAL_PATIENCE_MS))].some(
+    ([url, state]) =>
+      state.kind === "member" &&
+      (clusterId === 0n || state.clusterId === clusterId) &&
+      state.members.some(({ id, peerURLs }) => id === memberId && peerURLs.includes(url)),
+  );
+}
+
+/** The same as `runsWithout()` for the cluster of any member that dials this one within `patienceMs`. */
 export function isDialedByQuorum(environment: JoinEnvironment, patienceMs: number): Promise<boolean> {
   const { clock } = environment;
   return whileListening(environment, async (dialers) => {

@@ -1,9 +1,12 @@
 /** One round of a start: surveys the data directory, lets `core/start/start-table.ts` decide, and acts. */
+import { resolve } from "node:path";
 import { type Survey, surveyDataDir } from "../../backup/survey/survey.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { assess } from "../../core/start/findings.ts";
+import { changing, inlineCommand } from "../../base/text/printed-command.ts";
+import { assess, isForceSpent } from "../../core/start/findings.ts";
 import { decide, type Launch, type Question, type Situation } from "../../core/start/start-table.ts";
 import { requireUnlocked } from "../../storage/data-dir.ts";
+import { markerPath } from "../../storage/marker-file.ts";
 import { entryCheck } from "../entry-check.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
 import { change, type Repaired } from "./change.ts";
@@ -14,7 +17,7 @@ import { RestoredMeanwhileError, RestoreWatch } from "./restore-watch.ts";
 import { isLoneFounder, startFlags, startSettings } from "./start-flags.ts";
 
 const LONG_WAITS: readonly Question[] = ["search", "place", "copy", "siblings"];
-const OWN_ORIGINS: readonly Situation["origin"][] = ["own", "restored", "earlier"];
+const OWN_ORIGINS: readonly Situation["origin"][] = ["own", "copied", "restored", "earlier"];
 
 export type Step =
   | { readonly kind: "launch"; readonly plan: LaunchPlan }
@@ -24,7 +27,7 @@ export type Step =
 export async function startStep(given: RepairEnvironment, ports: StartPorts, memory: Memory): Promise<Step> {
   const isThorough = memory.failure !== undefined && memory.isRemoved !== true;
   const survey = await surveyDataDir(given, { isThorough, entryCheck });
-  const watch = new RestoreWatch(withEffectiveConfig(given, survey, memory));
+  const watch = new RestoreWatch(withEffectiveConfig(withoutSpentForce(given, survey), survey, memory));
   const { environment } = watch;
   const { config, clock, logger } = environment;
   const found = assess(survey, startSettings(config), memory);
@@ -42,7 +45,8 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
       await (LONG_WAITS.includes(question) ? watch.during(() => inquiry.ask(question)) : inquiry.ask(question));
     }
     const { action, reason } = decision;
-    if (isLaunch(action)) return { kind: "launch", plan: await planLaunch(action, inquiry) };
+    if (isLaunch(action))
+      return { kind: "launch", plan: await planLaunch(action, inquiry, given.config.forceNewCluster) };
     if (action !== "refuse") return { kind: "changed", ...(await change(action, reason, inquiry)) };
     refusal = inquiry.obstacle === undefined ? reason : `${reason}: ${inquiry.obstacle}`;
   } catch (error) {
@@ -55,6 +59,21 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
   }
   if (isRepair) logger.error("this member cannot repair itself", { reason: refusal, hint: repairHint(known, survey) });
   throw await refusalOf(inquiry);
+}
+
+/** DIVERGES: etcd forces at every start that has the flag, which ejects all members that have joined since. */
+function withoutSpentForce(environment: RepairEnvironment, survey: Survey): RepairEnvironment {
+  const { config, logger } = environment;
+  const isEmpty = survey.log.state === "absent" && survey.database.index === 0;
+  if (!config.forceNewCluster || !(isEmpty || isForceSpent(survey))) return environment;
+  const again = inlineCommand(changing`rm ${resolve(markerPath(survey, "forced"))}`);
+  logger.warn("ignoring --force-new-cluster", {
+    reason: isEmpty
+      ? "this member has no data"
+      : "the last start had this flag too, and other members have joined since",
+    "next-step": `remove the flag${isEmpty ? "" : `. To remove those members on purpose, run ${again} and start again with it`}`,
+  });
+  return { ...environment, config: { ...config, forceNewCluster: false } };
 }
 
 function withEffectiveConfig(environment: RepairEnvironment, survey: Survey, memory: Memory): RepairEnvironment {

@@ -1,10 +1,11 @@
 /**
- * Keeps `member/wal-mark` current, and gives a member whose WAL was in doubt its vote back (ADR 0061). A failed write
- * leaves the earlier mark, which is still true. etcd ignores the file, and only makes the log longer.
+ * Keeps `member/wal-mark` current (ADR 0061). A failed write leaves the earlier mark, which is still true. Once the
+ * member has caught up, this ends any doubt about its WAL, and records in `member/identity` that the files are no copy.
  */
+import type { DoubtOptions } from "../../core/raft/doubt.ts";
 import { LOST, type WalMark } from "../../core/start/markers.ts";
 import { passFileError } from "../../io/discard.ts";
-import { type MarkerLocation, overwriteWalMark, writeMarker } from "../../storage/marker-file.ts";
+import { claimDirectory, type MarkerLocation, overwriteWalMark, writeMarker } from "../../storage/marker-file.ts";
 import type { Member } from "../member.ts";
 import { type Job, timerJob } from "../upkeep/job.ts";
 
@@ -12,6 +13,8 @@ import { type Job, timerJob } from "../upkeep/job.ts";
 const WRITE_MS = 1000;
 /** A power failure loses this much. A sync competes with the WAL's. */
 const SYNC_MS = 10_000;
+/** An older copy that overwrites the files of a killed member in place is still recognized as one. */
+const CLAIM_MS = 60_000;
 
 export class WalMarkKeeper implements Job {
   readonly #location: MarkerLocation;
@@ -24,12 +27,18 @@ export class WalMarkKeeper implements Job {
   #written: WalMark | undefined;
   #synced: WalMark | undefined;
   #syncedMs: number;
+  /** When the directory was last claimed, and with which mark. Undefined until the member has caught up. */
+  #claim: { readonly mark: WalMark | undefined; readonly timeMs: number } | undefined;
   /** The write that is under way, or the last one. */
   #saving: Promise<void>;
   #isSaving: boolean;
 
   /** Before the member takes a message from its peers. */
-  constructor(location: MarkerLocation, member: Member, mark: WalMark) {
+  constructor(
+    location: MarkerLocation,
+    member: Member,
+    { mark, doubt }: { mark: WalMark; doubt?: DoubtOptions | undefined },
+  ) {
     this.#location = location;
     this.#member = member;
     this.#timer = timerJob(member.clock, { periodMs: WRITE_MS, runsAtStart: true }, () => {
@@ -41,24 +50,28 @@ export class WalMarkKeeper implements Job {
     this.#syncedMs = member.clock.now();
     this.#saving = Promise.resolve();
     this.#isSaving = false;
-    member.node.abstain(mark.doubtIndex > 0);
+    this.#claim = undefined;
+    member.node.doubt(doubt);
   }
 
   start(): void {
     const member = this.#member;
     this.#timer.start();
-    if (this.#mark.doubtIndex === 0) return;
     // It has applied an entry that it proposed in this life, so its log has all that the leader had before.
     void member.ready.then(async () => {
       if (member.isStopping) return;
-      this.#mark = { ...this.#mark, doubtIndex: 0 };
-      member.node.abstain(false);
-      member.logger.info("this member has caught up with the leader, and votes again");
+      member.node.doubt(undefined);
+      if (this.#mark.doubtIndex > 0) {
+        this.#mark = { ...this.#mark, doubtIndex: 0 };
+        member.logger.info("this member has caught up with the leader, and votes again");
+      }
+      this.#claim = { mark: undefined, timeMs: Number.NEGATIVE_INFINITY };
       await this.#save(true);
     });
   }
 
   async stop(): Promise<void> {
+    this.#claim &&= { mark: undefined, timeMs: Number.NEGATIVE_INFINITY };
     await Promise.all([this.#timer.stop(), this.#save(true)]);
   }
 
@@ -71,8 +84,20 @@ export class WalMarkKeeper implements Job {
   #save(syncs: boolean): Promise<void> {
     // Without syncs the mark could outlast the entries that it names.
     if (!this.#member.config.unsafeNoFsync) this.#advance();
-    this.#saving = this.#saving.then(() => this.#write(syncs)).catch(passFileError);
+    this.#saving = this.#saving
+      .then(() => this.#write(syncs))
+      .then(() => this.#renewClaim())
+      .catch(passFileError);
     return this.#saving;
+  }
+
+  async #renewClaim(): Promise<void> {
+    const { clock, misplacement } = this.#member;
+    const claim = this.#claim;
+    if (claim === undefined || misplacement !== undefined) return;
+    if (claim.mark === this.#mark || clock.now() - claim.timeMs < CLAIM_MS) return;
+    this.#claim = { mark: this.#mark, timeMs: clock.now() };
+    await claimDirectory(this.#location);
   }
 
   #advance(): void {

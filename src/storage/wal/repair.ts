@@ -20,8 +20,16 @@ export type RepairResult =
 const COPY_PIECE_BYTES = 1 << 20;
 const NO_VISITOR: RecordVisitor = { record: () => undefined };
 
-/** Repairs the last file, if what is wrong with it is a torn write; anything else is a problem and is left as it is. Rejects with FileError. */
-export async function repairWal(fileSystem: FileSystem, directory: string, log: Logger): Promise<RepairResult> {
+/**
+ * Repairs the last file, if what is wrong with it is a torn write, or with `cutsHole` a hole. Anything else is a problem
+ * and is left as it is. Rejects with FileError.
+ */
+export async function repairWal(
+  fileSystem: FileSystem,
+  directory: string,
+  log: Logger,
+  { cutsHole = false }: { readonly cutsHole?: boolean } = {},
+): Promise<RepairResult> {
   const name = (await fileSystem.list(directory)).findLast((each) => parseSegmentFileName(each) !== undefined);
   if (name === undefined)
     return { ok: false, problem: { kind: "noFiles", path: directory, offset: undefined, reason: "no segment file" } };
@@ -34,7 +42,8 @@ export async function repairWal(fileSystem: FileSystem, directory: string, log: 
     const end = await readSegments([{ file, path }], crc32c, NO_VISITOR);
     const { problem } = end;
     if (problem === undefined) return { ok: true, path, truncatedAt: undefined };
-    if (problem.kind !== "torn" || problem.offset === undefined) return { ok: false, problem };
+    const isEnd = problem.kind === "torn" || (cutsHole && problem.isHole === true);
+    if (!isEnd || problem.offset === undefined) return { ok: false, problem };
     warnOfDroppedRecords(log, end);
     const copy = `${path}.broken`;
     try {

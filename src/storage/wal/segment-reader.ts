@@ -93,7 +93,7 @@ async function readSynced(
   const problem = await readSegment(segment, decoder, visitor);
   if (decoder.offset >= syncedTo || !mayBeTail(problem)) return problem;
   const reason = `zeros in place of records that were synced: a later write begins at byte ${syncedTo}`;
-  return { kind: "damaged", path: segment.path, offset: decoder.offset, reason };
+  return { kind: "damaged", path: segment.path, offset: decoder.offset, reason, isHole: true };
 }
 
 async function readSegment(

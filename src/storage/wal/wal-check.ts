@@ -21,6 +21,8 @@ export interface IntactLog {
   readonly start: WalSnapshot;
   readonly contents: WalContents;
   readonly end: ReadEnd;
+  /** See `ContentsCollector`. */
+  readonly isTermMarked: boolean;
   /** Spares `Wal.open()` a second read. */
   readonly tail: ReadTail | undefined;
 }
@@ -39,8 +41,9 @@ export async function checkStoppedLog(
   const newest = await newestSnapshotEntry(fileSystem, directory, expected ?? LOG_START);
   if (!newest.ok) return newest;
   const { snapshot: start = LOG_START, tail } = newest;
-  if (tail !== undefined && !isThorough)
-    return { ok: true, start, contents: tail.collector.contents(), end: tail.end, tail };
+  const intact = (collector: ContentsCollector, end: ReadEnd) =>
+    ({ ok: true, start, contents: collector.contents(), end, isTermMarked: collector.isTermMarked }) as const;
+  if (tail !== undefined && !isThorough) return { ...intact(tail.collector, tail.end), tail };
   const selected = await selectSegments(fileSystem, directory, start.index);
   if (!selected.ok) return selected;
   return await reading(fileSystem, selected.paths, async (opened) => {
@@ -49,7 +52,7 @@ export async function checkStoppedLog(
     const end = await readSegments(segments ?? opened, crc32c, collector).finally(() => closeAll(segments ?? []));
     const problem = (end.problem?.kind === "torn" ? undefined : end.problem) ?? collector.missing(directory);
     if (problem !== undefined) return { ok: false, problem };
-    return { ok: true, start, contents: collector.contents(), end, tail: undefined };
+    return { ...intact(collector, end), tail: undefined };
   });
 }
 

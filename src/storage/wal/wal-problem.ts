@@ -35,6 +35,8 @@ export interface WalProblem {
   /** Byte offset of the frame in the file; undefined when it is about no single place. */
   readonly offset: number | undefined;
   readonly reason: string;
+  /** The last segment has zeros at the offset, and later writes after them. A slow copy of a live log can look so. */
+  readonly isHole?: boolean;
   /** See `DamagePlace`. */
   readonly failedRead?: ByteRange | undefined;
 }

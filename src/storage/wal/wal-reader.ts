@@ -139,6 +139,8 @@ export class ContentsCollector implements RecordVisitor {
   #lastIndex: number;
   #replacedBytes: number;
   #matched: boolean;
+  #isWriteMarked: boolean;
+  #isTermMarked: boolean;
 
   constructor(start: WalStart) {
     this.#start = start;
@@ -149,6 +151,12 @@ export class ContentsCollector implements RecordVisitor {
     this.#lastIndex = 0;
     this.#replacedBytes = 0;
     this.#matched = false;
+    this.#isWriteMarked = this.#isTermMarked = false;
+  }
+
+  /** Whether a write of the last term has a sync mark. Every start of this server writes one, and etcd none. */
+  get isTermMarked(): boolean {
+    return this.#isTermMarked;
   }
 
   /** Index of the entry that was written last. */
@@ -197,9 +205,14 @@ export class ContentsCollector implements RecordVisitor {
       case RecordType.State: {
         const state = decodeHardState(bytes, start, end);
         if (state === undefined) return { kind: "damaged", reason: "malformed hard state" };
+        if (state.term !== this.#hardState?.term) this.#isTermMarked = this.#isWriteMarked;
+        this.#isWriteMarked = false;
         this.#hardState = state;
         return undefined;
       }
+      case RecordType.Crc:
+        if (end > start) this.#isWriteMarked = this.#isTermMarked = true;
+        return undefined;
       case RecordType.Metadata: {
         const metadata = bytes.slice(start, end);
         if (this.#metadata !== undefined && !equalBytes(this.#metadata, metadata))

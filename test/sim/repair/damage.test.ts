@@ -216,7 +216,7 @@ test("a member that has lost entries forms no majority with a laggard", async (t
   await healing({ config }, story(true));
   // Only its database shows it.
   await healing({ config }, story(false));
-  t.mock.method(RawNode.prototype, "abstain", () => undefined);
+  t.mock.method(RawNode.prototype, "doubt", () => undefined);
   await assert.rejects(healing({ config }, story(false)), violates(/another entry|another history|other changes/));
 });
 

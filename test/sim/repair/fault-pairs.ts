@@ -8,9 +8,11 @@ import { utf8, utf8Text } from "../../../src/base/bytes.ts";
 import { parentOf } from "../../../src/base/text/parent-path.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import { LostEntriesError, StaleLeaderLogError } from "../../../src/core/raft/lost-entries-error.ts";
+import { MARKERS } from "../../../src/core/start/markers.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../src/server/default-config.ts";
 import { makeDurableDirectory } from "../../../src/storage/data-dir.ts";
+import { claimDirectory } from "../../../src/storage/marker-file.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import {
   expectationOf,
@@ -38,15 +40,15 @@ const HEAL_MS = 120_000;
 
 const expectedValue = (key: string): string => `${VALUE_TEXT}${key} `.repeat(25);
 
-class PairCluster extends RepairCluster {
+export class PairCluster extends RepairCluster {
   /** Those that have exited at least once, with the last reason. */
-  readonly exits = new Map<SimulatedNode, Error>();
+  readonly exits: Map<SimulatedNode, Error> = new Map();
   /** Those that have served every key in their present life. */
-  readonly proven = new WeakSet<object>();
-  readonly unreadable = new Map<SimulatedNode, string[]>();
+  readonly proven: WeakSet<object> = new WeakSet();
+  readonly unreadable: Map<SimulatedNode, string[]> = new Map();
 
-  constructor({ size, isAuto }: Pick<Plan, "size" | "isAuto">) {
-    super({ seed: 1, members: size, config: { ...CONFIG, autoBootstrap: isAuto } });
+  constructor({ size, isAuto }: Pick<Plan, "size" | "isAuto">, seed = 1) {
+    super({ seed, members: size, config: { ...CONFIG, autoBootstrap: isAuto } });
     // The checkers of Raft and of the revisions need the whole history.
     for (const node of this.nodes) node.onStart = undefined;
   }
@@ -145,7 +147,7 @@ class PairCluster extends RepairCluster {
   }
 }
 
-async function imageOf(disk: SimulatedDisk, folder: string): Promise<Image> {
+export async function imageOf(disk: SimulatedDisk, folder: string): Promise<Image> {
   const image: Image = new Map();
   for (const name of await disk.list(`data/${folder}`.replace(/\/$/, ""))) {
     const path = folder + name;
@@ -156,10 +158,12 @@ async function imageOf(disk: SimulatedDisk, folder: string): Promise<Image> {
   return image;
 }
 
-async function install(disk: SimulatedDisk, { files }: Prepared): Promise<void> {
+/** The files are new ones, as after `cp`. */
+export async function install(disk: SimulatedDisk, { files }: Pick<Prepared, "files">): Promise<void> {
   for (const [path, bytes] of files) {
     await makeDurableDirectory(disk, parentOf(`data/${path}`));
     await overwrite(disk, `data/${path}`, 0, bytes);
+    await disk.syncDirectory(parentOf(`data/${path}`));
   }
 }
 
@@ -206,6 +210,9 @@ export async function runPlan(plan: Plan): Promise<void> {
     for (const [at, node] of nodes.entries()) {
       const member = prepare(made.get(kind)![at]!, plan.faults[at]!);
       await cluster.await(install(node.disk, member), 60_000, "a copy");
+      // The faults have struck the member's own files.
+      if (member.files.has(MARKERS.identity.path))
+        await cluster.await(claimDirectory({ fileSystem: node.disk, dirs: { root: "data" } }), 60_000, "a claim");
       cluster.flags.set(node, { forceNewCluster: member.isForced });
       cluster.unreadable.set(node, member.unreadable);
     }

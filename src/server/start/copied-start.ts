@@ -1,0 +1,61 @@
+/**
+ * Makes the files of a copy agree with each other (ADR 0061). A running member's files are copied one after the other,
+ * so the WAL may end before the database or the mark. Each step can be interrupted, and a new survey follows.
+ */
+import { surveyDatabase } from "../../backup/survey/database-survey.ts";
+import { confStateOf } from "../../core/membership/conf-state-json.ts";
+import { encodeV2Membership } from "../../core/membership/v2-snapshot.ts";
+import { type DatabaseFacts, isFaulty } from "../../core/start/facts.ts";
+import { withClosing } from "../../io/closing.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { writeMarker } from "../../storage/marker-file.ts";
+import { Snapshotter } from "../../storage/snap/snapshotter.ts";
+import { repairWal } from "../../storage/wal/repair.ts";
+import type { IntactLog } from "../../storage/wal/wal-check.ts";
+import { problemText } from "../../storage/wal/wal-problem.ts";
+import { skipLogTo } from "../bootstrap/bootstrap.ts";
+import { entryCheck } from "../entry-check.ts";
+import type { RepairEnvironment } from "../repair/repair-environment.ts";
+import type { Memory, Round } from "./inquiry.ts";
+
+export async function acceptCopy({ environment, survey, found, memory }: Round): Promise<Memory> {
+  const { fileSystem, dirs, logger } = environment;
+  const { log, readLog, database } = survey;
+  const isAhead =
+    readLog !== undefined && found.database === "intact" && database.term > 0 && database.index > log.lastIndex;
+  if (isAhead || log.hasHole) {
+    // Commits during the copy may have torn it. The WAL is then the only way to rebuild it.
+    const verified = await surveyDatabase(environment, database.path, { isThorough: true, entryCheck });
+    if (isFaulty(verified)) return { ...memory, damage: { part: "database", text: verified.problem! } };
+  }
+  const isAlone = found.standing === "alone";
+  logger.warn("the data directory is a copy of a running member's, and lacks its last writes", {
+    reason: found.logProblem,
+    result: isAlone ? "it goes on without them" : "it takes them from the other members, if one has them",
+  });
+  // First, because the steps below remove the evidence. After a hole, the mark is still to be compared with the log.
+  const mark = log.hasHole ? found.mark! : { ...found.mark!, heldIndex: 0, receivedIndex: 0 };
+  await writeMarker(environment, "walMark", { ...mark, doubtIndex: isAlone ? 0 : 1 });
+  if (log.hasHole) {
+    const cut = await repairWal(fileSystem, dirs.wal, logger, { cutsHole: true });
+    if (!cut.ok) throw new BootstrapError(`failed to repair the WAL: ${problemText(cut.problem)}`);
+  }
+  if (isAhead) await continueFromDatabase(environment, readLog, database);
+  return memory;
+}
+
+/** The database holds all that the entries up to its index have done, so it serves as a snapshot. */
+async function continueFromDatabase(
+  { fileSystem, clock, logger, dirs, config }: RepairEnvironment,
+  log: IntactLog,
+  { path, index, term, members, removedIds }: DatabaseFacts,
+): Promise<void> {
+  // The program that copied it need not have synced it.
+  const file = await fileSystem.open(path, "write");
+  await withClosing(file, () => file.datasync());
+  const metadata = { index, term, confState: confStateOf(members) };
+  const data = encodeV2Membership({ members, removedIds: [...removedIds], version: undefined });
+  await new Snapshotter({ fileSystem, clock, log: logger, directory: dirs.snap }).save({ data, metadata });
+  const segment = config.walSegmentBytes === undefined ? {} : { segmentBytes: config.walSegmentBytes };
+  await skipLogTo({ fileSystem, clock, log: logger, directory: dirs.wal, ...segment }, log, metadata);
+}
