@@ -7,6 +7,7 @@ import { after, type TestContext, test } from "node:test";
 import { must } from "../real/deploy/sandbox.ts";
 import { etcdctl, eventually, type Member, reference, startMember, temporaryFolder } from "../real/reference.ts";
 import { freePort } from "../support/free-port.ts";
+import { notifySocket } from "../support/notify-socket.ts";
 import { type Processor, unpack } from "./release-files.ts";
 
 /** Emulation is slow. */
@@ -46,10 +47,13 @@ function fill(member: Member): void {
   assert.equal(ask(member, "get", "--prefix", "l"), `large\n${LARGE}\nleased\n1\n`);
 }
 
-test("arm64 serves puts and a watch, restarts after a stop and a kill, and loads both add-ons", async (t) => {
-  const options = { command: builds.arm64.command("etcd"), dataDir: at("single") };
+test("arm64 serves puts and a watch, restarts after a stop and a kill, and loads the add-ons", async (t) => {
+  using systemd = await notifySocket(at("notify"));
+  const command = ["env", `NOTIFY_SOCKET=${at("notify")}`, ...builds.arm64.command("etcd")];
+  const options = { command, dataDir: at("single") };
   assert.match(must([...options.command, "--version"]), /linux\/arm64/);
   let member = await start(t, options);
+  assert.equal(await systemd.heard, `${member.process.pid} READY=1`);
   assert.equal(must([...ourEtcdctl("arm64", member), "put", "watched", "first"]), "OK\n");
 
   const [program, ...args] = [...ourEtcdctl("arm64", member), "watch", "watched", "--rev=1"];
@@ -76,7 +80,7 @@ test("arm64 serves puts and a watch, restarts after a stop and a kill, and loads
   assert.equal(ask(member, "--user=root:secret", "put", "a", "b"), "OK\n");
   // Without an add-on the member would fall back to JavaScript.
   const maps = readFileSync(`/proc/${member.process.pid}/maps`, "utf8");
-  for (const addon of ["crc32", "bcrypt"]) assert.ok(maps.includes(`memfd:${addon}.linux-arm64`), addon);
+  for (const addon of ["crc32", "bcrypt", "ffi-rs"]) assert.ok(maps.includes(`memfd:${addon}.linux-arm64`), addon);
 });
 
 for (const [writer, reader] of [
