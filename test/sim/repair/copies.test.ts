@@ -253,3 +253,27 @@ test("--force-new-cluster forces once, and again after a start without it", () =
     await restartAlone(true);
     assert.equal(voters(), 1);
   }));
+
+test("no acknowledged write is lost if one member after another is put back, beside crashes and partitions", async () => {
+  for (let seed = 1; seed <= Number(process.env.SIM_SEEDS ?? 3); seed++)
+    await simulate(
+      3,
+      async (cluster) => {
+        for (let round = 0; round < 4; round++) {
+          const at = cluster.random.integer(3);
+          const writer = cluster.world.setRepeating(100, () => cluster.write());
+          cluster.network.isolate(cluster.nodes[cluster.random.integer(3)]!);
+          await cluster.run(cluster.random.integer(6000));
+          writer.cancel();
+          await cluster.putBack(at, NAME_ORDER);
+          for (const node of cluster.nodes) cluster.network.rejoin(node);
+          cluster.start(cluster.nodes[at]!);
+          await cluster.harm(10_000);
+          await cluster.requireRepaired();
+          await cluster.run(1000);
+        }
+        assert.deepEqual([...cluster.exits.values()], []);
+      },
+      seed,
+    );
+});

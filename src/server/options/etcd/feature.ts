@@ -78,7 +78,7 @@ export const UNSAFE_OPTIONS: EtcdOptions = {
     name: "force-new-cluster",
     kind: "bool",
     default: "false",
-    help: "Begin a cluster of this member alone with the data it has.",
+    help: "Begin a cluster of this member alone with the data it has. Left set, it is ignored once others have joined.",
   },
   unsafeNoFsync: { name: "unsafe-no-fsync", kind: "bool", default: "false", help: "Never fsync; a crash loses data." },
 };
