@@ -45,7 +45,7 @@ test("a standby without a copy says so, serves no keys, and cannot be promoted",
   await assert.rejects(client.maintenance.followPromote({ force: true }), /no copy to serve yet/);
   assert.deepEqual(
     (await findingsOf(url)).map(({ summary }) => summary),
-    ["standby default has no copy yet"],
+    ["the standby has no copy yet"],
   );
   await using _source = await startEtcd({ port: sourcePort });
   const standby = await starting;

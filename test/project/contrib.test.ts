@@ -87,3 +87,11 @@ test("every metric that alerts and dashboard name is on the metrics page", async
   }
   assert.ok(named > 40);
 });
+
+test("the standby's pod has a priority, needs no address of its node, and is not restarted when it stops", () => {
+  const { spec } = parse(read("kubeadm/etcd-follower.yaml"));
+  const [{ livenessProbe, startupProbe }] = spec.containers;
+  assert.equal(spec.priority, 2_000_001_000);
+  assert.doesNotMatch(JSON.stringify(spec), /status\.(pod|host)IP/);
+  assert.deepEqual([livenessProbe.httpGet.path, startupProbe.httpGet.path], ["/livez", "/livez"]);
+});

@@ -114,7 +114,7 @@ test("during a first copy doctor shows the progress, and advises no recovery", (
   const copying = report(endpoint({ state: "copying", snapshot }, "", { hasLeader: false, errors: [NO_COPY] }));
   assert.deepEqual(
     copying.findings.map(({ summary, evidence }) => [summary, evidence]),
-    [["standby copy is taking its first copy", ["it has received 3.0 MB of 10 MB (30%) of a snapshot"]]],
+    [["the standby is taking its first copy", ["it has received 3.0 MB of 10 MB (30%) of a snapshot"]]],
   );
   assert.match(reportText(copying), /^copy +1 +standby /m);
   assert.deepEqual(codes(endpoint({ state: "connecting", snapshot }, "", { hasLeader: false })), [

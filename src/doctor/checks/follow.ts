@@ -19,9 +19,9 @@ export function* checkFollow(survey: Survey, etcdctl: Etcdctl): Results {
     const progress = progressOf(member);
     if (progress === undefined) continue;
     const facts = follow.ok && follow.value.state !== "copying" ? factsOf(follow.value) : [];
-    const finding = findingOf(member, progress, etcdctl(member.endpoint.url));
+    const finding = findingOf(progress, etcdctl(member.endpoint.url));
     if (finding !== undefined) yield { ...finding, memberId: member.id, evidence: [...finding.evidence, ...facts] };
-    else yield { note: [`${nameOf(member)} is a read-only standby`, ...facts].join("; ") };
+    else yield { note: [`member ${nameOf(member)} is a read-only standby`, ...facts].join("; ") };
   }
 }
 
@@ -57,9 +57,8 @@ function factsOf(status: FollowStatus): string[] {
   ];
 }
 
-function findingOf(member: RespondingMember, progress: Progress, etcdctl: readonly string[]): Finding | undefined {
+function findingOf(progress: Progress, etcdctl: readonly string[]): Finding | undefined {
   const { state, problem, lagSeconds, snapshot } = progress;
-  const name = `standby ${nameOf(member)}`;
   const evidence = [
     ...(problem === "" ? [] : [problem]),
     ...(snapshot === undefined ? [] : [`it has received ${progressText(snapshot)} of a snapshot`]),
@@ -75,7 +74,7 @@ function findingOf(member: RespondingMember, progress: Progress, etcdctl: readon
     return {
       code: "follower-stopped",
       severity: "critical",
-      summary: `${name} has stopped, and keeps its copy`,
+      summary: "the standby has stopped, and keeps its copy",
       evidence,
       remedy: [
         { text: "The copy may be the only good one. Find out which side is right, and then do only one of these." },
@@ -92,19 +91,19 @@ function findingOf(member: RespondingMember, progress: Progress, etcdctl: readon
   if (state === "copying")
     return warning(
       "follower-disconnected",
-      snapshot === undefined ? `${name} has no copy yet` : `${name} is taking its first copy`,
+      snapshot === undefined ? "the standby has no copy yet" : "the standby is taking its first copy",
       "It serves clients once it has a snapshot.",
     );
   if (state === "connecting")
     return warning(
       "follower-disconnected",
-      `${name} is not copying from its source`,
+      "the standby is not copying from its source",
       "It keeps trying, and serves its copy meanwhile. Fix the cause if it lasts, and keep its data directory.",
     );
   if (lagSeconds <= LAG_SECONDS_MAX) return undefined;
   return warning(
     "follower-lagging",
-    `${name} is ${Math.round(lagSeconds)} s behind its source`,
+    `the standby is ${Math.round(lagSeconds)} s behind its source`,
     "It may be catching up. Otherwise check its CPU and disk, the network, and that the source has a quorum.",
   );
 }

@@ -1,9 +1,13 @@
-/** What the archive of a standby says about its outages. */
+/** What the archive of a standby says about its outages and its source's version. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listArchive } from "../../../src/backup/archive/catalog.ts";
 import { withOutages } from "../../../src/backup/archive/outages.ts";
+import { ReplayedDatabase } from "../../../src/backup/replay/replayed-database.ts";
+import { openBase, replayLog } from "../../../src/backup/restore/log-replay.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
+import { loadStorageVersion } from "../../../src/core/version/storage-version.ts";
+import { DowngradeInfoSetRequest } from "../../../src/proto/generated/membership.ts";
 import { CompactionRequest } from "../../../src/proto/generated/rpc.ts";
 import { FollowWorld } from "./follow-world.ts";
 
@@ -57,4 +61,29 @@ test("an idle source is no outage", async () => {
   await world.world.run(5000);
   const history = await withOutages(world.archive, (await listArchive(world.archive)).histories[0]!);
   assert.deepEqual([history.periods.length, history.outages], [1, undefined]);
+});
+
+test("after a downgrade of the source, the copy and a replay of its archive have the older version", async () => {
+  const world = await FollowWorld.start(1, { ships: true });
+  await world.world.run(15_000);
+  await world.request(RequestField.DowngradeInfoSet, DowngradeInfoSetRequest.encode({ enabled: true, ver: "3.6.0" }));
+  await world.until(() => world.copy.state.versions().storage === "3.6.0", "the copy is downgraded");
+  await world.world.run(5000);
+  const { id, bases, end } = (await listArchive(world.archive)).histories[0]!;
+  const { disk, logger } = world.follower;
+  const environment = { fileSystem: disk, clock: world.world, logger, resolve: async () => "10.0.0.1" };
+  const replay = async (): Promise<(number | undefined)[]> => {
+    const database = await openBase(environment, world.archive, bases[0]!, "replayed.db", {});
+    const before = loadStorageVersion(database.backend);
+    await replayLog(world.archive, database, { history: id, base: bases[0]!, untilIndex: end.index });
+    await database.close();
+    const reopened = await ReplayedDatabase.open(environment, "replayed.db");
+    return [before?.minor, loadStorageVersion(reopened.backend)?.minor];
+  };
+  let minors: unknown;
+  const replayed = replay().then((found) => (minors = found));
+  // Unpacking runs outside the simulated clock.
+  while (minors === undefined)
+    await Promise.race([replayed, world.world.run(10).then(() => new Promise(setImmediate))]);
+  assert.deepEqual(minors, [7, 6]);
 });

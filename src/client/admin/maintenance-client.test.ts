@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer, type ServerHttp2Stream } from "node:http2";
+import type { AddressInfo } from "node:net";
+import { test } from "node:test";
+import { SnapshotResponse, StatusResponse } from "../../proto/generated/rpc.ts";
+import { EtcdClient } from "../etcd-client.ts";
+
+function enveloped(message: Uint8Array): Buffer {
+  const head = Buffer.alloc(5);
+  head.writeUInt32BE(message.length, 1);
+  return Buffer.concat([head, message]);
+}
+
+test("snapshot() has a deadline for its size, and releases the member when nobody reads it", async (t) => {
+  let open: { stream: ServerHttp2Stream; timeout: unknown } | undefined;
+  const server = createServer(({ url, headers, stream }, response) => {
+    response.setHeader("content-type", "application/grpc");
+    response.addTrailers({ "grpc-status": "0" });
+    if (url.endsWith("/Status")) response.end(enveloped(StatusResponse.encode({ dbSize: 60e6 })));
+    else {
+      open = { stream, timeout: headers["grpc-timeout"] };
+      response.write(enveloped(SnapshotResponse.encode({ blob: new Uint8Array(4) })));
+    }
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  await using client = new EtcdClient({ endpoints: [`127.0.0.1:${(server.address() as AddressInfo).port}`] });
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const pieces = client.maintenance.snapshot();
+  assert.equal((await pieces.next()).value?.length, 4);
+  assert.equal(open!.timeout, "3600000m");
+  const closed = once(open!.stream, "close");
+  t.mock.timers.tick(60_000);
+  t.mock.timers.reset();
+  await closed;
+  await assert.rejects(pieces.next(), { kind: "CallTimeout", message: /nothing was read from it for 60 s/ });
+});
