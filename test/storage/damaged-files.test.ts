@@ -10,6 +10,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   truncateSync,
@@ -237,6 +238,16 @@ for (const { name, from, harm, expected } of CASES)
     assert.deepEqual([...now.keys()], [...before.keys()]);
     for (const [file, bytes] of before) assert.ok(bytes.equals(now.get(file)!), `${file} is as it was`);
   });
+
+test("data that lies one level too deep is refused, and served after the move that the refusal names", async () => {
+  const dataDir = mkdtempSync(join(root, "nested-"));
+  const [member, nested] = [join(dataDir, "member"), join(dataDir, "member/member")];
+  cpSync(await plain, member, { recursive: true });
+  await assert.rejects(startEtcd({ dataDir }), /one level too deep\. Move the contents of that folder to .*member$/);
+  for (const name of readdirSync(nested)) renameSync(join(nested, name), join(member, name));
+  await using etcd = await startEtcd({ dataDir });
+  assert.match((await http1(`${etcd.clientUrl}/v3/kv/range`, { body: '{"key":"azU5"}' })).body, /"count":"1"/);
+});
 
 test("a database of a later cluster version is refused, and given back", async () => {
   const dataDir = copyOf(await plain);

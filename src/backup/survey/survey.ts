@@ -48,9 +48,21 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
   const mark = await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`);
   const restore = { isRestoring: mark !== undefined, isReplacing: mark !== undefined && mark.size > 0 };
   const hiddenLog = await surveyHiddenLog(location);
+  const isNested = log.state === "absent" && (await fileSystem.stat(dataDir(dirs.member, "").db)) !== undefined;
   const recorded = (markers as Markers).identity.value;
   const isCopy = recorded !== undefined && recorded !== ((await presentIdentity(location)) ?? recorded);
-  return { dirs, log, readLog, database, markers: markers as Markers, isCopy, snapNames, ...restore, hiddenLog };
+  return {
+    dirs,
+    log,
+    readLog,
+    database,
+    markers: markers as Markers,
+    isCopy,
+    isNested,
+    snapNames,
+    ...restore,
+    hiddenLog,
+  };
 }
 
 async function surveyHiddenLog(location: Location): Promise<Facts["hiddenLog"]> {

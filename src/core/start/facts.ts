@@ -85,6 +85,8 @@ export interface Facts {
   readonly isRestoring: boolean;
   /** It names a folder: a restore has begun to move the old data there. */
   readonly isReplacing: boolean;
+  /** There is no log, and `member` holds a data directory of its own, as after a restore into that folder. */
+  readonly isNested: boolean;
   /** A log in `member/wal` that `--wal-dir` hides, with the index of its newest snapshot record. */
   readonly hiddenLog: { readonly path: string; readonly snapshotIndex: number | undefined } | undefined;
 }

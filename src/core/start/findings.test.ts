@@ -47,6 +47,7 @@ function factsOf({
     },
     markers: { ...markers, walMark: mark } as Facts["markers"],
     isCopy,
+    isNested: false,
     snapNames: [],
     isRestoring: false,
     isReplacing: false,

@@ -17,7 +17,7 @@ export const FINDINGS = {
    * - `behind`: in a copy, it ends before entries that the other files show, as when a running member is copied.
    * - `doubtful`: it may have lost entries, or merely lag behind the database, as a follower of etcd leaves it.
    * - `short`: it has lost entries. `lost`: it cannot be used at all.
-   * - `misplaced`: `--wal-dir` names another log than that of the database.
+   * - `misplaced`: `--wal-dir` names another log than that of the database, or the files are one level too deep.
    */
   log: ["none", "erased", "whole", "behind", "doubtful", "short", "lost", "misplaced"],
   /**
@@ -223,6 +223,13 @@ function judgeAbsentLog(facts: Facts, settings: Settings): [Findings["log"], str
     return [
       "misplaced",
       `wal: ${dirs.wal}: no segment file, but ${hiddenLog.path} has a log: if it was just restored, move its files there`,
+    ];
+  // DIVERGES: etcd begins an empty cluster beside the restored data.
+  if (facts.isNested && database.index === 0)
+    return [
+      "misplaced",
+      `${dirs.root} has no data, but ${dirs.member}/member has: it was restored one level too deep. ` +
+        `Move the contents of that folder to ${dirs.member}`,
     ];
   const trace = traceOfRun(facts);
   if (isFaulty(database) && !(database.isUnfinished && trace === undefined)) return ["lost", database.problem!];

@@ -94,7 +94,7 @@ export const ROWS: readonly Row[] = [
   [{ origin: "uncopied" }, "refuse", "--follow is set, and the data is no standby's copy"],
   [{ origin: "discarded" }, "reset", "the operator has given this standby's copy up"],
   [{ standing: "readmitted" }, "rejoin", "its cluster has removed it, and --join-incarnation has changed"],
-  [{ log: "misplaced" }, "refuse", "--wal-dir does not hold the log of this database"],
+  [{ log: "misplaced" }, "refuse", "its log is in another folder"],
   [{ database: "unsupported" }, "refuse", "this release cannot open the database"],
   // No data.
   [{ log: "none", database: "unfinished", repairs: ["on", "spent"] }, "discard", "the first start was interrupted"],
