@@ -1,6 +1,6 @@
 /** A follower of stock etcd: older releases with users, wrong settings, and a source that is restored under it. */
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -11,6 +11,7 @@ import { promisify } from "node:util";
 import { EtcdClient } from "../../src/client/index.ts";
 import type { FollowStatus } from "../../src/proto/follow-methods.ts";
 import { untilArchived } from "../support/archived-revision.ts";
+import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { freePort } from "../support/free-port.ts";
 import { pasted } from "../support/pasted.ts";
 import { until } from "../support/until.ts";
@@ -38,9 +39,14 @@ class Scene {
     });
   }
 
-  async start(name: string, command: readonly string[]): Promise<Member> {
+  async start(name: string, command: readonly string[], readyPath?: string): Promise<Member> {
     if (!this.#ports.has(name)) this.#ports.set(name, { clientPort: await freePort(), peerPort: await freePort() });
-    const member = await startMember({ command, dataDir: join(this.folder, name), ...this.#ports.get(name) });
+    const member = await startMember({
+      command,
+      dataDir: join(this.folder, name),
+      readyPath,
+      ...this.#ports.get(name),
+    });
     this.#members.push(member);
     return member;
   }
@@ -226,7 +232,7 @@ describe("a follower of stock etcd", { concurrency: true, skip: missing("etcd", 
     await stopped.copyMember.stop();
     await assert.rejects(scene.start("copy", OUR_ETCD), /ended with 1:.*start it with --follow again/s);
     for (const key of ["lost/1", "other/2", "other/3"]) await source.put(key, "value");
-    const copyMember = await scene.start("copy", stopped.command);
+    const copyMember = await scene.start("copy", stopped.command, "/livez");
     await untilStatus(
       copy,
       ({ state, problem }) => state === "stopped" && problem.endsWith('"other/2", at revision 4'),
@@ -248,6 +254,52 @@ describe("a follower of stock etcd", { concurrency: true, skip: missing("etcd", 
     const output = await mustPaste(`etcdctl --endpoints=${copyMember.endpoint} follow promote`);
     assert.match(output, new RegExp(`^Promoted at revision ${revision}\\.`));
     await opensInStockEtcd(stopped);
+  });
+
+  test("is frozen during a snapshot over TLS, which holds up a defragmentation only until its deadline", async (t) => {
+    const scene = new Scene(t);
+    const authority = new CertificateAuthority("test");
+    const issued = authority.issue({ commonName: "etcd", hosts: ["127.0.0.1"] });
+    const [ca, cert, key] = [authority.cert, issued.cert, issued.key].map((pem, i) => {
+      writeFileSync(join(scene.folder, `${i}.pem`), pem);
+      return join(scene.folder, `${i}.pem`);
+    });
+    const [clientPort, url] = [await freePort(), `https://127.0.0.1:${await freePort()}`];
+    const tls = [`--cert-file=${cert}`, `--key-file=${key}`, `--trusted-ca-file=${ca}`, "--client-cert-auth"];
+    const args = [...tls, `--listen-client-urls=http://127.0.0.1:${clientPort},${url}`];
+    const member = await startMember({
+      command: stock("etcd"),
+      dataDir: join(scene.folder, "source"),
+      clientPort,
+      args,
+    });
+    t.after(() => member.stop("SIGKILL"));
+    const source = scene.client(member);
+    for (let i = 0; i < 30; i++) await source.put(`key/${i}`, new Uint8Array(1e6));
+    const flags = [`--follow=${url}`, `--join-cacert=${ca}`, `--join-cert=${cert}`, `--join-key=${key}`];
+    const copyMember = await scene.start("copy", [...OUR_ETCD, ...flags], "/livez");
+    await until(() => member.log().includes("sending database snapshot"), "the snapshot begins", LIMIT_MS);
+    copyMember.process.kill("SIGSTOP");
+    await source.maintenance.defragment();
+    await source.put("after", "the defragmentation");
+    assert.doesNotMatch(member.log(), /successfully sent database snapshot/);
+    copyMember.process.kill("SIGCONT");
+    await untilEqual({ source, copy: scene.client(copyMember) });
+  });
+
+  test("refuses etcd's gRPC proxy and ours", async (t) => {
+    const scene = new Scene(t);
+    const member = await scene.start("source", stock("etcd"));
+    for (const [program, ...words] of [[reference("etcd")!], OUR_ETCD]) {
+      const endpoint = `127.0.0.1:${await freePort()}`;
+      const flags = [`--endpoints=${member.endpoint}`, `--listen-addr=${endpoint}`, `--data-dir=${scene.folder}/proxy`];
+      const proxy = spawn(program!, [...words, "grpc-proxy", "start", ...flags], { stdio: "ignore" });
+      t.after(() => proxy.kill("SIGKILL"));
+      await assert.rejects(
+        scene.start("copy", follower({ ...member, endpoint })),
+        /ended with 1:.*cannot follow: \S+ is a gRPC proxy/s,
+      );
+    }
   });
 
   test("names each URL that is no client URL of etcd, and is alive but not ready without a copy", async (t) => {

@@ -140,6 +140,8 @@ export async function startMember(options: {
   args?: readonly string[];
   clientPort?: number;
   peerPort?: number;
+  /** For a member that is not going to be ready. */
+  readyPath?: string | undefined;
 }): Promise<Member> {
   const clientPort = options.clientPort ?? (await freePort());
   const peerPort = options.peerPort ?? (await freePort());
@@ -186,7 +188,7 @@ export async function startMember(options: {
   for (;;) {
     if (child.exitCode !== null || child.signalCode !== null)
       throw new Error(`member ended with ${child.exitCode ?? child.signalCode}:\n${log().slice(-4000)}`);
-    const ready = await fetch(`${client}/readyz/linearizable_read`).catch(() => undefined);
+    const ready = await fetch(`${client}${options.readyPath ?? "/readyz/linearizable_read"}`).catch(() => undefined);
     await ready?.body?.cancel();
     if (ready?.ok === true) return member;
     if (Date.now() > deadline) {

@@ -24,12 +24,12 @@ test("a snapshot counts until its deadline unless it is known to have ended soon
   const open = charged(UNUSED_BUDGET, SNAPSHOT, BYTES);
   const wait = (closedMs: number, work = SNAPSHOT): number =>
     waitMs(withSnapshotClosed(open, closedMs), work, BYTES, "needed");
-  assert.deepEqual([wait(10_000), wait(105_000), wait(1e9), wait(1e9, HASH)], [0, 455_000, 455_000, 0]);
+  assert.deepEqual([wait(10_000), wait(205_000), wait(1e9), wait(1e9, HASH)], [0, 955_000, 955_000, 0]);
 });
 
 test("a slow link earns a longer deadline step by step, a stall earns none, and a fast snapshot takes it back", () => {
   const slow = { totalBytes: BYTES, receivedBytes: 5e6, elapsedMs: 5000, pauseMsMax: 10 };
-  assert.equal(afterTransfer(UNUSED_BUDGET, slow, "late").slowness, 4);
+  assert.equal(afterTransfer(UNUSED_BUDGET, slow, "late").slowness, 8);
   assert.equal(afterTransfer(UNUSED_BUDGET, slow, "failed").slowness, 1);
   assert.equal(afterTransfer(UNUSED_BUDGET, { ...slow, elapsedMs: 15_000, pauseMsMax: 10_000 }, "late").slowness, 1);
   assert.equal(afterTransfer(UNUSED_BUDGET, { ...slow, pauseMsMax: 4900 }, "late").slowness, 1.5);

@@ -82,10 +82,10 @@ function readMs(databaseBytes: number): number {
 /** A stream is given up if either side stands still for so long. */
 export const STALL_MS = 10_000;
 const TIMEOUT_MS_MIN = 5000;
-const SNAPSHOT_BYTES_PER_MS = 20_000;
+const SNAPSHOT_BYTES_PER_MS = 10_000;
 const TIMEOUT_MARGIN = 1.5;
 /** One bad attempt must not earn a deadline of hours. */
-const SLOWNESS_STEP_MAX = 4;
+const SLOWNESS_STEP_MAX = 8;
 
 /** While a snapshot is open, a defragmentation of stock etcd waits for it, and that member's writes wait for both. */
 export function snapshotTimeoutMs(databaseBytes: number, slowness: number): number {
@@ -103,7 +103,7 @@ export interface Transfer {
 
 /** Whether it has run long enough to show that it will miss its deadline. */
 export function isHopeless(transfer: Transfer, timeoutMs: number): boolean {
-  return transfer.elapsedMs - transfer.pauseMsMax >= TIMEOUT_MS_MIN && projectedMs(transfer) > 1.2 * timeoutMs;
+  return transfer.elapsedMs - transfer.pauseMsMax >= TIMEOUT_MS_MIN && projectedMs(transfer) > timeoutMs;
 }
 
 /** The budget after a snapshot. Only one that was `late` while it kept moving earns the next a longer deadline. */

@@ -66,7 +66,8 @@ export class Follower implements Job, Following {
     const copy = new CopyState(member, environment, record);
     this.budget = new BudgetKeeper(clock, record.budget, (budget) => copy.save({ budget }));
     const onWait = (reason: string): void => this.#onWait(reason);
-    const sourceParts = { clock, dialer, user: config.joinUser, budget: this.budget, copy, onWait };
+    const gateway = { hasFailed: false };
+    const sourceParts = { clock, dialer, user: config.joinUser, budget: this.budget, copy, onWait, gateway };
     const roster = new SourceRoster(member, copy, sourceParts);
     this.parts = { member, fileSystem, log: new CopyLog(member), copy, roster };
     this.refusal = textError(GrpcCode.FailedPrecondition, text);

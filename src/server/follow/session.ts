@@ -212,7 +212,9 @@ export class Session {
       const needsUsers = (await this.#hasOtherUsers()) && clock.now() - this.#usersMs >= USERS_PAUSE_MS;
       if (needsUsers) await this.#copyUsersIfAllowed();
       const isDue = clock.now() - this.#comparedMs >= config.followCheckIntervalMs;
-      if (isDue && (await source.obstacleToRoutine("hash")) === undefined) {
+      const isAllowed = isDue && (await source.obstacleToRoutine("hash")) === undefined;
+      // Without the revision there is no hash, and all keys would be read in vain.
+      if (isAllowed && (await source.hasRevision(copy.revision))) {
         await this.#compare();
         checks = "all";
       }

@@ -11,6 +11,7 @@ import { SourceChanged, SourceRefusal } from "./follow-errors.ts";
 import { type BodyRequest, responseBody, type SourceDialer, type SourceLink } from "./source-link.ts";
 
 export const READ_TIMEOUT_MS = 5000;
+const CONGESTED_TIMEOUT_MS = 60_000;
 
 const TOKEN_ERRORS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
 const CREDENTIAL_ERRORS: readonly EtcdErrorName[] = ["AuthFailed", "PermissionDenied", "UserEmpty", "UserNotFound"];
@@ -40,6 +41,9 @@ export class SourceCalls {
   readonly endpoint: string;
   /** The highest that any response has shown. */
   revision = 0;
+  #isSnapshotOpen = false;
+  /** Over a slow link, a response waits for megabytes of a snapshot, even one that was given up. */
+  #mayBeCongested = false;
   readonly #parts: CallParts;
   readonly #link: SourceLink;
   #login: Readonly<Record<string, string>> = {};
@@ -54,6 +58,14 @@ export class SourceCalls {
 
   close(): void {
     this.#link.close();
+  }
+
+  /** Until the function is called that it returns. */
+  markSnapshot(): () => void {
+    this.#isSnapshotOpen = true;
+    return () => {
+      [this.#isSnapshotOpen, this.#mayBeCongested] = [false, true];
+    };
   }
 
   /** Ends all calls, present and future, with the error that it returns. */
@@ -100,7 +112,9 @@ export class SourceCalls {
   }
 
   async *body(request: Omit<BodyRequest, "metadata">): AsyncGenerator<Uint8Array> {
-    const metadata = { hasleader: "true", ...this.#login };
+    const { token } = this.#login;
+    const forGateway = { "grpc-metadata-hasleader": "true", ...(token === undefined ? {} : { authorization: token }) };
+    const metadata = request.request === undefined ? forGateway : { hasleader: "true", ...this.#login };
     try {
       yield* responseBody(this.#link, this.#parts.clock, { ...request, metadata });
     } catch (error) {
@@ -113,9 +127,12 @@ export class SourceCalls {
     request: Init<Q>,
     options: UnaryOptions & { readonly login?: Readonly<Record<string, string>> },
   ): Promise<R> {
-    const { timeoutMs = READ_TIMEOUT_MS, needsLeader = true, login = this.#login } = options;
+    const isSnapshotOpen = this.#isSnapshotOpen;
+    const usualMs = isSnapshotOpen || this.#mayBeCongested ? CONGESTED_TIMEOUT_MS : READ_TIMEOUT_MS;
+    const { timeoutMs = usualMs, needsLeader = true, login = this.#login } = options;
     const metadata = needsLeader ? { hasleader: "true", ...login } : login;
     const bytes = await this.#link.unary(method.path, method.request.encode(request), { timeoutMs, metadata });
+    if (!isSnapshotOpen && !this.#isSnapshotOpen) this.#mayBeCongested = false;
     const response = method.response.decode(bytes);
     const { header } = response as { readonly header?: ResponseHeader };
     if (header !== undefined) this.observe(header);

@@ -15,6 +15,8 @@ type LinkCall = Pick<GrpcClientCall, "send" | "sendLast" | "cancel" | "pauseRece
 export interface SourceLink {
   unary(path: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array>;
   open(path: string, listener: CallListener, options: CallOptions): LinkCall;
+  /** To the JSON gateway. The simulator has none. */
+  post?(path: string, listener: CallListener & { readonly isPlain: true }, options: CallOptions): LinkCall;
   close(): void;
 }
 
@@ -27,7 +29,8 @@ export interface SourceDialer {
 
 export interface BodyRequest extends CallOptions {
   readonly path: string;
-  readonly request: Uint8Array;
+  /** Undefined for a route of the JSON gateway. */
+  readonly request: Uint8Array | undefined;
   /** The source enforces it, so the stream ends even if this process is frozen. */
   readonly timeoutMs: number;
   /** The client may send further messages. */
@@ -77,10 +80,11 @@ export async function* responseBody(link: SourceLink, clock: Clock, body: BodyRe
     const isStalled = takenMs !== undefined && clock.now() - takenMs >= STALL_MS;
     giveUp(isStalled ? `this member has stored nothing for ${STALL_MS / 1000} s` : body.reasonToEnd?.());
   });
-  const call = link.open(body.path, listener, body);
+  const { path, request } = body;
+  const call =
+    request === undefined ? link.post!(path, { ...listener, isPlain: true }, body) : link.open(path, listener, body);
   body.signal?.addEventListener("abort", abort);
-  if (body.isBidirectional) call.send(body.request);
-  else call.sendLast(body.request);
+  if (request !== undefined) void (body.isBidirectional ? call.send(request) : call.sendLast(request));
   try {
     while (queue.length > 0 || end === undefined) {
       if (queue.length === 0) {

@@ -15,11 +15,10 @@ import { FOLLOW_STATUS } from "../../proto/follow-methods.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";
 import * as rpc from "../../proto/generated/rpc.ts";
 import type { Init } from "../../proto/message-codec.ts";
-import type { BudgetKeeper } from "./budget-keeper.ts";
 import { SourceRefusal } from "./follow-errors.ts";
 import { type CallParts, SourceCalls, unlessCompacted } from "./source-calls.ts";
 import type { SourceLink } from "./source-link.ts";
-import { snapshotChunks } from "./source-snapshot.ts";
+import { type SnapshotParts, snapshotChunks } from "./source-snapshot.ts";
 import { type EventGroup, isWatchProxied, SourceWatch } from "./source-watch.ts";
 
 const LIST_TIMEOUT_MS = 60_000;
@@ -41,8 +40,7 @@ export interface CopyView {
   freeBytes(wantedBytes: number): Promise<number>;
 }
 
-export interface SourceParts extends CallParts {
-  readonly budget: BudgetKeeper;
+export interface SourceParts extends CallParts, SnapshotParts {
   readonly copy: CopyView;
   /** Why needed work waits, again and again; and an empty string when it goes on. */
   onWait(reason: string): void;
@@ -182,7 +180,7 @@ export class Source {
   /** The database. It ends without an error only if it is whole, and of this history. Also throws StreamEnded. */
   async *snapshot(): AsyncGenerator<Uint8Array> {
     const totalBytes = await this.#draw(SNAPSHOT);
-    yield* snapshotChunks(this.#calls, this.#parts, totalBytes);
+    yield* snapshotChunks(this.#calls, this.#parts, { totalBytes, isStockEtcd: this.#isStockEtcd });
     await this.confirm();
   }
 

@@ -39,7 +39,7 @@ test("a standby whose disk hangs gives a snapshot up after 10 s, long before its
   world.startFollower();
   await world.world.run(20_000);
   const { openedMs, closedMs, timeoutMs, isComplete } = world.meter.of("Snapshot")[0]!;
-  assert.deepEqual([timeoutMs, isComplete], [105_000, false]);
+  assert.deepEqual([timeoutMs, isComplete], [205_000, false]);
   assert.ok(closedMs! - openedMs < 12_000);
 });
 

@@ -8,9 +8,9 @@ import { DISK_OPERATIONS } from "../disk-operations.ts";
 import { FollowWorld } from "./follow-world.ts";
 
 const RUN_MS = 150_000;
-/** The size that the source reports: one read for every 50 s, and 10 s for a snapshot. */
-const DATABASE_BYTES = 100e6;
-const READ_MS = 50_000;
+/** The size that the source reports: one read for every 25 s, and 10 s for a snapshot. */
+const DATABASE_BYTES = 50e6;
+const READ_MS = 25_000;
 
 /** `strike` comes in the middle of each snapshot, and after `quietMs` without one. */
 interface Fault {

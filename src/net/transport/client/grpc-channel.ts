@@ -96,6 +96,19 @@ export class GrpcChannel {
     return this.#connection.call(this.#head(path, options.metadata), timeout, deadlineMs, listener);
   }
 
+  /** Posts an empty body to a route of etcd's JSON gateway, which a TLS port serves on the same connection. */
+  post(path: string, listener: CallListener & { readonly isPlain: true }, options: CallOptions): GrpcClientCall {
+    const { timeoutMs, metadata = {} } = options;
+    const head = new PreparedBlock([
+      ...[":method", "POST", ":scheme", this.#scheme, ":path", path, ":authority", this.#authority],
+      ...["content-type", "application/json", "user-agent", this.#userAgent, ...metadataFields(metadata)],
+    ]);
+    const timeout = timeoutMs === undefined ? undefined : formatTimeout(timeoutMs);
+    const call = this.#connection.call(head, timeout, timeoutMs && this.#clock.now() + timeoutMs, listener);
+    call.halfClose();
+    return call;
+  }
+
   /** One request, one reply. Rejects with {@link GrpcError}. */
   unary(path: string, request: Uint8Array, options: CallOptions = NO_CALL_OPTIONS): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {

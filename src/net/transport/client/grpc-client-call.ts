@@ -36,6 +36,8 @@ export interface CallListener {
   onMessage(message: Uint8Array): void;
   /** If set, it takes the place of `onMessage`, and gets the body as it arrives, envelopes included: a view, valid in this call. */
   onBody?(bytes: Uint8Array): void;
+  /** The reply is plain HTTP, for `onBody`: it may have any content type, and ends without trailers. */
+  readonly isPlain?: boolean;
   /** After `send` has returned false: more can be sent. */
   onDrain?(): void;
   /** Exactly once, last. */
@@ -193,7 +195,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     } else if (head.httpStatus !== 200) {
       const code = head.httpStatus < 0 ? GrpcCode.Internal : codeOfHttpStatus(head.httpStatus);
       this.#refuse(code, `unexpected HTTP status code received from server: ${head.httpStatus}`);
-    } else if (!head.isGrpc) {
+    } else if (!head.isGrpc && this.#listener.isPlain !== true) {
       this.#refuse(GrpcCode.Unknown, "transport: received unexpected content-type");
     } else if (last) {
       this.#finish(GrpcCode.Internal, WITHOUT_TRAILERS, NO_FIELDS, false);
@@ -204,7 +206,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
 
   #onTrailers(head: ResponseHead): void {
     if (this.#reader?.incomplete) this.#finish(GrpcCode.Internal, "unexpected EOF", NO_FIELDS, false);
-    else if (head.code === undefined) this.#finish(GrpcCode.Internal, WITHOUT_TRAILERS, NO_FIELDS, false);
+    else if (head.code === undefined) this.onRemoteEnd();
     else this.#finishBy(head);
   }
 
@@ -267,7 +269,9 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
 
   onRemoteEnd(): void {
     // END_STREAM on DATA: there are no trailers to come.
-    if (!this.#finished) this.#finish(GrpcCode.Internal, WITHOUT_TRAILERS, NO_FIELDS, false);
+    if (this.#finished) return;
+    if (this.#listener.isPlain === true) this.#finish(GrpcCode.OK, "", NO_FIELDS, false);
+    else this.#finish(GrpcCode.Internal, WITHOUT_TRAILERS, NO_FIELDS, false);
   }
 
   onAborted(errorCode: number): void {

@@ -95,6 +95,9 @@ function statusLines(status: FollowStatus, etcdctl: readonly string[]): string[]
     `Copied:      ${status.revisionsCopied} revisions and ${status.snapshotsCopied} snapshots since the start`,
     `Last equal:  ${equal ? `revision ${equal.revision}, ${method}, at ${new Date(equal.timeMs).toISOString()}` : "not since the start"}`,
     ...(status.snapshot === undefined ? [] : [`Snapshot:    ${progressText(status.snapshot)} received`]),
+    ...(status.staleUrls ?? []).map(
+      (url) => `Warning:     ${terminalText(url)} in --follow is no member of the source`,
+    ),
   ];
   if (state !== "stopped") return lines;
   return [
