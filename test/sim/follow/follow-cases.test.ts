@@ -65,9 +65,9 @@ test("a follower refuses every write, sends the source none, and reads from a me
 test("a copy never starts without --follow, and a cluster's own data never with it", async () => {
   const world = await FollowWorld.start(1);
   await restart(world, { follow: [] });
-  assert.match(String(world.follower.end), /is a follower's copy of another cluster/);
+  assert.match(String(world.follower.end), /is a standby's copy of another cluster/);
   await restart(world, { follow: [], forceNewCluster: true });
-  assert.match(String(world.follower.end), /is a follower's copy of another cluster/);
+  assert.match(String(world.follower.end), /is a standby's copy of another cluster/);
   await restart(world);
   await world.world.runUntil(world.command("promote"));
   for (const config of [{}, { follow: [] }]) {
@@ -75,7 +75,7 @@ test("a copy never starts without --follow, and a cluster's own data never with 
     await write(world);
   }
   await restart(world);
-  assert.match(String(world.follower.end), /is no follower's copy/);
+  assert.match(String(world.follower.end), /is no standby's copy/);
 });
 
 test("a damaged record keeps the member read-only, and is written again once the source equals the copy", async () => {
@@ -84,7 +84,7 @@ test("a damaged record keeps the member read-only, and is written again once the
   const file = await world.world.runUntil(disk.open("data/member/follow.json", "truncate"));
   await world.world.runUntil(file.datasync());
   await restart(world, { follow: [] });
-  assert.match(String(world.follower.end), /is a follower's copy/);
+  assert.match(String(world.follower.end), /is a standby's copy/);
   await restart(world);
   await world.untilEqual();
   assert.equal(world.status!.sourceClusterId, world.leader!.clusterId.toString(16));

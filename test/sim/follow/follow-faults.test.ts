@@ -73,7 +73,7 @@ for (const seed of seeds)
       assert.ok(isReplaced, world.status!.problem);
       assert.match(world.status!.problem, /^the source was (wiped|restored|replaced)/);
       assert.deepEqual(await world.world.runUntil(world.command("reset")), {});
-      await world.until(() => world.logged(/set this follower's copy aside/) === 1, "the copy is set aside");
+      await world.until(() => world.logged(/set this standby's copy aside/) === 1, "the copy is set aside");
     }
     await world.untilEqual();
     assert.equal((await world.world.runUntil(world.command("promote"))).isVerified, true);

@@ -106,7 +106,7 @@ async function endure(world: FollowWorld, faults: readonly Fault[]): Promise<voi
   world.onServed = undefined;
 }
 
-function assertBounded({ meter }: FollowWorld): void {
+function assertBounded({ meter }: FollowWorld, losesPower: boolean): void {
   const atMost = (what: string, value: number, bound: number): void =>
     assert.ok(Math.round(value * 100) / 100 <= bound, `${what}: ${value} > ${bound}`);
   const snapshots = meter.of("Snapshot");
@@ -119,7 +119,8 @@ function assertBounded({ meter }: FollowWorld): void {
   atMost(
     "the time in snapshots",
     openMs.reduce((sum, ms) => sum + ms, 0),
-    20_000 + 15_000 + RUN_MS / 5,
+    // The next start takes the snapshot for closed, but the source has not been told.
+    20_000 + 15_000 + RUN_MS / (losesPower ? 3 : 5),
   );
   atMost("the longest watch", Math.max(0, ...meter.of("Watch").map((call) => call.closedMs! - call.openedMs)), 45_000);
   // Those of a standby that has lost power stay until their deadlines.
@@ -155,7 +156,7 @@ for (const [i, pair] of pairs.entries())
     await world.world.run(60_000);
     assert.deepEqual(world.meter.open, []);
     assert.equal(world.leader!.hub.streamCount, 0);
-    assertBounded(world);
+    assertBounded(world, pair.includes("loses power"));
     world.follower.disk.capacityBytes = Infinity;
     world.startFollower();
     await world.untilEqual();
