@@ -17,7 +17,16 @@ for (const target of ["member", "proxy"])
     await using client = new EtcdClient({ endpoints: etcd.clientUrl, auth: { username: "root", password: "secret" } });
     const proxy = target === "proxy" ? await startLocalProxy([etcd.clientUrl]) : undefined;
     const wire = new GrpcWire(`127.0.0.1:${(proxy ?? etcd).port}`);
-    const stream = wire.open(WatchService.watch.path);
+    for (const user of ["root", "app"]) {
+      await client.auth.addUser(user, "secret");
+      await client.auth.grantRole(user, "root");
+    }
+    await client.auth.enable();
+    const login = { method: "POST", body: '{"name":"app","password":"secret"}' };
+    const { token } = (await (await fetch(`${etcd.clientUrl}/v3/auth/authenticate`, login)).json()) as {
+      token: string;
+    };
+    const stream = wire.open(WatchService.watch.path, { token });
     const create = (watchId: number, startRevision = 0): void =>
       stream.send(WatchRequest.encode({ createRequest: { key: utf8("k"), watchId, startRevision } }));
     const cancel = (watchId: number): void => stream.send(WatchRequest.encode({ cancelRequest: { watchId } }));
@@ -33,11 +42,10 @@ for (const target of ["member", "proxy"])
       create(CANCELED);
       cancel(CANCELED);
       await untilEnded(CANCELED);
-      await client.auth.addUser("root", "secret");
-      await client.auth.grantRole("root", "root");
-      await client.auth.enable();
+      await client.auth.revokeRole("app", "root");
       await untilEnded(DENIED);
       await client.auth.addRole("another");
+      await client.auth.deleteRole("another");
       await client.put("k", "4");
       create(9);
       await untilEnded(REFUSED);

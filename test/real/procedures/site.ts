@@ -124,7 +124,7 @@ export class Site {
       try {
         return await attempt();
       } catch (error) {
-        this.#requireRunning();
+        this.#requireRunning(machine);
         if (performance.now() > endMs) throw new Error(`${machine.name}: ${String(error)}\n${this.#logEnd(machine)}`);
       }
     }
@@ -176,10 +176,11 @@ export class Site {
     this.#removeFolder();
   }
 
-  #requireRunning(): void {
+  /** Another member that exits with code 0 was ejected, which the one that is asked may yet show as a harm. */
+  #requireRunning(asked: Machine): void {
     for (const machine of this.#machines) {
       const end = machine.running?.child.exitCode ?? machine.running?.child.signalCode ?? undefined;
-      if (end === undefined) continue;
+      if (end === undefined || (end === 0 && machine !== asked)) continue;
       const message = `${machine.name} exited with ${end}\n${this.#logEnd(machine)}`;
       throw end === 1 ? new Refusal(message) : new Error(message);
     }
