@@ -11,6 +11,7 @@ const RUN_MS = 150_000;
 /** The size that the source reports: one read for every 25 s, and 10 s for a snapshot. */
 const DATABASE_BYTES = 50e6;
 const READ_MS = 25_000;
+const RESTART_MS = 5000;
 
 /** `strike` comes in the middle of each snapshot, and after `quietMs` without one. */
 interface Fault {
@@ -37,7 +38,7 @@ const FAULTS: Record<string, Fault> = {
       world.setTimer(55_000, () => process.continue());
     },
   },
-  "is killed in a loop": { quietMs: 5000, strike: restart },
+  "is killed in a loop": { quietMs: RESTART_MS, strike: restart },
   "loses power": {
     quietMs: 20_000,
     strike(world) {
@@ -125,7 +126,8 @@ function assertBounded({ meter }: FollowWorld, losesPower: boolean): void {
   atMost("the longest watch", Math.max(0, ...meter.of("Watch").map((call) => call.closedMs! - call.openedMs)), 45_000);
   // Those of a standby that has lost power stay until their deadlines.
   atMost("snapshots at once", meter.concurrency("Snapshot"), 4);
-  atMost("watches at once", meter.concurrency("Watch"), 5);
+  // One for each restart within a deadline, and one being renewed.
+  atMost("watches at once", meter.concurrency("Watch"), 45_000 / RESTART_MS + 2);
   atMost("calls a second", meter.calls.length / (RUN_MS / 1000), 15);
   assert.deepEqual(
     meter.calls.filter(({ timeoutMs }) => timeoutMs === undefined),
