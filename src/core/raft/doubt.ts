@@ -11,11 +11,13 @@ import { type Message, MessageType, newMessage } from "./types.ts";
 /** A transfer has one election timeout, during which the leader takes no proposals. */
 const TRANSFER_PAUSE_TIMEOUTS = 3;
 
+/** An entry of the log. */
 export interface Position {
   readonly index: number;
   readonly term: number;
 }
 
+/** For `RawNode.doubt()`. */
 export interface DoubtOptions {
   /** The last entry that the node has applied. Its log may end before it. */
   readonly applied: Position;

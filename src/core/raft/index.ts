@@ -24,6 +24,7 @@ export {
   describeSoftState,
   type EntryFormatter,
 } from "./describe.ts";
+export type { DoubtOptions, Position } from "./doubt.ts";
 export { entriesSize, entrySize, payloadsSize } from "./entry-size.ts";
 export { MemoryStorage } from "./memory-storage.ts";
 export { entryTypeName, messageTypeName } from "./names.ts";
