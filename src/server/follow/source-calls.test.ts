@@ -39,3 +39,42 @@ test("a missing role or user is a refusal with advice, also in the words of etcd
       message: /the root role/,
     });
 });
+
+/** A response takes `delayMs`, while other streams bring `bytesPerMs`. */
+function sourceBehindQueue(delayMs: number, bytesPerMs: number): { calls: SourceCalls; timeouts: number[] } {
+  const timeouts: number[] = [];
+  const link = {
+    receivedBytes: 1e6,
+    async unary(_path, _request, { timeoutMs }) {
+      timeouts.push(timeoutMs!);
+      link.receivedBytes += bytesPerMs * Math.min(delayMs, timeoutMs!);
+      if (delayMs < timeoutMs!) return HashKVResponse.encode({ hash: 7 });
+      const message = "context deadline exceeded";
+      throw new GrpcError({ code: GrpcCode.DeadlineExceeded, message, trailers: [], unprocessed: false });
+    },
+    open: () => assert.fail("no stream is expected"),
+    close: () => undefined,
+  } satisfies SourceLink;
+  const dialer = { dial: async () => link, password: () => "" };
+  return { calls: new SourceCalls("http://source:2379", link, { clock: new NodeClock(), dialer, user: "" }), timeouts };
+}
+
+test("a response that queues behind a stream on a slow link is no failure", async () => {
+  for (const bytesPerMs of [4, 250]) {
+    const { calls } = sourceBehindQueue(17_000, bytesPerMs);
+    assert.equal((await calls.unary(MaintenanceService.hashKV, {})).hash, 7);
+  }
+});
+
+test("a call fails after 5 s on a quiet link, and is repeated only once on a busy one", async () => {
+  for (const [bytesPerMs, options, expected] of [
+    [0, {}, [5000]],
+    [2, {}, [5000]],
+    [250, {}, [5000, 60_000]],
+    [250, { timeoutMs: 70_000 }, [70_000]],
+  ] as const) {
+    const { calls, timeouts } = sourceBehindQueue(Infinity, bytesPerMs);
+    await assert.rejects(calls.unary(MaintenanceService.hashKV, {}, options), /deadline exceeded/);
+    assert.deepEqual(timeouts, expected);
+  }
+});

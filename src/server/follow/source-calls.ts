@@ -12,6 +12,8 @@ import { type BodyRequest, responseBody, type SourceDialer, type SourceLink } fr
 
 export const READ_TIMEOUT_MS = 5000;
 const CONGESTED_TIMEOUT_MS = 60_000;
+/** More than the responses to small requests add up to within their timeout. */
+const CONGESTED_BYTES_MIN = 16_000;
 
 const TOKEN_ERRORS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
 const CREDENTIAL_ERRORS: readonly EtcdErrorName[] = ["AuthFailed", "PermissionDenied", "UserEmpty", "UserNotFound"];
@@ -41,9 +43,6 @@ export class SourceCalls {
   readonly endpoint: string;
   /** The highest that any response has shown. */
   revision = 0;
-  #isSnapshotOpen = false;
-  /** Over a slow link, a response waits for megabytes of a snapshot, even one that was given up. */
-  #mayBeCongested = false;
   readonly #parts: CallParts;
   readonly #link: SourceLink;
   #login: Readonly<Record<string, string>> = {};
@@ -58,14 +57,6 @@ export class SourceCalls {
 
   close(): void {
     this.#link.close();
-  }
-
-  /** Until the function is called that it returns. */
-  markSnapshot(): () => void {
-    this.#isSnapshotOpen = true;
-    return () => {
-      [this.#isSnapshotOpen, this.#mayBeCongested] = [false, true];
-    };
   }
 
   /** Ends all calls, present and future, with the error that it returns. */
@@ -127,12 +118,19 @@ export class SourceCalls {
     request: Init<Q>,
     options: UnaryOptions & { readonly login?: Readonly<Record<string, string>> },
   ): Promise<R> {
-    const isSnapshotOpen = this.#isSnapshotOpen;
-    const usualMs = isSnapshotOpen || this.#mayBeCongested ? CONGESTED_TIMEOUT_MS : READ_TIMEOUT_MS;
-    const { timeoutMs = usualMs, needsLeader = true, login = this.#login } = options;
+    const { timeoutMs, needsLeader = true, login = this.#login } = options;
     const metadata = needsLeader ? { hasleader: "true", ...login } : login;
-    const bytes = await this.#link.unary(method.path, method.request.encode(request), { timeoutMs, metadata });
-    if (!isSnapshotOpen && !this.#isSnapshotOpen) this.#mayBeCongested = false;
+    const link = this.#link;
+    const send = (ms: number): Promise<Uint8Array> =>
+      link.unary(method.path, method.request.encode(request), { timeoutMs: ms, metadata });
+    const bytesBefore = link.receivedBytes ?? 0;
+    const bytes = await send(timeoutMs ?? READ_TIMEOUT_MS).catch((error: unknown) => {
+      // Over a slow link, a response queues behind megabytes of a snapshot or a watch, even one that was given up.
+      const isCongested = (link.receivedBytes ?? 0) - bytesBefore >= CONGESTED_BYTES_MIN;
+      const isLate = error instanceof GrpcError && error.code === GrpcCode.DeadlineExceeded;
+      if (timeoutMs !== undefined || !isLate || !isCongested) throw error;
+      return send(CONGESTED_TIMEOUT_MS);
+    });
     const response = method.response.decode(bytes);
     const { header } = response as { readonly header?: ResponseHeader };
     if (header !== undefined) this.observe(header);

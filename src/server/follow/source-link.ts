@@ -13,6 +13,8 @@ import { StreamEnded } from "./follow-errors.ts";
 type LinkCall = Pick<GrpcClientCall, "send" | "sendLast" | "cancel" | "pauseReceiving" | "resumeReceiving">;
 
 export interface SourceLink {
+  /** Of all calls, also of those that were given up. The simulator's calls do not share a queue, so it has none. */
+  readonly receivedBytes?: number;
   unary(path: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array>;
   open(path: string, listener: CallListener, options: CallOptions): LinkCall;
   /** To the JSON gateway. The simulator has none. */

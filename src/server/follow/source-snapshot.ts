@@ -59,7 +59,6 @@ export async function* snapshotChunks(
     yield* grpcBlobs(calls, limits);
   }
   const hash = createHash("sha256");
-  const unmark = calls.markSnapshot();
   let tail = EMPTY_BYTES;
   let end: "complete" | "late" | "failed" = "failed";
   try {
@@ -80,7 +79,6 @@ export async function* snapshotChunks(
     const progress = `${humanBytes(receivedBytes)} of ${humanBytes(totalBytes)}`;
     throw new StreamEnded(`gave up the snapshot of ${calls.endpoint} after ${progress}: ${error.message}`);
   } finally {
-    unmark();
     await budget.endSnapshot(transfer(), end);
   }
 }

@@ -82,6 +82,10 @@ export class GrpcChannel {
     return this.#connection.streams.size;
   }
 
+  get receivedBytes(): number {
+    return this.#connection.socket.bytesRead;
+  }
+
   /** Replaces the metadata sent with every call from now on (a fresh auth token). */
   setMetadata(metadata: Readonly<Record<string, string>>): void {
     this.#metadata = metadata;
