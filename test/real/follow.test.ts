@@ -76,6 +76,36 @@ const follower = ({ endpoint }: Member): string[] => [
 const contents = async (client: EtcdClient): Promise<unknown> => (await client.range({ prefix: "" })).kvs;
 const revisionOf = async (client: EtcdClient): Promise<number> => (await client.range("none")).header.revision;
 
+/** Stock etcd with kubeadm's kind of port at `url`, beside a plain one. */
+async function sourceWithTls(
+  t: TestContext,
+  scene: Scene,
+  gateway: "shared" | "off" | "apart" = "shared",
+): Promise<{ member: Member } & Record<"url" | "ca" | "cert" | "key", string>> {
+  const authority = new CertificateAuthority("test");
+  const issued = authority.issue({ commonName: "etcd", hosts: ["127.0.0.1"] });
+  const [ca, cert, key] = [authority.cert, issued.cert, issued.key].map((pem, i) => {
+    writeFileSync(join(scene.folder, `${i}.pem`), pem);
+    return join(scene.folder, `${i}.pem`);
+  });
+  const [clientPort, url] = [await freePort(), `https://127.0.0.1:${await freePort()}`];
+  const tls = [`--cert-file=${cert}`, `--key-file=${key}`, `--trusted-ca-file=${ca}`, "--client-cert-auth"];
+  const plain = `http://127.0.0.1:${clientPort}`;
+  const urls =
+    gateway === "apart"
+      ? [`--listen-client-urls=${url}`, `--listen-client-http-urls=${plain}`]
+      : [`--listen-client-urls=${plain},${url}`];
+  const args = [...tls, ...urls, `--enable-grpc-gateway=${gateway !== "off"}`];
+  const member = await startMember({
+    command: stock("etcd"),
+    dataDir: join(scene.folder, "source"),
+    clientPort,
+    args,
+  });
+  t.after(() => member.stop("SIGKILL"));
+  return { member, url, ca: ca!, cert: cert!, key: key! };
+}
+
 function untilStatus(copy: EtcdClient, holds: (status: FollowStatus) => boolean): Promise<FollowStatus> {
   const attempt = async (): Promise<FollowStatus> => {
     const status = (await copy.maintenance.followStatus())!;
@@ -258,22 +288,7 @@ describe("a follower of stock etcd", { concurrency: true, skip: missing("etcd", 
 
   test("is frozen during a snapshot over TLS, which holds up a defragmentation only until its deadline", async (t) => {
     const scene = new Scene(t);
-    const authority = new CertificateAuthority("test");
-    const issued = authority.issue({ commonName: "etcd", hosts: ["127.0.0.1"] });
-    const [ca, cert, key] = [authority.cert, issued.cert, issued.key].map((pem, i) => {
-      writeFileSync(join(scene.folder, `${i}.pem`), pem);
-      return join(scene.folder, `${i}.pem`);
-    });
-    const [clientPort, url] = [await freePort(), `https://127.0.0.1:${await freePort()}`];
-    const tls = [`--cert-file=${cert}`, `--key-file=${key}`, `--trusted-ca-file=${ca}`, "--client-cert-auth"];
-    const args = [...tls, `--listen-client-urls=http://127.0.0.1:${clientPort},${url}`];
-    const member = await startMember({
-      command: stock("etcd"),
-      dataDir: join(scene.folder, "source"),
-      clientPort,
-      args,
-    });
-    t.after(() => member.stop("SIGKILL"));
+    const { member, url, ca, cert, key } = await sourceWithTls(t, scene);
     const source = scene.client(member);
     for (let i = 0; i < 30; i++) await source.put(`key/${i}`, new Uint8Array(1e6));
     const flags = [`--follow=${url}`, `--join-cacert=${ca}`, `--join-cert=${cert}`, `--join-key=${key}`];
@@ -285,6 +300,29 @@ describe("a follower of stock etcd", { concurrency: true, skip: missing("etcd", 
     assert.doesNotMatch(member.log(), /successfully sent database snapshot/);
     copyMember.process.kill("SIGCONT");
     await untilEqual({ source, copy: scene.client(copyMember) });
+  });
+
+  test("like backup run, warns only if stock etcd has no route that enforces a deadline", async (t) => {
+    for (const [gateway, warnings] of [
+      ["shared", 0],
+      ["off", 1],
+      ["apart", 0],
+    ] as const) {
+      const scene = new Scene(t);
+      const { url, ca, cert, key } = await sourceWithTls(t, scene, gateway);
+      const count = (text: string): number => text.match(/source with --listen-client-http-urls/g)?.length ?? 0;
+      const tls = (prefix: string): string[] => [
+        `${prefix}cacert=${ca}`,
+        `${prefix}cert=${cert}`,
+        `${prefix}key=${key}`,
+      ];
+      const copy = await scene.start("copy", [...OUR_ETCD, `--follow=${url}`, ...tls("--join-")]);
+      assert.equal(count(copy.log()), warnings);
+      const output = await mustPaste(
+        `etcdctl --endpoints=${url} ${tls("--").join(" ")} backup run ${scene.folder}/archive 2>&1`,
+      );
+      assert.equal(count(output), warnings);
+    }
   });
 
   test("refuses etcd's gRPC proxy and ours", async (t) => {

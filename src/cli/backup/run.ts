@@ -6,11 +6,9 @@ import { ROOT } from "../../backup/archive/object-names.ts";
 import { lineageOf, withTwins } from "../../backup/lineage/lineage.ts";
 import { pointText } from "../../backup/moment.ts";
 import { openStore } from "../../backup/open-archive.ts";
-import { withoutChecksum, writeChunks } from "../../backup/replay/snapshot-checksum.ts";
-import type { CommandSurroundings } from "../../backup/tool-environment.ts";
 import { type ArchiveWriter, StoreWriter } from "../../backup/writer/archive-writer.ts";
 import { expireSnapshots, type SnapshotPolicy } from "../../backup/writer/snapshot-retention.ts";
-import { type FetchedSnapshot, uploadSnapshot } from "../../backup/writer/snapshot-upload.ts";
+import { uploadSnapshot } from "../../backup/writer/snapshot-upload.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
@@ -18,27 +16,24 @@ import { reading } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import type { StatusResponse } from "../../client/admin/maintenance-client.ts";
-import type { EtcdClient } from "../../client/etcd-client.ts";
 import { sleep } from "../../io/clock.ts";
 import { withClosing } from "../../io/closing.ts";
 import { mayFitCompressed } from "../../io/node/free-space.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
-import { ATTEMPT_PAUSE_MS, SnapshotAttempts } from "../../net/transport/client/snapshot-limits.ts";
+import { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { ExitCode } from "../cobra/program.ts";
 import { withClient } from "../etcdctl/connection/flag-client.ts";
 import { processSurroundings } from "../etcdutl/process-surroundings.ts";
 import { toolExit } from "../etcdutl/tool-exit.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
+import { type DownloadParts, download } from "./run-download.ts";
 import { withPauseAfterFailures } from "./snapshot-pause.ts";
 
 const RETRY_MS = 60_000;
-/** A download that receives nothing for this long fails, so that the schedule goes on. */
-const STALL_MS = 120_000;
 
-interface Schedule extends CommandSurroundings {
+interface Schedule extends DownloadParts {
   readonly url: string;
-  readonly client: EtcdClient;
   readonly endpoints: readonly string[];
   readonly archive: Archive;
   readonly writer: ArchiveWriter;
@@ -64,12 +59,16 @@ export async function run(invocation: Invocation): Promise<void> {
     const store = await openStore(args[0]!);
     const writer = new StoreWriter(store, await loadEncrypter(flags.list("recipient")));
     await withClosing(writer, () =>
-      withClient(invocation, (client, { endpoints }) => {
+      withClient(invocation, (client, { endpoints, tls }) => {
         const schedule = {
           ...surroundings,
           url: args[0]!,
           client,
           endpoints,
+          hasTlsFlags: tls !== undefined,
+          route: new SnapshotRoute((warning, { endpoint, reason }) =>
+            surroundings.stderr(`Warning: ${warning} (${terminalText(`${endpoint}: ${reason}`)})\n`),
+          ),
           archive: new Archive(store),
           writer,
           policy,
@@ -131,39 +130,6 @@ async function saveOnce(schedule: Schedule): Promise<void> {
     (error: unknown) => ({ problems: [reasonOf(error)] }),
   );
   for (const problem of problems) stderr(`Warning: retention: ${terminalText(problem)}\n`);
-}
-
-async function download(
-  { client, environment: { clock, fileSystem } }: Schedule,
-  { endpoint, header, version, dbSize }: StatusResponse & { endpoint: string },
-  path: string,
-  onBytes: (received: number) => void,
-): Promise<FetchedSnapshot> {
-  const attempts = new SnapshotAttempts(clock, dbSize);
-  for (let heardMs = clock.now(); ; await sleep(clock, ATTEMPT_PAUSE_MS)) {
-    const abort = new AbortController();
-    const timeoutMs = attempts.begin(() => abort.abort());
-    let timeMs = 0;
-    async function* chunks(): AsyncGenerator<Uint8Array> {
-      let received = 0;
-      for await (const chunk of client.maintenance.snapshot({ endpoint, timeoutMs, signal: abort.signal })) {
-        timeMs ||= Math.floor(clock.wallNow());
-        heardMs = clock.now();
-        attempts.received(chunk.length);
-        received += chunk.length;
-        onBytes(received);
-        yield chunk;
-      }
-    }
-    try {
-      await writeChunks(fileSystem, path, withoutChecksum(chunks()));
-      attempts.end();
-      return { path, timeMs, clusterId: header!.clusterId, memberId: header!.memberId, etcdVersion: version };
-    } catch (error) {
-      if (!attempts.end() || clock.now() - heardMs >= STALL_MS) throw error;
-      await client.maintenance.disconnect(endpoint);
-    }
-  }
 }
 
 /** Learners serve no snapshots, and a member without a leader may be far behind. */

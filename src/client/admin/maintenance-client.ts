@@ -1,6 +1,7 @@
 /** Looking after members: status, hash, snapshot, defragmentation, alarms, leader, downgrade (clientv3 Maintenance). */
 
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { onlyAttemptTimeoutMs, RECEIVER_STALL_MS } from "../../net/transport/client/snapshot-limits.ts";
 import {
   FOLLOW_PROMOTE,
@@ -18,6 +19,7 @@ import {
   DowngradeAction,
   type DowngradeResponse,
   type HashKVResponse,
+  KVService,
   MaintenanceService,
   type MoveLeaderResponse,
   type StatusResponse,
@@ -113,6 +115,17 @@ export class MaintenanceClient {
     const limits = options.timeoutMs === undefined ? await this.#snapshotLimits(options) : undefined;
     const answers = replies(this.#caller, MaintenanceService.snapshot, {}, { ...options, waits: true, limits }, pin);
     for await (const { blob } of answers) yield blob;
+  }
+
+  /**
+   * The connection to an endpoint, for a call that the client does not make itself.
+   * @internal
+   */
+  async channel(endpoint: string): Promise<GrpcChannel> {
+    // Renews an expired token, which the status of etcd 3.5 does not check. The caller's own call reports a refusal.
+    const request = { key: Uint8Array.of(0), countOnly: true, serializable: true };
+    await this.#caller.unary(KVService.range, request, "read", {}, this.#pin({ endpoint })).catch(() => undefined);
+    return await this.#caller.pool.channelTo(endpoint);
   }
 
   /**

@@ -15,11 +15,6 @@ export class SnapshotNeeded extends Error {
   override readonly name = "SnapshotNeeded";
 }
 
-/** A stream has reached its deadline, or was given up. The connection may be in order. */
-export class StreamEnded extends Error {
-  override readonly name = "StreamEnded";
-}
-
 /** An open connection may lead to another history now. Only the comparison of a new session can tell. */
 export class SourceChanged extends Error {
   override readonly name = "SourceChanged";

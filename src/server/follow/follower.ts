@@ -12,6 +12,7 @@ import { RequestField } from "../../core/apply/raft-request.ts";
 import { CURRENT_MS } from "../../core/follow/copy-lag.ts";
 import type { FollowRecord } from "../../core/start/markers.ts";
 import { Pauses } from "../../io/pauses.ts";
+import { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
 import { type FollowStatus, READ_ONLY_PREFIX } from "../../proto/follow-methods.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { ownEtcdctlWords } from "../join/printed-commands.ts";
@@ -66,8 +67,8 @@ export class Follower implements Job, Following {
     const copy = new CopyState(member, environment, record);
     this.budget = new BudgetKeeper(clock, record.budget, (budget) => copy.save({ budget }));
     const onWait = (reason: string): void => this.#onWait(reason);
-    const gateway = { hasFailed: false };
-    const sourceParts = { clock, dialer, user: config.joinUser, budget: this.budget, copy, onWait, gateway };
+    const route = new SnapshotRoute((warning, details) => member.logger.warn(warning, details));
+    const sourceParts = { clock, dialer, user: config.joinUser, budget: this.budget, copy, onWait, route };
     const roster = new SourceRoster(member, copy, sourceParts);
     this.parts = { member, fileSystem, log: new CopyLog(member), copy, roster };
     this.refusal = textError(GrpcCode.FailedPrecondition, text);

@@ -8,13 +8,14 @@ import { identityConflict, logConflict } from "../../core/follow/source-evidence
 import { loadAccounts, userChanges } from "../../core/follow/user-changes.ts";
 import { Pauses } from "../../io/pauses.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { StreamEnded } from "../../net/transport/client/response-body.ts";
 import { ClusterVersionSetRequest } from "../../proto/generated/membership.ts";
 import { CompactionRequest } from "../../proto/generated/rpc.ts";
 import { compareCopy } from "./comparison.ts";
 import type { CopyState } from "./copy-state.ts";
 import { keepDatabase, keptBytes, readDatabase, type SwapParts, swapDatabase } from "./database-swap.ts";
 import { EarlyEvents } from "./early-events.ts";
-import { SnapshotNeeded, SourceChanged, SourceConflict, SourceRefusal, StreamEnded } from "./follow-errors.ts";
+import { SnapshotNeeded, SourceChanged, SourceConflict, SourceRefusal } from "./follow-errors.ts";
 import { copyLeases } from "./leases.ts";
 import { Replay } from "./replay.ts";
 import type { Source } from "./source.ts";

@@ -3,12 +3,14 @@
 import { idHex } from "../../base/bytes.ts";
 import { ETCD_ERRORS, type EtcdErrorName } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { STALL_MS } from "../../core/follow/source-budget.ts";
 import type { Clock } from "../../io/clock.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { type BodyRequest, responseBody } from "../../net/transport/client/response-body.ts";
 import { AuthService, type ResponseHeader } from "../../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../proto/message-codec.ts";
 import { SourceChanged, SourceRefusal } from "./follow-errors.ts";
-import { type BodyRequest, responseBody, type SourceDialer, type SourceLink } from "./source-link.ts";
+import type { SourceDialer, SourceLink } from "./source-link.ts";
 
 export const READ_TIMEOUT_MS = 5000;
 const CONGESTED_TIMEOUT_MS = 60_000;
@@ -103,11 +105,9 @@ export class SourceCalls {
   }
 
   async *body(request: Omit<BodyRequest, "metadata">): AsyncGenerator<Uint8Array> {
-    const { token } = this.#login;
-    const forGateway = { "grpc-metadata-hasleader": "true", ...(token === undefined ? {} : { authorization: token }) };
-    const metadata = request.request === undefined ? forGateway : { hasleader: "true", ...this.#login };
+    const metadata = { hasleader: "true", ...this.#login };
     try {
-      yield* responseBody(this.#link, this.#parts.clock, { ...request, metadata });
+      yield* responseBody(this.#link, this.#parts.clock, { ...request, metadata, stallMs: STALL_MS });
     } catch (error) {
       throw this.#explained(error);
     }

@@ -5,32 +5,26 @@ import { humanBytes } from "../../base/text/human-bytes.ts";
 import { FieldStream } from "../../codec/grpc/field-stream.ts";
 import { isHopeless, STALL_MS, type Transfer } from "../../core/follow/source-budget.ts";
 import type { Clock } from "../../io/clock.ts";
+import { type BodyRequest, StreamEnded } from "../../net/transport/client/response-body.ts";
+import type { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
 import { MaintenanceService } from "../../proto/generated/rpc.ts";
 import type { BudgetKeeper } from "./budget-keeper.ts";
-import { StreamEnded } from "./follow-errors.ts";
 import type { SourceCalls } from "./source-calls.ts";
-import type { BodyRequest } from "./source-link.ts";
 
 const SHA256_BYTES = 32;
 const SNAPSHOT_BLOB = 3;
 
-/**
- * On a TLS port that also serves HTTP, as kubeadm's does, stock etcd does not end a gRPC stream at its deadline while
- * the client reads nothing. Its JSON gateway does, because it is a gRPC client of that port itself.
- */
-const GATEWAY_PATH = "/v3/maintenance/snapshot";
-
 export interface SnapshotParts {
   readonly clock: Clock;
   readonly budget: BudgetKeeper;
-  /** Over all connections. After a failure in the gateway's response, the next snapshot does without it. */
-  readonly gateway: { hasFailed: boolean };
+  /** One for all connections. */
+  readonly route: SnapshotRoute;
 }
 
 /** The database without its checksum. It ends without an error only if that is right. */
 export async function* snapshotChunks(
   calls: SourceCalls,
-  { clock, budget, gateway }: SnapshotParts,
+  { clock, budget, route }: SnapshotParts,
   { totalBytes, isStockEtcd }: { readonly totalBytes: number; readonly isStockEtcd: boolean },
 ): AsyncGenerator<Uint8Array> {
   const timeoutMs = budget.snapshotTimeoutMs(totalBytes);
@@ -45,24 +39,17 @@ export async function* snapshotChunks(
     return isHopeless(transfer(), timeoutMs) ? `it would take more than ${Math.round(timeoutMs / 1000)} s` : undefined;
   };
   const limits = { timeoutMs, reasonToEnd };
-  async function* blobs(): AsyncGenerator<Uint8Array[]> {
-    const triesGateway = isStockEtcd && /^(https|unixs):/i.test(calls.endpoint) && !gateway.hasFailed;
-    gateway.hasFailed = false;
-    try {
-      if (triesGateway) return yield* gatewayBlobs(calls, limits);
-    } catch (error) {
-      if (error instanceof StreamEnded) throw error;
-      gateway.hasFailed = receivedBytes > 0;
-      // Otherwise it is switched off, on another port, or refuses this login.
-      if (gateway.hasFailed) throw error;
-    }
-    yield* grpcBlobs(calls, limits);
-  }
+  const blobs = route.blobs({
+    endpoint: calls.endpoint,
+    isStockEtcdOverTls: isStockEtcd && /^(https|unixs):/i.test(calls.endpoint),
+    gateway: (call) => calls.body({ ...call, ...limits }),
+    grpc: () => grpcBlobs(calls, limits),
+  });
   const hash = createHash("sha256");
   let tail = EMPTY_BYTES;
   let end: "complete" | "late" | "failed" = "failed";
   try {
-    for await (const arrived of blobs()) {
+    for await (const arrived of blobs) {
       ({ pauseMsMax } = transfer());
       const bytes = concatBytes([tail, ...arrived]);
       [receivedBytes, movedMs] = [receivedBytes + bytes.length - tail.length, clock.now()];
@@ -91,19 +78,4 @@ async function* grpcBlobs(calls: SourceCalls, limits: Limits): AsyncGenerator<Ui
   const fields = new FieldStream();
   for await (const chunk of calls.body({ ...call, ...limits }))
     yield [...fields.push(chunk)].flatMap(({ number, bytes }) => (number === SNAPSHOT_BLOB ? [bytes] : []));
-}
-
-/** Each line of the response is `{"result":{"blob":BASE64}}`, or an error. */
-async function* gatewayBlobs(calls: SourceCalls, limits: Limits): AsyncGenerator<Uint8Array[]> {
-  let rest = "";
-  for await (const chunk of calls.body({ path: GATEWAY_PATH, request: undefined, isBidirectional: false, ...limits })) {
-    const lines = (rest + Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).toString("latin1")).split("\n");
-    rest = lines.pop()!;
-    yield lines.map((line) => {
-      const blob: unknown = JSON.parse(line)?.result?.blob;
-      if (typeof blob !== "string")
-        throw new Error(`the snapshot of ${calls.endpoint} has failed: ${line.slice(0, 200)}`);
-      return Buffer.from(blob, "base64");
-    });
-  }
 }

@@ -5,9 +5,10 @@
 import { utf8Text } from "../../base/bytes.ts";
 import { FieldStream, MESSAGE_END } from "../../codec/grpc/field-stream.ts";
 import type { Clock } from "../../io/clock.ts";
+import { StreamEnded } from "../../net/transport/client/response-body.ts";
 import { Event } from "../../proto/generated/kv.ts";
 import { ResponseHeader, WatchRequest, WatchService } from "../../proto/generated/rpc.ts";
-import { SnapshotNeeded, StreamEnded } from "./follow-errors.ts";
+import { SnapshotNeeded } from "./follow-errors.ts";
 import { READ_TIMEOUT_MS, type SourceCalls } from "./source-calls.ts";
 
 /** `undefined` marks the end of a response, and so of a revision. */

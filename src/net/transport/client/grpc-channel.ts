@@ -102,7 +102,13 @@ export class GrpcChannel {
 
   /** Posts an empty body to a route of etcd's JSON gateway, which a TLS port serves on the same connection. */
   post(path: string, listener: CallListener & { readonly isPlain: true }, options: CallOptions): GrpcClientCall {
-    const { timeoutMs, metadata = {} } = options;
+    const { timeoutMs } = options;
+    const metadata = Object.fromEntries(
+      Object.entries({ ...this.#metadata, ...options.metadata }).map(([name, value]) => [
+        name === "token" ? "authorization" : `grpc-metadata-${name}`,
+        value,
+      ]),
+    );
     const head = new PreparedBlock([
       ...[":method", "POST", ":scheme", this.#scheme, ":path", path, ":authority", this.#authority],
       ...["content-type", "application/json", "user-agent", this.#userAgent, ...metadataFields(metadata)],

@@ -1,0 +1,84 @@
+/** The snapshot download of `backup run`. */
+import { withoutChecksum, writeChunks } from "../../backup/replay/snapshot-checksum.ts";
+import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import type { FetchedSnapshot } from "../../backup/writer/snapshot-upload.ts";
+import { concatBytes } from "../../base/bytes.ts";
+import { ToolError } from "../../base/errors/tool-error.ts";
+import type { StatusResponse } from "../../client/admin/maintenance-client.ts";
+import { parseEndpoint } from "../../client/connection/endpoint.ts";
+import type { EtcdClient } from "../../client/etcd-client.ts";
+import { sleep } from "../../io/clock.ts";
+import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { responseBody, StreamEnded } from "../../net/transport/client/response-body.ts";
+import { ATTEMPT_PAUSE_MS, SnapshotAttempts } from "../../net/transport/client/snapshot-limits.ts";
+import type { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
+
+/** A download that receives nothing for this long fails, so that the schedule goes on. */
+const STALL_MS = 120_000;
+
+export interface DownloadParts extends CommandSurroundings {
+  readonly client: EtcdClient;
+  readonly hasTlsFlags: boolean;
+  readonly route: SnapshotRoute;
+}
+
+export async function download(
+  { client, hasTlsFlags, route, environment: { clock, fileSystem } }: DownloadParts,
+  { endpoint, header, version, dbSize }: StatusResponse & { endpoint: string },
+  path: string,
+  onBytes: (received: number) => void,
+): Promise<FetchedSnapshot> {
+  const isStockEtcdOverTls = parseEndpoint(endpoint, hasTlsFlags).tls && (await mayBeStockEtcd(client, endpoint));
+  const attempts = new SnapshotAttempts(clock, dbSize);
+  for (let heardMs = clock.now(); ; await sleep(clock, ATTEMPT_PAUSE_MS)) {
+    const abort = new AbortController();
+    const timeoutMs = attempts.begin(() => abort.abort());
+    const limits = { timeoutMs, signal: abort.signal };
+    const blobs = route.blobs({
+      endpoint,
+      isStockEtcdOverTls,
+      async *gateway(call) {
+        yield* responseBody(await client.maintenance.channel(endpoint), clock, { ...call, ...limits });
+      },
+      async *grpc() {
+        for await (const blob of client.maintenance.snapshot({ endpoint, ...limits })) yield [blob];
+      },
+    });
+    let timeMs = 0;
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      let received = 0;
+      for await (const arrived of blobs) {
+        if (arrived.length === 0) continue;
+        const chunk = concatBytes(arrived);
+        timeMs ||= Math.floor(clock.wallNow());
+        heardMs = clock.now();
+        attempts.received(chunk.length);
+        received += chunk.length;
+        onBytes(received);
+        yield chunk;
+      }
+    }
+    try {
+      await writeChunks(fileSystem, path, withoutChecksum(chunks()));
+      attempts.end();
+      return { path, timeMs, clusterId: header!.clusterId, memberId: header!.memberId, etcdVersion: version };
+    } catch (error) {
+      const isRepeated = attempts.end() || route.hasGatewayFailed;
+      if (!isRepeated || clock.now() - heardMs >= STALL_MS) throw explained(error, endpoint);
+      await client.maintenance.disconnect(endpoint);
+    }
+  }
+}
+
+function explained(error: unknown, endpoint: string): unknown {
+  if (error instanceof StreamEnded) return new ToolError(`the snapshot of ${endpoint} has timed out`);
+  return error instanceof GrpcError ? new ToolError(`the snapshot of ${endpoint} has failed: ${error.details}`) : error;
+}
+
+/** If that cannot be told, the gateway is the safe choice. */
+function mayBeStockEtcd(client: EtcdClient, endpoint: string): Promise<boolean> {
+  return client.maintenance.followStatus({ endpoint }).then(
+    () => false,
+    () => true,
+  );
+}

@@ -1,0 +1,110 @@
+/** Reads a streamed response that has a deadline, from gRPC or from etcd's JSON gateway. */
+
+import { concatBytes } from "../../../base/bytes.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { type Settlement, settlement } from "../../../base/settlement.ts";
+import type { Clock } from "../../../io/clock.ts";
+import type { CallOptions } from "./grpc-channel.ts";
+import type { CallListener, CallStatus, GrpcClientCall } from "./grpc-client-call.ts";
+import { GrpcError } from "./grpc-error.ts";
+
+/** A stream has reached its deadline, or was given up. The connection may be in order. */
+export class StreamEnded extends Error {
+  override readonly name = "StreamEnded";
+}
+
+type LinkCall = Pick<GrpcClientCall, "send" | "sendLast" | "cancel" | "pauseReceiving" | "resumeReceiving">;
+
+export interface BodyLink {
+  open(path: string, listener: CallListener, options: CallOptions): LinkCall;
+  /** To the JSON gateway. The simulator has none. */
+  post?(path: string, listener: CallListener & { readonly isPlain: true }, options: CallOptions): LinkCall;
+}
+
+export interface BodyRequest extends CallOptions {
+  readonly path: string;
+  /** Undefined for a route of the JSON gateway. */
+  readonly request: Uint8Array | undefined;
+  /** The source enforces it, so the stream ends even if this process is frozen. */
+  readonly timeoutMs: number;
+  /** The client may send further messages. */
+  readonly isBidirectional: boolean;
+  /** Asked every second while the stream is open. A reason ends it. */
+  reasonToEnd?(): string | undefined;
+  /** How long the caller may keep one chunk. */
+  readonly stallMs?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+const CHECK_MS = 1000;
+const QUEUED_BYTES_MAX = 4 << 20;
+const CHUNK_BYTES = 1 << 20;
+
+/**
+ * The body of a streamed response, as fast as it is consumed. Chunks belong to the caller. The stream is given up if the
+ * caller stalls. Throws StreamEnded or GrpcError, after all that has arrived.
+ */
+export async function* responseBody(link: BodyLink, clock: Clock, body: BodyRequest): AsyncGenerator<Uint8Array> {
+  const queue: Uint8Array[] = [];
+  let queuedBytes = 0;
+  let end: CallStatus | undefined;
+  let givenUp: string | undefined;
+  /** When the caller took the chunk that it is busy with. */
+  let takenMs: number | undefined;
+  let arrival: Settlement<void> | undefined;
+  const listener: CallListener = {
+    onMessage: () => undefined,
+    onBody(bytes) {
+      queue.push(new Uint8Array(bytes));
+      queuedBytes += bytes.length;
+      if (queuedBytes > QUEUED_BYTES_MAX) call.pauseReceiving();
+      arrival?.resolve();
+    },
+    onEnd(status) {
+      end = status;
+      checks.cancel();
+      arrival?.resolve();
+    },
+  };
+  const giveUp = (reason: string | undefined): void => {
+    if (reason === undefined || end !== undefined) return;
+    givenUp = reason;
+    call.cancel();
+  };
+  const abort = (): void => giveUp("it is no longer needed");
+  const checks = clock.setRepeating(CHECK_MS, () => {
+    const { stallMs = Infinity } = body;
+    const isStalled = takenMs !== undefined && clock.now() - takenMs >= stallMs;
+    giveUp(isStalled ? `this member has stored nothing for ${stallMs / 1000} s` : body.reasonToEnd?.());
+  });
+  const { path, request } = body;
+  const call =
+    request === undefined ? link.post!(path, { ...listener, isPlain: true }, body) : link.open(path, listener, body);
+  body.signal?.addEventListener("abort", abort);
+  if (body.signal?.aborted === true) abort();
+  else if (request !== undefined) void (body.isBidirectional ? call.send(request) : call.sendLast(request));
+  try {
+    while (queue.length > 0 || end === undefined) {
+      if (queue.length === 0) {
+        arrival = settlement();
+        await arrival.promise;
+        continue;
+      }
+      let count = 0;
+      for (let bytes = 0; count < queue.length && bytes < CHUNK_BYTES; ) bytes += queue[count++]!.length;
+      const chunk = concatBytes(queue.splice(0, count));
+      queuedBytes -= chunk.length;
+      if (end === undefined && queuedBytes <= QUEUED_BYTES_MAX) call.resumeReceiving();
+      takenMs = clock.now();
+      yield chunk;
+      takenMs = undefined;
+    }
+  } finally {
+    checks.cancel();
+    body.signal?.removeEventListener("abort", abort);
+    call.cancel();
+  }
+  if (end.code === GrpcCode.DeadlineExceeded) givenUp ??= `it took more than ${Math.round(body.timeoutMs / 1000)} s`;
+  if (givenUp !== undefined) throw new StreamEnded(givenUp);
+  if (end.code !== GrpcCode.OK) throw new GrpcError(end);
+}

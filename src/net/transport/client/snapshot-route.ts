@@ -1,0 +1,108 @@
+/**
+ * Chooses the route on which a member enforces a snapshot's deadline, for the standby and `backup run`.
+ *
+ * On a TLS port that also serves HTTP, as kubeadm's does, stock etcd does not end a gRPC stream at its deadline while
+ * the client reads nothing. Its JSON gateway does, because it is a gRPC client of that port itself.
+ */
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { GrpcError } from "./grpc-error.ts";
+import { type BodyRequest, StreamEnded } from "./response-body.ts";
+
+const GATEWAY_CALL = { path: "/v3/maintenance/snapshot", request: undefined, isBidirectional: false };
+/** How Go's gRPC server refuses JSON, depending on its version. Such a port serves no HTTP, and enforces deadlines. */
+const ONLY_GRPC = /invalid gRPC request content-type|from server: 415$|RST_STREAM/;
+const WARNING =
+  "etcd may ignore a snapshot's deadline on this TLS port, and its JSON gateway cannot be used: if this process " +
+  "freezes during a snapshot, a defragmentation blocks that member's writes. To avoid that, start the source " +
+  "with --listen-client-http-urls";
+
+export interface SnapshotCalls {
+  readonly endpoint: string;
+  readonly isStockEtcdOverTls: boolean;
+  /** The body of the response, as `responseBody` yields it. */
+  gateway(call: Pick<BodyRequest, keyof typeof GATEWAY_CALL>): AsyncIterable<Uint8Array>;
+  grpc(): AsyncIterable<Uint8Array[]>;
+}
+
+type Warn = (warning: string, details: { readonly endpoint: string; readonly reason: string }) => void;
+
+export class SnapshotRoute {
+  readonly #warn: Warn;
+  #hasWarned = false;
+  #gatewayFailure: string | undefined = undefined;
+
+  /** `warn` is called at most once. */
+  constructor(warn: Warn) {
+    this.#warn = warn;
+  }
+
+  /** The last snapshot has failed in the gateway's response, so the next one does without the gateway. */
+  get hasGatewayFailed(): boolean {
+    return this.#gatewayFailure !== undefined;
+  }
+
+  /** The snapshot with its checksum. Yields for each chunk of the response, also if that completes no blob. */
+  async *blobs(calls: SnapshotCalls): AsyncGenerator<Uint8Array[]> {
+    const { endpoint, isStockEtcdOverTls } = calls;
+    let reason = isStockEtcdOverTls ? this.#gatewayFailure : undefined;
+    this.#gatewayFailure = undefined;
+    let hasBegun = false;
+    if (isStockEtcdOverTls && reason === undefined)
+      try {
+        for await (const blobs of gatewayBlobs(calls.gateway(GATEWAY_CALL))) {
+          hasBegun ||= blobs.length > 0;
+          yield blobs;
+        }
+        return;
+      } catch (error) {
+        if (error instanceof StreamEnded) throw error;
+        const status = [error, (error as Error).cause].find((each) => each instanceof GrpcError);
+        const text = status?.details ?? reasonOf(error);
+        // A lost connection says nothing about the gateway.
+        if (hasBegun && status?.code !== GrpcCode.Unavailable) this.#gatewayFailure = text;
+        if (hasBegun) throw error;
+        if (!ONLY_GRPC.test(text)) reason = text;
+      }
+    for await (const blobs of calls.grpc()) {
+      // Not earlier: a wrong login fails on both routes.
+      if (reason !== undefined && !this.#hasWarned) {
+        this.#hasWarned = true;
+        this.#warn(WARNING, { endpoint, reason });
+      }
+      yield blobs;
+    }
+  }
+}
+
+async function* gatewayBlobs(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array[]> {
+  let rest = "";
+  for await (const chunk of body) {
+    const lines = (rest + Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).toString("latin1")).split("\n");
+    rest = lines.pop()!;
+    yield lines.map(blobOf);
+  }
+}
+
+/** A line is `{"result":{"blob":BASE64}}`, or an error. etcd 3.5 calls its code `grpc_code`. */
+function blobOf(line: string): Uint8Array {
+  const { result, error } = parsed(line) ?? {};
+  if (typeof result?.blob === "string") return Buffer.from(result.blob, "base64");
+  const code = error?.grpc_code ?? error?.code ?? GrpcCode.Unknown;
+  if (code === GrpcCode.DeadlineExceeded) throw new StreamEnded("it has reached its deadline");
+  const message = `the JSON gateway has ended the snapshot: ${line.slice(0, 200)}`;
+  throw new GrpcError({ code, message, trailers: [], unprocessed: false });
+}
+
+interface GatewayLine {
+  readonly result?: { readonly blob?: unknown };
+  readonly error?: { readonly code?: GrpcCode; readonly grpc_code?: GrpcCode };
+}
+
+function parsed(line: string): GatewayLine | undefined {
+  try {
+    return JSON.parse(line);
+  } catch {
+    return undefined;
+  }
+}
