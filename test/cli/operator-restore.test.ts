@@ -230,10 +230,10 @@ test("a restore one level off is refused, and a new folder inside or beside the 
   await refused(join(data, "member"), /is a part of a data directory/);
 });
 
-test("a data directory that is named member is restored, with a warning while nothing shows that it is meant", async () => {
+test("a directory named member is refused unless it is a data directory, which a move can make it", async () => {
   const [file, data] = [saved(snapshot), at("named/member")];
-  assert.match(await restore(file, data), /^0 .*A member with --data-dir ".*named" will not find it/s);
-  const again = await restore(file, data, "--member=default");
-  assert.match(again, /^0 /);
-  assert.doesNotMatch(again, /will not find it/);
+  assert.match(await restore(file, data), /^1 .*is a part of a data directory/s);
+  assert.match(await restore(file, at("named/new")), /^0 /);
+  renameSync(at("named/new"), data);
+  assert.match(await restore(file, data, "--member=default"), /^0 /);
 });

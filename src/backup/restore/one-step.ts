@@ -24,7 +24,7 @@ import { databasePath, makeDurableDirectory, RESTORE_MARK } from "../../storage/
 import { type Origin, saveOrigin } from "../lineage/origin.ts";
 import { type LeaseCount, ReplayedDatabase } from "../replay/replayed-database.ts";
 import { stateDigest } from "../replay/state-digest.ts";
-import { memberNameWarning, requireRightPlace } from "../snapshot/restore-place.ts";
+import { requireRightPlace } from "../snapshot/restore-place.ts";
 import { firstMissing, handOverMember, rewriteDatabase, writeLog } from "../snapshot/snapshot-restore.ts";
 import type { ToolEnvironment } from "../tool-environment.ts";
 import { requireNoMemberLeftOut } from "./left-out-members.ts";
@@ -107,8 +107,6 @@ export async function restoreInOneStep(
     for (const obstacle of prepared.obstacles) environment.logger.warn(obstacle);
     const added = aside === undefined ? [] : [joinPath(dataDir, SET_ASIDE_FOLDER)];
     await handOverMember(environment, { dataDir, dataRoot, logRoots, added });
-    const doubt = aside === undefined ? memberNameWarning(dataDir) : undefined;
-    if (doubt !== undefined) environment.logger.warn(doubt);
     return { ...prepared.result, aside };
   };
   // What stays behind is written over by the next attempt, and the restore's own error matters more.

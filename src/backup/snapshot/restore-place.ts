@@ -44,16 +44,6 @@ export async function misplacement(fileSystem: FileSystem, dataDir: string): Pro
   };
 }
 
-/** For a new directory named `member`, which may be meant: nothing else tells. */
-export function memberNameWarning(dataDir: string): string | undefined {
-  const path = resolve(dataDir);
-  if (basename(path) !== "member") return undefined;
-  return (
-    `the data is in ${goQuote(joinPath(path, "member"))}. A member with --data-dir ${goQuote(dirname(path))} will not ` +
-    `find it: for that one, move ${goQuote(path)} away, and restore into its --data-dir`
-  );
-}
-
 /** The data directory whose `member`, `member/snap` or `member/wal` this is. Empty if the path does not tell which. */
 async function enclosingDataDir(fileSystem: FileSystem, dataDir: string): Promise<string | undefined> {
   const path = resolve(dataDir);
@@ -61,11 +51,8 @@ async function enclosingDataDir(fileSystem: FileSystem, dataDir: string): Promis
   if (["snap", "wal"].includes(name) && basename(parent) === "member") return dirname(parent);
   const isMemberFolder = (folder: string): Promise<boolean> => exists(fileSystem, joinPath(folder, "snap", "db"));
   if (await isMemberFolder(dataDir)) return name === "member" ? parent : "";
-  if (name !== "member" || (await exists(fileSystem, databasePath(dataDir)))) return undefined;
-  // The old one has been renamed, as to member.bak.
-  const renamed = (await namesIn(fileSystem, parent)).filter((each) => each.includes("member"));
-  for (const each of renamed) if (await isMemberFolder(joinPath(parent, each))) return parent;
-  return undefined;
+  // The old one has been moved away, or deleted.
+  return name === "member" && !(await exists(fileSystem, databasePath(dataDir))) ? parent : undefined;
 }
 
 async function dataDirBelow(fileSystem: FileSystem, directory: string, depth: number): Promise<string | undefined> {

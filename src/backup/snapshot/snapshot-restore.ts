@@ -44,7 +44,6 @@ import { type Origin, saveOrigin } from "../lineage/origin.ts";
 import { handOver, ownerOf } from "../ownership.ts";
 import { startObstacles } from "../start-obstacles.ts";
 import { type ToolEnvironment, withOpenErrors } from "../tool-environment.ts";
-import { memberNameWarning } from "./restore-place.ts";
 import { listContents, RestoreStaging, requireVacant, requireVacantLog } from "./restore-staging.ts";
 import { copySnapshot, openSnapshot, stripHash } from "./snapshot-copy.ts";
 import { identifySnapshot } from "./snapshot-format.ts";
@@ -150,8 +149,6 @@ async function restore(
   logger.info("restored snapshot", fields);
   for (const obstacle of obstacles) logger.warn(obstacle);
   await handOverMember(environment, { dataDir, dataRoot, logRoots, added: [] });
-  const doubt = memberNameWarning(dataDir);
-  if (doubt !== undefined) logger.warn(doubt);
 }
 
 /** Gives the new files to the owner of the data directory. The roots are those of {@link firstMissing}. */
