@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { goDurationText, goDurationTextMs, nsToMs, parseGoDuration } from "../../src/base/go/go-duration.ts";
 import { goQuote } from "../../src/base/go/go-quote.ts";
 import { parseGoUrl } from "../../src/base/go/go-url.ts";
+import { withBracketHint } from "../../src/base/go/url-brackets.ts";
 import { consoleLine, fieldsText, jsonLine } from "../../src/cli/log/zap-line.ts";
 import { repository } from "../support/repository.ts";
 
@@ -26,7 +27,7 @@ const golden = JSON.parse(readFileSync(join(repository, "test", "golden", "go-te
 for (const want of golden.urls) {
   test(`url.Parse(${JSON.stringify(want.In)})`, () => {
     const parsed = parseGoUrl(want.In);
-    if (!parsed.ok) return assert.equal(parsed.reason, want.Err);
+    if (!parsed.ok) return assert.equal(parsed.reason, withBracketHint(want.Err, { text: want.In }));
     const { text, scheme, host, hostname, port, path } = parsed.url;
     assert.equal(want.Err, "");
     assert.deepEqual(
