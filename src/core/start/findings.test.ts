@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createMember } from "../membership/member.ts";
+import { clusterIdOf, createMember } from "../membership/member.ts";
 import type { DatabaseFacts, Facts, LogFacts, Marker } from "./facts.ts";
-import { assess, DEFAULT_SETTINGS, isForceSpent, knownVoters } from "./findings.ts";
+import { assess, DEFAULT_SETTINGS, knownVoters } from "./findings.ts";
+import { leftoverForce } from "./leftover-force.ts";
 import { LOST, MARKERS, type WalMark } from "./markers.ts";
 
 const [OWN, OTHER] = [0xan, 0xbn];
@@ -154,9 +155,10 @@ test("--force-new-cluster is spent if the last start had it, and another member 
   const isSpent = (forced: Marker<bigint>, clientURLs: string[], changes: Changes = {}) => {
     const members = [createMember({ id: OWN, clientURLs: ["a"] }), createMember({ id: OTHER, clientURLs })];
     const facts = factsOf({ ...changes, database: { members, ...changes.database } });
-    return isForceSpent({ ...facts, markers: { ...facts.markers, forced } });
+    return leftoverForce({ ...facts, markers: { ...facts.markers, forced } }) === "spent";
   };
   const own = { state: "intact", value: OWN } as const;
+  assert.equal(isSpent(own, ["b"], { isCopy: true }), false);
   assert.deepEqual(
     [isSpent(own, ["b"]), isSpent(DAMAGED, ["b"]), isSpent(own, [], { database: GONE })],
     [true, true, true],
@@ -165,6 +167,13 @@ test("--force-new-cluster is spent if the last start had it, and another member 
     [isSpent(own, []), isSpent(ABSENT, ["b"]), isSpent({ ...own, value: OTHER }, ["b"])],
     [false, false, false],
   );
+});
+
+test("--force-new-cluster is ignored after a restore of several with --member, and not after one with etcd's flags", () => {
+  const restored = (clusterId: bigint, ids: bigint[]) =>
+    leftoverForce(factsOf({ ids, log: { isRestored: true, owner: { memberId: OWN, clusterId } } }));
+  assert.equal(restored(1n, [OWN, OTHER]), "restored");
+  assert.deepEqual([restored(1n, [OWN]), restored(clusterIdOf([OWN, OTHER]), [OWN, OTHER])], [undefined, undefined]);
 });
 
 test("the number of voters is unknown only if neither the database nor the log names one", () => {

@@ -114,16 +114,6 @@ export function assess(facts: Facts, settings: Settings, observed: Observed = {}
   };
 }
 
-/** Whether --force-new-cluster is left over from the last start, and would now eject members that have joined since. */
-export function isForceSpent({ markers, log, database }: Facts): boolean {
-  const memberId = log.owner?.memberId ?? markers.forced.value;
-  if (markers.forced.value !== memberId && !isFaulty(markers.forced)) return false;
-  const isCurrent = database.state === "intact" && database.index >= log.commit;
-  // A member has client URLs once it has run. One that was only added has nothing to lose.
-  const hasOther = database.members.some(({ id, clientURLs }) => id !== memberId && clientURLs.length > 0);
-  return markers.forced.state !== "absent" && (hasOther || (!isCurrent && log.roles.size > 1));
-}
-
 /** How many voters the member's own files name. Another cluster's database does not count. */
 export function knownVoters(facts: Facts, { origin }: Pick<Findings, "origin">): "one" | "several" | "unknown" {
   const members = origin === "foreign" ? [] : facts.database.members;

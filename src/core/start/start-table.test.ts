@@ -76,7 +76,7 @@ test("every combination of findings, flags and answers has a row, keeps the rule
           "only its own data is used",
           origin !== "foreign" && origin !== "earlier" && situation.siblings !== "known",
         );
-        holds("no member runs twice", situation.cloned !== true);
+        holds("no member runs twice", situation.cloned !== true && situation.outgrown !== true);
         holds("a removed member stays out", standing === "member" || standing === "alone");
       }
       if (action === "restart") holds("a log in doubt has no vote", log === "whole" && situation.outrun !== true);

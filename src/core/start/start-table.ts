@@ -35,6 +35,8 @@ export const QUESTIONS = {
   quorum: [false, true],
   /** Does this very member still run at its peer URLs, in another process? */
   cloned: [false, true],
+  /** Does a member of its cluster dial it that knows of other voters, where its own files name none? */
+  outgrown: [false, true],
   /** Does a quorum without this member hold a place for it? */
   place: ["held", "none", "silent"],
   /** Does the archive have later entries of this very log? */
@@ -109,7 +111,9 @@ export const ROWS: readonly Row[] = [
   [{ log: "none", state: "new", founders: "known" }, "refuse", "it is empty, but has already run in its cluster"],
   [{ log: "none", state: "new", founders: "rival" }, "refuse", "it is empty, and other initial members were restored or run another cluster"],
   [{ log: "none" }, "found", "the data directory is empty"],
-  // A copy is not damage.
+  // A copy is not damage. But one that takes itself for the only voter would lead a second cluster.
+  [{ origin: "copied", standing: "alone", force: true, outgrown: true }, "refuse", "it is a copy from before its cluster grew"],
+  [{ origin: "copied", standing: "alone", log: ["whole", "behind"], outgrown: true }, "distrust", "it is a copy from before its cluster grew"],
   [{ log: "behind" }, "accept", "it is a copy, and goes on with the entries that it has"],
   // The operator has chosen this member's data, whatever it lacks.
   [{ force: true, standing: "member", quorum: true, cloned: false }, "refuse", "the other members have a quorum, and it would remove them"],

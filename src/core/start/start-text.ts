@@ -20,6 +20,7 @@ const NO_OBJECTION: Omit<Answers, "copy"> = {
   founders: "none",
   quorum: false,
   cloned: false,
+  outgrown: false,
   place: "silent",
   outrun: false,
   covered: false,

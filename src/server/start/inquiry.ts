@@ -20,7 +20,7 @@ import { findReplacement, type Replacement } from "../repair/database-repair.ts"
 import { memberLists, PEER_PATIENCE_MS, PEER_RETRY_MS, probeAll, whileListening } from "../repair/peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "../repair/repair-environment.ts";
 import { awaitRestoredPeers } from "./restored-start.ts";
-import { isDialedByQuorum, runsElsewhere, runsWithout } from "./running-quorum.ts";
+import { isDialedBy, isDialedByQuorum, runsElsewhere, runsWithout } from "./running-quorum.ts";
 
 /** Members dial a missing peer every 100 ms, so those that the files do not name show themselves within this time. */
 const ALONE_PATIENCE_MS = 2000;
@@ -86,6 +86,7 @@ export class Inquiry {
       founders: () => this.#founders(),
       quorum: () => this.#hasQuorum(),
       cloned: () => this.#isCloned(),
+      outgrown: () => this.#isOutgrown(),
       place: () => this.#place(),
       outrun: () => this.#isOutrun(),
       covered: () => this.#isCovered(),
@@ -145,6 +146,19 @@ export class Inquiry {
     ports.release();
     // A probe that reaches this process must get its response at once.
     return whileListening(environment, () => runsElsewhere(environment, this.identity));
+  }
+
+  async #isOutgrown(): Promise<boolean> {
+    const { environment, ports, survey } = this.round;
+    if (!(await ports.isDialed())) return false;
+    ports.release();
+    const { clusterId, memberId } = this.identity;
+    const isOutgrown = await isDialedBy(environment, ALONE_PATIENCE_MS, (peer) => {
+      const hasOtherVoter = peer.members.some(({ id, isLearner }) => id !== memberId && !isLearner);
+      return peer.clusterId === clusterId && hasOtherVoter;
+    });
+    const text = `wal: ${survey.dirs.wal}: this copy is from before the cluster grew, and the members that joined it are running`;
+    return this.#obstructs(isOutgrown ? text : undefined);
   }
 
   async #siblings(): Promise<Answers["siblings"]> {

@@ -29,6 +29,7 @@ import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
 import type { RunningMember } from "../running-member.ts";
 import type { Inquiry, Round } from "./inquiry.ts";
+import { hasOwnUrl } from "./running-quorum.ts";
 import { searches } from "./start-flags.ts";
 
 /** Election timeouts for which a copy waits to hear from all voters. */
@@ -121,15 +122,20 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
     receivedPath: isReceived ? database.path : undefined,
     requiredIndex: Math.min(database.index, log.lastIndex),
     mark,
-    doubt: doubtOf(launch, { survey, found }),
+    doubt: doubtOf(launch, { environment, survey, found }),
   };
 }
 
 /** A copy that lacks nothing by its own files may still be older than the other members' copies. */
-function doubtOf(launch: Launch, { survey, found }: Pick<Round, "survey" | "found">): DoubtOptions | undefined {
-  const { index, term } = survey.database;
+function doubtOf(
+  launch: Launch,
+  { environment, survey, found }: Pick<Round, "environment" | "survey" | "found">,
+): DoubtOptions | undefined {
+  const { index, term, members } = survey.database;
   const isCopy = found.origin === "copied";
-  const doubt = { applied: { index, term }, isCopy };
+  // At another address it may be a clone, which must not push its way into the cluster while the original is down.
+  const isElsewhere = members.some((each) => each.id === found.mark?.memberId && !hasOwnUrl(environment, each));
+  const doubt = { applied: { index, term }, isCopy: isCopy && !isElsewhere };
   if (launch === "catch-up") return { ...doubt, patienceTimeouts: Number.POSITIVE_INFINITY };
   const hasPeers = launch === "restart" && found.standing === "member";
   return isCopy && hasPeers ? { ...doubt, patienceTimeouts: COPY_PATIENCE_TIMEOUTS } : undefined;

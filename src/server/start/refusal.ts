@@ -94,6 +94,11 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
       `${dirs.root} is a copy of ${name}, which still runs. To run the copy as a cluster of its own, start it once ` +
         "with --force-new-cluster. To move the member here, stop the original first, and copy it again",
     );
+  if (answers.outgrown === true && forceNewCluster)
+    return new BootstrapError(
+      `--force-new-cluster would split the cluster: ${inquiry.obstacle}. Start without that flag to go on with them, ` +
+        "or stop them first to give up their data",
+    );
   if (answers.outrun === true && answers.cloned === true)
     return new BootstrapError(
       `${dirs.root} is a copy of ${name}, which still runs and writes to this --backup-url: give the copy another one, or none`,

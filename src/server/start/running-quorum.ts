@@ -1,5 +1,6 @@
 /** Whether the other members of a cluster go on without this one, and still list it. Going on alone would split them. */
 import { urlTexts } from "../../base/go/go-url.ts";
+import type { ClusterSighting } from "../../core/membership/cluster-recognition.ts";
 import type { Member } from "../../core/membership/member.ts";
 import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { sleep } from "../../io/clock.ts";
@@ -11,7 +12,7 @@ const RETRY_MS = 100;
 /** The start of a member that has moved takes this much longer, if its old address drops packets. */
 const ORIGINAL_PATIENCE_MS = 1500;
 
-function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): boolean {
+export function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): boolean {
   return urlTexts(config.advertisePeerUrls).some((url) => peerURLs.includes(url));
 }
 
@@ -49,14 +50,23 @@ export async function runsElsewhere(
 
 /** The same as `runsWithout()` for the cluster of any member that dials this one within `patienceMs`. */
 export function isDialedByQuorum(environment: JoinEnvironment, patienceMs: number): Promise<boolean> {
+  return isDialedBy(environment, patienceMs, async (peer) => {
+    const own = peer.members.find((member) => hasOwnUrl(environment, member));
+    return own !== undefined && (await runsWithout(environment, { ...peer, memberId: own.id }));
+  });
+}
+
+/** Whether a running member that `matches` dials this one within `patienceMs`. */
+export function isDialedBy(
+  environment: JoinEnvironment,
+  patienceMs: number,
+  matches: (peer: ClusterSighting) => boolean | Promise<boolean>,
+): Promise<boolean> {
   const { clock } = environment;
   return whileListening(environment, async (dialers) => {
     for (const endMs = clock.now() + patienceMs; clock.now() < endMs; await sleep(clock, RETRY_MS))
-      for (const state of (await probeAll(environment, dialers)).values()) {
-        if (state.kind !== "member") continue;
-        const own = state.members.find((member) => hasOwnUrl(environment, member));
-        if (own !== undefined && (await runsWithout(environment, { ...state, memberId: own.id }))) return true;
-      }
+      for (const state of (await probeAll(environment, dialers)).values())
+        if (state.kind === "member" && (await matches(state))) return true;
     return false;
   });
 }

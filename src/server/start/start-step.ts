@@ -3,7 +3,8 @@ import { resolve } from "node:path";
 import { type Survey, surveyDataDir } from "../../backup/survey/survey.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { changing, inlineCommand } from "../../base/text/printed-command.ts";
-import { assess, isForceSpent } from "../../core/start/findings.ts";
+import { assess } from "../../core/start/findings.ts";
+import { leftoverForce } from "../../core/start/leftover-force.ts";
 import { decide, type Launch, type Question, type Situation } from "../../core/start/start-table.ts";
 import { requireUnlocked } from "../../storage/data-dir.ts";
 import { markerPath } from "../../storage/marker-file.ts";
@@ -27,7 +28,7 @@ export type Step =
 export async function startStep(given: RepairEnvironment, ports: StartPorts, memory: Memory): Promise<Step> {
   const isThorough = memory.failure !== undefined && memory.isRemoved !== true;
   const survey = await surveyDataDir(given, { isThorough, entryCheck });
-  const watch = new RestoreWatch(withEffectiveConfig(withoutSpentForce(given, survey), survey, memory));
+  const watch = new RestoreWatch(withEffectiveConfig(withoutLeftoverForce(given, survey), survey, memory));
   const { environment } = watch;
   const { config, clock, logger } = environment;
   const found = assess(survey, startSettings(config), memory);
@@ -61,18 +62,23 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
   throw await refusalOf(inquiry);
 }
 
-/** DIVERGES: etcd forces at every start that has the flag, which ejects all members that have joined since. */
-function withoutSpentForce(environment: RepairEnvironment, survey: Survey): RepairEnvironment {
+function withoutLeftoverForce(environment: RepairEnvironment, survey: Survey): RepairEnvironment {
   const { config, logger } = environment;
-  const isEmpty = survey.log.state === "absent" && survey.database.index === 0;
-  if (!config.forceNewCluster || !(isEmpty || isForceSpent(survey))) return environment;
-  const again = inlineCommand(changing`rm ${resolve(markerPath(survey, "forced"))}`);
-  logger.warn("ignoring --force-new-cluster", {
-    reason: isEmpty
-      ? "this member has no data"
-      : "the last start had this flag too, and other members have joined since",
-    "next-step": `remove the flag${isEmpty ? "" : `. To remove those members on purpose, run ${again} and start again with it`}`,
-  });
+  const leftover = config.forceNewCluster ? leftoverForce(survey) : undefined;
+  if (leftover === undefined) return environment;
+  const forget = inlineCommand(changing`rm ${resolve(markerPath(survey, "forced"))}`);
+  const [reason, otherwise] = {
+    empty: ["this member has no data", ""],
+    restored: [
+      "this member was just restored as one of several",
+      ". For a cluster of one, restore again with only this member in --initial-cluster",
+    ],
+    spent: [
+      "the last start had this flag too, and other members have joined since",
+      `. To remove those members on purpose, run ${forget} and start again with it`,
+    ],
+  }[leftover];
+  logger.warn("ignoring --force-new-cluster", { reason, "next-step": `remove the flag${otherwise}` });
   return { ...environment, config: { ...config, forceNewCluster: false } };
 }
 

@@ -211,6 +211,27 @@ for (const moments of [NAME_ORDER, { log: 1, database: 1, markers: 1 }])
       await cluster.requireWritable();
     }));
 
+for (const isAuto of [false, true])
+  test(`a copy from before the cluster grew never leads, and is ${isAuto ? "replaced" : "refused"}`, () =>
+    simulate(1, async (cluster) => {
+      const first = cluster.nodes[0]!;
+      for (const node of [cluster.prepareJoin(), cluster.prepareJoin()]) {
+        node.onStart = undefined;
+        cluster.flags.set(node, { join: [`http://${first.name}:2379`] });
+        cluster.start(node);
+      }
+      await cluster.require("all members vote", () => cluster.isWhole);
+      await cluster.put(50, 60);
+      await cluster.putBack(0, NAME_ORDER);
+      await cluster.run(8000);
+      const leaders = cluster.said("standing for election at once").length;
+      cluster.flags.set(first, { autoBootstrap: isAuto });
+      cluster.start(first);
+      if (isAuto) await cluster.requireKeys(60);
+      else await cluster.require("the start is refused", () => cluster.refusalAt(0) === "quorum");
+      assert.equal(cluster.said("standing for election at once").length, leaders);
+    }));
+
 test("a refusal knows whether the other members have a quorum", () =>
   simulate(3, async (cluster) => {
     await cluster.loseLogEnd(0, 2);
