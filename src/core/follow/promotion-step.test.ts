@@ -18,6 +18,7 @@ test("promotionStep() keeps the revision only for an equal source, and needs for
     [{ kind: "equal" }, "keep", "keep"],
     [{ kind: "unreachable", reason: "r", silentUrls: [] }, "bump", "bump"],
     [{ kind: "conflict", reason: "r", revision: 1 }, "bump", "bump"],
+    [{ kind: "slow", urls: ["a"] }, "refuse", "bump"],
     [{ kind: "unknown", reason: "r" }, "refuse", "bump"],
     [{ kind: "writing", fromRevision: 12, revision: 13 }, "refuse", "bump"],
   ];

@@ -11,6 +11,8 @@ export type SourceFinding =
   | { readonly kind: "conflict"; readonly reason: string; readonly revision: number }
   /** No member with a quorum responds. At `silentUrls` nobody does, or a member without a leader. */
   | { readonly kind: "unreachable"; readonly reason: string; readonly silentUrls: readonly string[] }
+  /** No member with a quorum responds in time, but those at `urls` are running. */
+  | { readonly kind: "slow"; readonly urls: readonly string[] }
   /** A member responds, and the check has failed. */
   | { readonly kind: "unknown"; readonly reason: string };
 
@@ -43,6 +45,11 @@ export function promotionStep(finding: SourceFinding, candidate: Candidate): Pro
   const { isForced, revision, sourceRevision, lagSeconds, stopReason } = candidate;
   const reason = reasonFor(finding);
   if (!isForced && finding.kind === "unknown") return { kind: "refuse", reason };
+  if (!isForced && finding.kind === "slow")
+    return {
+      kind: "refuse",
+      reason: `${reason}. It may be defragmenting, and take writes again afterwards. Wait or stop it, and repeat this command`,
+    };
   const doubt = finding.kind === "unreachable" ? possibleQuorum(candidate, finding.silentUrls) : undefined;
   if (!isForced && doubt !== undefined)
     return { kind: "refuse", reason: `${reason}, but ${doubt}, which may still take writes` };
@@ -79,5 +86,7 @@ function reasonFor(finding: Exclude<SourceFinding, { kind: "equal" }>): string {
   if (finding.kind === "writing")
     return `the source still takes writes (it went from revision ${finding.fromRevision} to ${finding.revision})`;
   if (finding.kind === "conflict") return finding.reason;
+  if (finding.kind === "slow")
+    return `the source is running at ${finding.urls.join(", ")}, but does not respond in time`;
   return `the source ${finding.kind === "unreachable" ? "is unreachable" : "could not be verified"} (${finding.reason})`;
 }

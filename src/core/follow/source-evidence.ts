@@ -62,14 +62,30 @@ export function keyDifference(
     const key = latin1(theirs.key);
     const own = unmatched.get(key);
     unmatched.delete(key);
-    if (theirs.createRevision > copy.revision) continue;
-    if (own?.createRevision !== theirs.createRevision) differences.push({ key, revision: theirs.createRevision });
-    else if (theirs.modRevision > copy.revision ? theirs.version <= own.version : !isSameKeyValue(own, theirs))
-      differences.push({ key, revision: Math.min(copy.revision, Math.max(own.modRevision, theirs.modRevision)) });
+    const revision = contradictedRevision(own, theirs, copy.revision);
+    if (revision !== undefined) differences.push({ key, revision });
   }
   if (source.revision === copy.revision)
     for (const key of unmatched.keys()) differences.push({ key, revision: copy.revision });
   return differences.reduce<KeyDifference | undefined>(earlier, undefined);
+}
+
+/**
+ * `own` is a key at the copy's revision, and `theirs` the source's at that revision or any later one. Returns a revision
+ * at which they must have differed, or undefined if one history can have both.
+ */
+export function contradictedRevision(
+  own: KeyValue | undefined,
+  theirs: KeyValue,
+  copyRevision: number,
+): number | undefined {
+  if (theirs.createRevision > copyRevision) return undefined;
+  if (own?.createRevision !== theirs.createRevision) return theirs.createRevision;
+  if (theirs.modRevision <= copyRevision)
+    return isSameKeyValue(own, theirs) ? undefined : Math.max(own.modRevision, theirs.modRevision);
+  // etcd refuses a transaction that puts a key twice.
+  const puts = theirs.version - own.version;
+  return puts >= 1 && puts <= theirs.modRevision - copyRevision ? undefined : copyRevision;
 }
 
 export function earlier(a: KeyDifference | undefined, b: KeyDifference | undefined): KeyDifference | undefined {

@@ -7,9 +7,19 @@
 import { assert } from "../../base/assert.ts";
 import { latin1, latin1Bytes, utf8Text } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
-import { earlier, isSameKeyValue, type KeyDifference, keyDifference } from "../../core/follow/source-evidence.ts";
+import {
+  contradictedRevision,
+  earlier,
+  isSameKeyValue,
+  type KeyDifference,
+  keyDifference,
+} from "../../core/follow/source-evidence.ts";
+import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
+import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
+import { isTombstoneKey, mainOf, revisionKey, subOf } from "../../core/mvcc/revision-key.ts";
 import type { Store } from "../../core/mvcc/store.ts";
 import type { WatchEvent } from "../../core/mvcc/watch-event.ts";
+import { yieldTurn } from "../../io/clock.ts";
 import { EventType, KeyValue } from "../../proto/generated/kv.ts";
 import type { Member } from "../member.ts";
 import { runHash } from "../services/maintenance-server.ts";
@@ -51,6 +61,43 @@ export function compareCopy(member: Member, source: Source, revision: number): P
     const bound = keys.difference === undefined ? "" : " or earlier";
     throw new SourceConflict(`the source was ${cause}: ${differenceText(difference)}${bound}`);
   });
+}
+
+/** Rejects with SourceConflict if any version of a key in a snapshot contradicts the copy, which must stand still. */
+export async function checkSnapshot({ state: { store }, clock }: Member, snapshot: BackendReader): Promise<void> {
+  const { revision } = store;
+  // Until a compaction has removed them, older entries may be versions that were replaced before the copy's revision.
+  const isCompacted = (readCompactionMarks(snapshot).finished ?? 0) >= revision;
+  let from = revisionKey(isCompacted ? 0 : revision + 1, 0);
+  let first: KeyDifference | undefined;
+  for (let isDone = false; !isDone; await yieldTurn(clock)) {
+    let [keys, bytes] = [0, 0];
+    isDone = snapshot.scan(Bucket.Key, from, undefined, (position, value) => {
+      from = revisionKey(mainOf(position), subOf(position) + 1);
+      // A bump of the revision leaves an empty entry.
+      if (!isTombstoneKey(position) && value.length > 0) {
+        const theirs = KeyValue.decode(new Uint8Array(value));
+        const key = latin1(theirs.key);
+        const stored = theirs.createRevision > revision ? undefined : store.get(key, revision);
+        const at = contradictedRevision(stored && KeyValue.decode(stored), theirs, revision);
+        if (at !== undefined) first = earlier(first, { key, revision: at });
+      }
+      bytes += value.length;
+      return ++keys < PAGE_KEYS && bytes < PAGE_BYTES;
+    });
+  }
+  if (first !== undefined)
+    throw new SourceConflict(`the source was wiped or restored: ${differenceText(first)} or earlier`);
+}
+
+/** How many keys of a replaced store the member no longer has. Reads only the two indexes. */
+export async function countGoneKeys({ state: { store }, clock }: Member, replaced: Store): Promise<number> {
+  let count = 0;
+  for (let from: string | undefined = "\0"; from !== undefined; await yieldTurn(clock))
+    from = replaced.index.scan(from, ALL_FOLLOWING, PAGE_KEYS, (entry) => {
+      if (entry.isLive && store.index.get(entry.key)?.isLive !== true) count++;
+    });
+  return count;
 }
 
 function differenceText({ key, revision }: KeyDifference): string {

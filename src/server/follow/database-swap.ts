@@ -43,11 +43,18 @@ export interface SwapParts {
   readonly log: CopyLog;
 }
 
-/** `chunks` are a database without a checksum. With `bumpedRevision` it gets that revision, and no history before. */
+interface SwapOptions {
+  /** The database gets this revision, and no history before. */
+  readonly bumpedRevision?: number;
+  /** If it rejects, the old database stays. */
+  readonly check?: ((database: BackendReader) => Promise<void>) | undefined;
+}
+
+/** `chunks` are a database without a checksum. */
 export async function swapDatabase(
   parts: SwapParts,
   chunks: AsyncIterable<Uint8Array>,
-  bumpedRevision?: number,
+  { bumpedRevision, check }: SwapOptions,
 ): Promise<void> {
   const { member, fileSystem, log } = parts;
   const { clock, logger, node, memberId, confState, state: before } = member;
@@ -61,6 +68,7 @@ export async function swapDatabase(
       entryCheck(path),
     );
     await withClosing(backend, async () => {
+      await check?.(backend);
       trimMembership(backend);
       saveMember(backend, before.cluster.member(memberId)!);
       saveDowngradeInfo(backend, { enabled: false, targetVersion: "" });

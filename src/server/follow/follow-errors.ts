@@ -20,17 +20,23 @@ export class SourceChanged extends Error {
   override readonly name = "SourceChanged";
 }
 
-/** No member of the source responds, or none has a quorum. */
+/** No member of the source responds in time, or none has a quorum. */
 export class SourceUnreachable extends Error {
   override readonly name = "SourceUnreachable";
   /** The message without its advice on how to reach them. */
   readonly brief: string;
   /** The URLs at which nobody responds, or a member without a leader. */
   readonly silentUrls: readonly string[];
+  /** The URLs at which a server completes the HTTP/2 handshake, and then lets a call time out. */
+  readonly slowUrls: readonly string[];
 
-  constructor(texts: { readonly message: string; readonly brief: string }, silentUrls: readonly string[]) {
+  constructor(
+    texts: { readonly message: string; readonly brief: string },
+    { silentUrls, slowUrls }: Pick<SourceUnreachable, "silentUrls" | "slowUrls">,
+  ) {
     super(texts.message);
     this.brief = texts.brief;
     this.silentUrls = silentUrls;
+    this.slowUrls = slowUrls;
   }
 }

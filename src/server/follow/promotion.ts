@@ -61,7 +61,7 @@ async function decideAndPromote(
     const copiedRevision = member.state.store.revision;
     if (step.kind === "bump") {
       await copy.save({ phase: "stopped", reason: PROMOTING });
-      await swapDatabase(follower.parts, ownDatabase(member), step.revision);
+      await swapDatabase(follower.parts, ownDatabase(member), { bumpedRevision: step.revision });
     }
     await copy.save({ phase: "promoted", reason: "" });
     member.endFollowing();
@@ -86,6 +86,7 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
   try {
     found = await searchPatiently(follower);
   } catch (error) {
+    if (error instanceof SourceUnreachable && error.slowUrls.length > 0) return { kind: "slow", urls: error.slowUrls };
     if (error instanceof SourceUnreachable)
       return { kind: "unreachable", reason: error.brief, silentUrls: error.silentUrls };
     return { kind: "unknown", reason: failureText(error) };

@@ -6,12 +6,13 @@ import { parseVersion, versionText } from "../../base/text/semver.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
 import { identityConflict, logConflict } from "../../core/follow/source-evidence.ts";
 import { loadAccounts, userChanges } from "../../core/follow/user-changes.ts";
+import type { BackendReader } from "../../core/mvcc/backend.ts";
 import { Pauses } from "../../io/pauses.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import { StreamEnded } from "../../net/transport/client/response-body.ts";
 import { ClusterVersionSetRequest } from "../../proto/generated/membership.ts";
 import { CompactionRequest } from "../../proto/generated/rpc.ts";
-import { compareCopy } from "./comparison.ts";
+import { checkSnapshot, compareCopy, countGoneKeys } from "./comparison.ts";
 import type { CopyState } from "./copy-state.ts";
 import { keepDatabase, keptBytes, readDatabase, type SwapParts, swapDatabase } from "./database-swap.ts";
 import { EarlyEvents } from "./early-events.ts";
@@ -115,7 +116,9 @@ export class Session {
   async #takeSnapshot(reason: string): Promise<void> {
     const { member, copy } = this.#parts;
     const source = this.#source;
-    const before = member.state.store.revision;
+    const { store: replaced } = member.state;
+    const before = replaced.revision;
+    const check = copy.hasCopy ? (snapshot: BackendReader) => checkSnapshot(member, snapshot) : undefined;
     await source.untilSnapshotIsAllowed(copy.hasCopy ? await keptBytes(this.#parts) : 0);
     const keptPath = copy.hasCopy ? await keepDatabase(this.#parts) : undefined;
     await this.#repeatIfLate(async () => {
@@ -123,7 +126,7 @@ export class Session {
       const sizeBytes = await source.untilSnapshotIsAllowed(0);
       member.logger.info("taking a snapshot of the source", { endpoint: source.endpoint, reason });
       this.#early = new EarlyEvents(source, (await source.header()).revision + 1);
-      await swapDatabase(this.#parts, copy.withProgress(source.snapshot(), sizeBytes)).finally(() => {
+      await swapDatabase(this.#parts, copy.withProgress(source.snapshot(), sizeBytes), { check }).finally(() => {
         copy.snapshot = undefined;
       });
     });
@@ -134,6 +137,7 @@ export class Session {
         reason,
         "after-revision": before,
         "until-revision": store.revision,
+        "keys-gone": await countGoneKeys(member, replaced),
         "previous-copy": keptPath,
       });
     copy.hasCopy = true;

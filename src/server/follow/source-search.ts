@@ -35,6 +35,8 @@ export interface SourceWishes {
 interface Failure {
   readonly endpoint: string;
   readonly error: unknown;
+  /** It has completed the HTTP/2 handshake, which takes a running process. */
+  readonly isAlive?: boolean;
   /** From a member that responds, but cannot be used. */
   readonly list: Awaited<ReturnType<Source["members"]>> | undefined;
 }
@@ -113,8 +115,10 @@ function searchError(failures: readonly Failure[], endpoints: readonly string[])
   const isSilent = ({ error }: Failure): boolean =>
     isUnanswered(briefText(error)) || briefText(error) === ETCD_ERRORS.NoLeader.message;
   if (!given.every(isSilent)) return new Error(list(failureText));
-  const silentUrls = failures.filter(isSilent).map(({ endpoint }) => endpoint);
-  return new SourceUnreachable({ message: list(failureText), brief: list(briefText) }, silentUrls);
+  const isSlow = ({ error, isAlive }: Failure): boolean => isAlive === true && isUnanswered(briefText(error));
+  const slowUrls = failures.filter(isSlow).map(({ endpoint }) => endpoint);
+  const silentUrls = failures.filter((each) => isSilent(each) && !isSlow(each)).map(({ endpoint }) => endpoint);
+  return new SourceUnreachable({ message: list(failureText), brief: list(briefText) }, { silentUrls, slowUrls });
 }
 
 async function probe(parts: SourceParts, endpoint: string): Promise<Probe> {
@@ -147,7 +151,7 @@ async function probe(parts: SourceParts, endpoint: string): Promise<Probe> {
     const isLeaderless = failureText(error) === ETCD_ERRORS.NoLeader.message;
     const list = isLeaderless ? await source?.members().catch(() => undefined) : undefined;
     source?.close();
-    return { endpoint, error, list };
+    return { endpoint, error, list, isAlive: source !== undefined };
   }
 }
 

@@ -1,5 +1,5 @@
 /** Random requests for a source: all that makes a revision, and all that a watch does not carry. */
-import { utf8 } from "../../../src/base/bytes.ts";
+import { equalBytes, utf8 } from "../../../src/base/bytes.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import { base64 } from "../../../src/proto/base64.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";
@@ -33,7 +33,12 @@ export function randomRequests({ random, leader }: FollowWorld): readonly Reques
     () => [txn(put())],
     () => [txn(put(undefined, id))],
     () => Array.from({ length: 6 }, (_, i) => txn(put(10 * i + random.integer(10)))),
-    () => [txn(put(), deletion(), put(), deletion())],
+    () => {
+      const [first, between, second, last] = [put(), deletion(), put(), deletion()];
+      // etcd refuses two puts of one key.
+      const isRepeated = equalBytes(first.requestPut.key, second.requestPut.key);
+      return [isRepeated ? txn(first, between, last) : txn(first, between, second, last)];
+    },
     () => [txn(deletion())],
     // Keys between those of other leases, so that no range covers them.
     () => [
