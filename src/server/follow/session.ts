@@ -120,11 +120,12 @@ export class Session {
     const before = replaced.revision;
     const check = copy.hasCopy ? (snapshot: BackendReader) => checkSnapshot(member, snapshot) : undefined;
     await source.untilSnapshotIsAllowed(copy.hasCopy ? await keptBytes(this.#parts) : 0);
-    const keptPath = copy.hasCopy ? await keepDatabase(this.#parts) : undefined;
+    // Logged beforehand too: a member that is short of memory restarts to open the snapshot.
+    const kept = copy.hasCopy ? { "previous-copy": await keepDatabase(this.#parts) } : {};
     await this.#repeatIfLate(async () => {
       this.#early?.close();
       const sizeBytes = await source.untilSnapshotIsAllowed(0);
-      member.logger.info("taking a snapshot of the source", { endpoint: source.endpoint, reason });
+      member.logger.info("taking a snapshot of the source", { endpoint: source.endpoint, reason, ...kept });
       this.#early = new EarlyEvents(source, (await source.header()).revision + 1);
       await swapDatabase(this.#parts, copy.withProgress(source.snapshot(), sizeBytes), { check }).finally(() => {
         copy.snapshot = undefined;
@@ -138,7 +139,7 @@ export class Session {
         "after-revision": before,
         "until-revision": store.revision,
         "keys-gone": await countGoneKeys(member, replaced),
-        "previous-copy": keptPath,
+        ...kept,
       });
     copy.hasCopy = true;
     copy.snapshotReason = undefined;
