@@ -55,7 +55,9 @@ export async function download(
         attempts.received(chunk.length);
         received += chunk.length;
         onBytes(received);
+        attempts.setBusy(true);
         yield chunk;
+        attempts.setBusy(false);
       }
     }
     try {

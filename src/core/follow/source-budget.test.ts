@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LateAttempts } from "../../base/transfer-speed.ts";
 import {
   afterTransfer,
   catchingUp,
@@ -28,13 +29,15 @@ test("a snapshot counts until its deadline unless it is known to have ended soon
 });
 
 test("a slow link earns a longer deadline step by step, a stall earns none, and a fast snapshot takes it back", () => {
-  const slow = { totalBytes: BYTES, receivedBytes: 5e6, elapsedMs: 5000, pauseMsMax: 10 };
-  assert.equal(afterTransfer(UNUSED_BUDGET, slow, "late").slowness, 8);
-  assert.equal(afterTransfer(UNUSED_BUDGET, slow, "failed").slowness, 1);
-  assert.equal(afterTransfer(UNUSED_BUDGET, { ...slow, elapsedMs: 15_000, pauseMsMax: 10_000 }, "late").slowness, 1);
-  assert.equal(afterTransfer(UNUSED_BUDGET, { ...slow, pauseMsMax: 4900 }, "late").slowness, 1.5);
-  const fast = { ...slow, receivedBytes: BYTES, elapsedMs: 20_000 };
-  assert.equal(afterTransfer({ ...UNUSED_BUDGET, slowness: 30 }, fast, "complete").slowness, 1);
+  const slow = { totalBytes: BYTES, receivedBytes: 5e6, elapsedMs: 5000, linkMs: 4900, pauseMsMax: 10, freezeMsMax: 0 };
+  const after = (changes: Partial<typeof slow>, end: "complete" | "late" | "failed", slowness = 1): number =>
+    afterTransfer({ ...UNUSED_BUDGET, slowness }, { ...slow, ...changes }, end, new LateAttempts()).slowness;
+  assert.equal(after({}, "late"), 8);
+  assert.equal(after({}, "failed"), 1);
+  assert.equal(after({ linkMs: 100 }, "late"), 1);
+  assert.equal(after({ elapsedMs: 15_000, linkMs: 15_000, pauseMsMax: 10_000 }, "late"), 1);
+  assert.equal(after({ pauseMsMax: 4000 }, "late"), 1.5);
+  assert.equal(after({ receivedBytes: BYTES, elapsedMs: 20_000 }, "complete", 30), 1);
 });
 
 test("catchingUp() prefers a snapshot where bench/follow-costs.ts finds it cheaper, and later for a larger database", () => {

@@ -4,6 +4,7 @@
  *
  * The costs are those of stock etcd, as `bench/follow-costs.ts` measures them.
  */
+import { type LateAttempts, projectedMs, TIMEOUT_MARGIN, type Transfer } from "../../base/transfer-speed.ts";
 
 export interface Budget {
   /** The debt of reads. A snapshot is one. */
@@ -83,7 +84,6 @@ function readMs(databaseBytes: number): number {
 export const STALL_MS = 10_000;
 const TIMEOUT_MS_MIN = 5000;
 const SNAPSHOT_BYTES_PER_MS = 10_000;
-const TIMEOUT_MARGIN = 1.5;
 /** One bad attempt must not earn a deadline of hours. */
 const SLOWNESS_STEP_MAX = 8;
 
@@ -92,37 +92,29 @@ export function snapshotTimeoutMs(databaseBytes: number, slowness: number): numb
   return Math.ceil(slowness * (TIMEOUT_MS_MIN + databaseBytes / SNAPSHOT_BYTES_PER_MS));
 }
 
-/** A snapshot so far. */
-export interface Transfer {
-  readonly totalBytes: number;
-  readonly receivedBytes: number;
-  readonly elapsedMs: number;
-  /** The longest time without progress, which says nothing about the speed of the link. */
-  readonly pauseMsMax: number;
-}
-
 /** Whether it has run long enough to show that it will miss its deadline. */
 export function isHopeless(transfer: Transfer, timeoutMs: number): boolean {
   return transfer.elapsedMs - transfer.pauseMsMax >= TIMEOUT_MS_MIN && projectedMs(transfer) > timeoutMs;
 }
 
-/** The budget after a snapshot. Only one that was `late` while it kept moving earns the next a longer deadline. */
-export function afterTransfer(budget: Budget, transfer: Transfer, end: "complete" | "late" | "failed"): Budget {
+/** The budget after a snapshot, which is added to `attempts`. Only a `late` one that kept moving can earn a longer deadline. */
+export function afterTransfer(
+  budget: Budget,
+  transfer: Transfer,
+  end: "complete" | "late" | "failed",
+  attempts: LateAttempts,
+): Budget {
   const { slowness: before } = budget;
-  const wanted = (TIMEOUT_MARGIN * projectedMs(transfer)) / snapshotTimeoutMs(transfer.totalBytes, 1);
-  if (end === "complete") return { ...budget, slowness: Math.max(1, Math.min(wanted, before)) };
-  if (end === "failed" || transfer.pauseMsMax >= STALL_MS) return budget;
-  // One that mostly stood still may have been cut off, and has not measured the link.
-  const stepMax = 2 * transfer.pauseMsMax > transfer.elapsedMs ? TIMEOUT_MARGIN : SLOWNESS_STEP_MAX;
-  const slowness = Math.min(Math.max(wanted, TIMEOUT_MARGIN * before), stepMax * before);
+  const usualMs = snapshotTimeoutMs(transfer.totalBytes, 1);
+  if (end !== "late" || transfer.pauseMsMax >= STALL_MS) {
+    attempts.reset();
+    if (end !== "complete") return budget;
+    return { ...budget, slowness: Math.max(1, Math.min((TIMEOUT_MARGIN * projectedMs(transfer)) / usualMs, before)) };
+  }
+  const slowness = Math.min(attempts.nextTimeoutMs(transfer, before * usualMs) / usualMs, SLOWNESS_STEP_MAX * before);
   const unread = Math.max(0, 1 - transfer.receivedBytes / Math.max(1, transfer.totalBytes));
   // The source has also filled the buffers on the way.
   return { ...budget, slowness, reads: Math.max(0, budget.reads - 0.75 * unread) };
-}
-
-function projectedMs({ totalBytes, receivedBytes, elapsedMs, pauseMsMax }: Transfer): number {
-  if (receivedBytes === 0) return elapsedMs;
-  return pauseMsMax + (elapsedMs - pauseMsMax) * Math.max(1, totalBytes / receivedBytes);
 }
 
 /** The revisions that a new watch has to catch up on. */

@@ -1,4 +1,5 @@
 /** The budget of `core/follow/source-budget.ts` over time. Work is on record before it begins, so a crash forgives none. */
+import { LateAttempts, type Transfer } from "../../base/transfer-speed.ts";
 import {
   afterTransfer,
   type Budget,
@@ -6,7 +7,6 @@ import {
   type READS_ALLOWED,
   repaid,
   snapshotTimeoutMs,
-  type Transfer,
   type Work,
   waitMs,
   withSnapshotClosed,
@@ -20,6 +20,7 @@ export class BudgetKeeper {
   /** The wall clock may jump, so it is read only once. */
   readonly #epochMs: number;
   readonly #save: (budget: Budget) => Promise<void>;
+  readonly #attempts = new LateAttempts();
   #budget: Budget;
 
   constructor(clock: Clock, recorded: Budget, save: (budget: Budget) => Promise<void>) {
@@ -54,7 +55,7 @@ export class BudgetKeeper {
 
   /** Never rejects: if this is not recorded, the snapshot only counts for longer. */
   endSnapshot(transfer: Transfer, end: Parameters<typeof afterTransfer>[2]): Promise<void> {
-    this.#budget = afterTransfer(withSnapshotClosed(this.#budget, this.#nowMs), transfer, end);
+    this.#budget = afterTransfer(withSnapshotClosed(this.#budget, this.#nowMs), transfer, end, this.#attempts);
     return this.#save(this.#budget).catch(() => undefined);
   }
 }

@@ -66,11 +66,11 @@ test("a response that queues behind a stream on a slow link is no failure", asyn
   }
 });
 
-test("a call fails after 5 s on a quiet link, and is repeated only once on a busy one", async () => {
+test("a call fails after 5 s on a quiet link, and is repeated only twice on a busy one", async () => {
   for (const [bytesPerMs, options, expected] of [
     [0, {}, [5000]],
     [2, {}, [5000]],
-    [250, {}, [5000, 60_000]],
+    [250, {}, [5000, 60_000, 300_000]],
     [250, { timeoutMs: 70_000 }, [70_000]],
   ] as const) {
     const { calls, timeouts } = sourceBehindQueue(Infinity, bytesPerMs);

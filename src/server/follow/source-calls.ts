@@ -13,7 +13,8 @@ import { SourceChanged, SourceRefusal } from "./follow-errors.ts";
 import type { SourceDialer, SourceLink } from "./source-link.ts";
 
 export const READ_TIMEOUT_MS = 5000;
-const CONGESTED_TIMEOUT_MS = 60_000;
+/** A small request is repeated with these while its response queues behind other data. */
+const CONGESTED_TIMEOUTS_MS = [60_000, 300_000];
 /** More than the responses to small requests add up to within their timeout. */
 const CONGESTED_BYTES_MIN = 16_000;
 
@@ -49,12 +50,18 @@ export class SourceCalls {
   readonly #link: SourceLink;
   #login: Readonly<Record<string, string>> = {};
   #clusterId = 0n;
+  #queuedCalls = 0;
   #change: SourceChanged | undefined = undefined;
 
   constructor(endpoint: string, link: SourceLink, parts: CallParts) {
     this.endpoint = endpoint;
     this.#link = link;
     this.#parts = parts;
+  }
+
+  /** Whether a response is queuing behind other data on a slow link. */
+  get isCongested(): boolean {
+    return this.#queuedCalls > 0;
   }
 
   close(): void {
@@ -107,7 +114,7 @@ export class SourceCalls {
   async *body(request: Omit<BodyRequest, "metadata">): AsyncGenerator<Uint8Array> {
     const metadata = { hasleader: "true", ...this.#login };
     try {
-      yield* responseBody(this.#link, this.#parts.clock, { ...request, metadata, stallMs: STALL_MS });
+      yield* responseBody(this.#link, this.#parts.clock, { stallMs: STALL_MS, ...request, metadata });
     } catch (error) {
       throw this.#explained(error);
     }
@@ -121,16 +128,19 @@ export class SourceCalls {
     const { timeoutMs, needsLeader = true, login = this.#login } = options;
     const metadata = needsLeader ? { hasleader: "true", ...login } : login;
     const link = this.#link;
-    const send = (ms: number): Promise<Uint8Array> =>
-      link.unary(method.path, method.request.encode(request), { timeoutMs: ms, metadata });
-    const bytesBefore = link.receivedBytes ?? 0;
-    const bytes = await send(timeoutMs ?? READ_TIMEOUT_MS).catch((error: unknown) => {
-      // Over a slow link, a response queues behind megabytes of a snapshot or a watch, even one that was given up.
-      const isCongested = (link.receivedBytes ?? 0) - bytesBefore >= CONGESTED_BYTES_MIN;
-      const isLate = error instanceof GrpcError && error.code === GrpcCode.DeadlineExceeded;
-      if (timeoutMs !== undefined || !isLate || !isCongested) throw error;
-      return send(CONGESTED_TIMEOUT_MS);
-    });
+    const send = (ms: number, [nextMs, ...laterMs]: readonly number[]): Promise<Uint8Array> => {
+      const bytesBefore = link.receivedBytes ?? 0;
+      const sent = link.unary(method.path, method.request.encode(request), { timeoutMs: ms, metadata });
+      return sent.catch((error: unknown) => {
+        // Over a slow link, a response queues behind megabytes of a snapshot or a watch, even one that was given up.
+        const isCongested = (link.receivedBytes ?? 0) - bytesBefore >= CONGESTED_BYTES_MIN;
+        const isLate = error instanceof GrpcError && error.code === GrpcCode.DeadlineExceeded;
+        if (nextMs === undefined || !isLate || !isCongested) throw error;
+        this.#queuedCalls++;
+        return send(nextMs, laterMs).finally(() => this.#queuedCalls--);
+      });
+    };
+    const bytes = await (timeoutMs === undefined ? send(READ_TIMEOUT_MS, CONGESTED_TIMEOUTS_MS) : send(timeoutMs, []));
     const response = method.response.decode(bytes);
     const { header } = response as { readonly header?: ResponseHeader };
     if (header !== undefined) this.observe(header);

@@ -3,8 +3,9 @@ import { createHash } from "node:crypto";
 import { concatBytes, EMPTY_BYTES, equalBytes } from "../../base/bytes.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { FieldStream } from "../../codec/grpc/field-stream.ts";
-import { isHopeless, STALL_MS, type Transfer } from "../../core/follow/source-budget.ts";
+import { isHopeless, STALL_MS } from "../../core/follow/source-budget.ts";
 import type { Clock } from "../../io/clock.ts";
+import { TransferMeter } from "../../io/transfer-meter.ts";
 import { type BodyRequest, StreamEnded } from "../../net/transport/client/response-body.ts";
 import type { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
 import { MaintenanceService } from "../../proto/generated/rpc.ts";
@@ -28,15 +29,12 @@ export async function* snapshotChunks(
   { totalBytes, isStockEtcd }: { readonly totalBytes: number; readonly isStockEtcd: boolean },
 ): AsyncGenerator<Uint8Array> {
   const timeoutMs = budget.snapshotTimeoutMs(totalBytes);
-  const startMs = clock.now();
-  let [receivedBytes, movedMs, pauseMsMax] = [0, startMs, 0];
-  const transfer = (): Transfer => {
-    pauseMsMax = Math.max(pauseMsMax, clock.now() - movedMs);
-    return { totalBytes, receivedBytes, elapsedMs: clock.now() - startMs, pauseMsMax };
-  };
+  const meter = new TransferMeter(clock, totalBytes);
   const reasonToEnd = (): string | undefined => {
-    if (clock.now() - movedMs >= STALL_MS) return `it has stood still for ${STALL_MS / 1000} s`;
-    return isHopeless(transfer(), timeoutMs) ? `it would take more than ${Math.round(timeoutMs / 1000)} s` : undefined;
+    if (meter.silentMs >= STALL_MS) return `it has stood still for ${STALL_MS / 1000} s`;
+    return isHopeless(meter.transfer, timeoutMs)
+      ? `it would take more than ${Math.round(timeoutMs / 1000)} s`
+      : undefined;
   };
   const limits = { timeoutMs, reasonToEnd };
   const blobs = route.blobs({
@@ -50,23 +48,24 @@ export async function* snapshotChunks(
   let end: "complete" | "late" | "failed" = "failed";
   try {
     for await (const arrived of blobs) {
-      ({ pauseMsMax } = transfer());
+      meter.setBusy(true);
       const bytes = concatBytes([tail, ...arrived]);
-      [receivedBytes, movedMs] = [receivedBytes + bytes.length - tail.length, clock.now()];
+      meter.received(bytes.length - tail.length);
       const database = bytes.subarray(0, -SHA256_BYTES);
       tail = bytes.slice(database.length);
       hash.update(database);
       if (database.length > 0) yield database;
+      meter.setBusy(false);
     }
     if (!equalBytes(tail, hash.digest())) throw new Error(`the snapshot of ${calls.endpoint} has a wrong checksum`);
     end = "complete";
   } catch (error) {
     if (!(error instanceof StreamEnded)) throw error;
     end = "late";
-    const progress = `${humanBytes(receivedBytes)} of ${humanBytes(totalBytes)}`;
+    const progress = `${humanBytes(meter.transfer.receivedBytes)} of ${humanBytes(totalBytes)}`;
     throw new StreamEnded(`gave up the snapshot of ${calls.endpoint} after ${progress}: ${error.message}`);
   } finally {
-    await budget.endSnapshot(transfer(), end);
+    await budget.endSnapshot(meter.stop(), end);
   }
 }
 

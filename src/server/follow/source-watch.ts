@@ -1,6 +1,7 @@
 /**
  * The changes of all keys of the source, for `Source`. A watch without a deadline would outlast a frozen standby, and
- * catch up at any cost when that wakes. So this is a series of short watches, each of which is admitted and confirmed.
+ * catch up at any cost when that wakes. So this is a series of watches, each of which is admitted and confirmed.
+ * None is renewed while it delivers a backlog: the source would send all that was on its way again.
  */
 import { utf8Text } from "../../base/bytes.ts";
 import { FieldStream, MESSAGE_END } from "../../codec/grpc/field-stream.ts";
@@ -17,10 +18,12 @@ export type EventGroup = (Event | undefined)[];
 /** A chunk holds 20,000 deletions. Decoded at once, they would outlive the young generation (`bench/follow.ts`). */
 const GROUP_EVENTS_MAX = 1024;
 const LIFETIME_MS = 30_000;
-/** For a revision that takes longer than a lifetime to arrive. */
-const LIFETIME_MS_MAX = 960_000;
+const TIMEOUT_MS = 45_000;
+/** For a watch that begins far behind, or after one that did not catch up. A watch pins no transaction. */
+const CATCH_UP_TIMEOUT_MS = 900_000;
+const FAR_BEHIND_REVISIONS = 100;
 /** The standby ends a watch before its deadline, which etcd's usual alerts would count as a failed request. */
-const GRACE_MS = 15_000;
+const GRACE_MS = 5000;
 /** A watch that falls so many revisions further behind than it began must be admitted again. */
 const DRIFT_REVISIONS_MAX = 5000;
 const LOWEST_KEY = Uint8Array.of(0);
@@ -44,7 +47,6 @@ export class SourceWatch {
   /** The first revision that is not known to be complete, and how many of its events were passed on. */
   #revision: number;
   #passed = 0;
-  #lifetimeMs = LIFETIME_MS;
   /** Of the last watch, without the chunk that announces it. */
   #bytes = 0;
   #revisionBytes: number | undefined = undefined;
@@ -56,21 +58,22 @@ export class SourceWatch {
 
   async *events(): AsyncGenerator<EventGroup> {
     const { calls, signal, admit, copiedRevision } = this.#parts;
-    for (let silences = 0; ; ) {
+    for (let silences = 0, wasCutShort = false; ; ) {
       if (this.#revision <= copiedRevision()) [this.#revision, this.#passed] = [copiedRevision() + 1, 0];
       await admit(this.#revision - 1, this.#revisionBytes);
       signal?.throwIfAborted();
       const [first, isBehind] = [this.#revision, calls.revision >= this.#revision];
+      const isCatchingUp = wasCutShort || calls.revision - first >= FAR_BEHIND_REVISIONS;
       this.#bytes = 0;
       try {
-        yield* this.#watch();
+        yield* this.#watch(isCatchingUp ? CATCH_UP_TIMEOUT_MS : TIMEOUT_MS);
       } catch (error) {
         if (!(error instanceof StreamEnded)) throw error;
       }
       signal?.throwIfAborted();
       const revisions = this.#revision - first;
-      if (revisions > 0) [this.#revisionBytes, this.#lifetimeMs] = [this.#bytes / revisions, LIFETIME_MS];
-      else if (this.#bytes > 0) this.#lifetimeMs = Math.min(2 * this.#lifetimeMs, LIFETIME_MS_MAX);
+      if (revisions > 0) this.#revisionBytes = this.#bytes / revisions;
+      wasCutShort = this.#bytes > 0 && calls.revision >= this.#revision;
       // One silence may be a pause of this process.
       silences = isBehind && revisions === 0 && this.#bytes === 0 ? silences + 1 : 0;
       if (silences > 1) throw new Error(`${calls.endpoint} has revision ${first}, but its watch does not send it`);
@@ -80,22 +83,32 @@ export class SourceWatch {
   }
 
   /** Never ends without an error. */
-  async *#watch(): AsyncGenerator<EventGroup> {
+  async *#watch(timeoutMs: number): AsyncGenerator<EventGroup> {
     const { clock, calls, signal, confirm } = this.#parts;
     const createRequest = { key: LOWEST_KEY, rangeEnd: LOWEST_KEY, startRevision: this.#revision };
     const backlog = (): number => calls.revision - this.#revision;
-    const [endMs, backlogMax] = [clock.now() + this.#lifetimeMs, backlog() + DRIFT_REVISIONS_MAX];
+    const [startMs, backlogMax] = [clock.now(), backlog() + DRIFT_REVISIONS_MAX];
+    let movedMs = startMs;
+    const isDue = (): boolean => {
+      const nowMs = clock.now();
+      // The copy may need a response that queues behind this watch, which is no stall.
+      if (calls.isCongested) movedMs = nowMs;
+      const isDelivering = backlog() >= 0 && nowMs - movedMs < LIFETIME_MS;
+      return nowMs - startMs >= (isDelivering ? timeoutMs - GRACE_MS : LIFETIME_MS) || backlog() > backlogMax;
+    };
     const chunks = calls.body({
       ...WATCH,
       request: WatchRequest.encode({ createRequest }),
-      timeoutMs: this.#lifetimeMs + GRACE_MS,
-      reasonToEnd: () => (clock.now() >= endMs || backlog() > backlogMax ? "it is due for renewal" : undefined),
+      timeoutMs,
+      stallMs: Infinity,
+      reasonToEnd: () => (isDue() ? "it is due for renewal" : undefined),
       signal,
     });
     const fields = new FieldStream();
     const end = { isCanceled: false, reason: "", isComplete: false };
     let [repeated, isConfirmed] = [this.#passed, false];
     for await (const chunk of chunks) {
+      movedMs = clock.now();
       // From its first response on, a stream stays with one member.
       if (isConfirmed) this.#bytes += chunk.length;
       else await confirm();

@@ -53,6 +53,42 @@ test("a database that takes minutes over a slow link gets its first copy, at lit
   assert.ok(attempts.length <= 3 && attempts.every((ms) => ms < 10_000), String(attempts));
 });
 
+/** Of the first snapshots, each of which `disturb` meets after 200 ms. Undisturbed, one takes a second. */
+async function deadlinesWith(count: number, disturb: (world: FollowWorld) => Promise<void>): Promise<number[]> {
+  const world = await withLargeSource(500_000);
+  world.bytesPerMs = 500;
+  world.startFollower();
+  for (let i = 1; i <= count; i++) {
+    await world.until(() => world.meter.of("Snapshot").length === i, `snapshot ${i} begins`, 200_000);
+    await world.world.run(200);
+    await disturb(world);
+  }
+  await untilFollowing(world, 200_000);
+  return world.meter.of("Snapshot").map(({ timeoutMs }) => timeoutMs!);
+}
+
+async function freeze({ follower, world }: FollowWorld, ms: number): Promise<void> {
+  follower.process.stop();
+  await world.run(ms);
+  follower.process.continue();
+  await world.run(10);
+}
+
+test("a standby that is frozen in every snapshot earns no longer deadline", async () => {
+  const deadlines = await deadlinesWith(4, (world) => freeze(world, 6000));
+  assert.deepEqual(deadlines, Array(5).fill(deadlines[0]));
+});
+
+test("a standby that is starved of CPU earns a longer deadline only in its third attempt", async () => {
+  const [first, ...others] = await deadlinesWith(3, async (world) => {
+    for (let i = 0; i < 6; i++) await freeze(world, 1000);
+  });
+  assert.deepEqual(
+    others.map((ms) => ms > first!),
+    [false, false, true],
+  );
+});
+
 test("a standby asks for no snapshot that would not fit, says so, and takes it once it does", async () => {
   const world = await withLargeSource(2e6);
   world.follower.disk.capacityBytes = 2e6;
@@ -147,6 +183,23 @@ test("a standby reads all keys once and then follows, although the source compac
   await world.untilEqual();
   assert.deepEqual([world.meter.keyReads, world.meter.of("Snapshot").length], [1, 1]);
 });
+
+for (const [revisions, watches] of [
+  [150, 1],
+  [80, 2],
+] as const)
+  test(`a backlog of ${revisions} revisions that takes minutes to arrive needs ${watches} watches`, async () => {
+    const world = await FollowWorld.start(1, { isRecorded: false });
+    world.follower.kill();
+    for (let i = 0; i < revisions; i++) await world.put(`k${i}`, "v".repeat(600_000 / revisions));
+    world.meter.calls = [];
+    world.bytesPerMs = 4;
+    world.startFollower({ followLimits: { smallEventsMax: 128, requestBytesMax: 1e6 } });
+    await world.until(() => world.status?.revisionsCopied === revisions, "it has caught up", 170_000);
+    assert.equal(world.meter.backlogs.length, watches);
+    await world.world.run(5000);
+    assert.equal(world.meter.of("Watch").at(-1)!.timeoutMs, 45_000);
+  });
 
 test("watches are renewed without a hash, also in the middle of a revision that takes longer than one lasts", async () => {
   const followLimits = { smallEventsMax: 128, requestBytesMax: 1e6 };

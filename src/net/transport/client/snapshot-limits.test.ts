@@ -6,7 +6,7 @@ import { onlyAttemptTimeoutMs, SnapshotAttempts } from "./snapshot-limits.ts";
 const STEP_MS = 500;
 
 /** Downloads until an attempt succeeds. `bytesPerSecond` gets the milliseconds and the number of the attempt. */
-async function attemptsFor(sizeBytes: number, bytesPerSecond: (ms: number, attempt: number) => number) {
+async function attemptsFor(sizeBytes: number, bytesPerSecond: (ms: number, attempt: number) => number, isDisk = false) {
   const clock = new SimulatedClock();
   const limits = new SnapshotAttempts(clock, sizeBytes);
   const attempts: { timeoutMs: number; tookMs: number }[] = [];
@@ -15,6 +15,7 @@ async function attemptsFor(sizeBytes: number, bytesPerSecond: (ms: number, attem
     const timeoutMs = limits.begin(() => {
       isGivenUp = true;
     });
+    limits.setBusy(isDisk);
     for (; bytes < sizeBytes && !isGivenUp && tookMs < timeoutMs; tookMs += STEP_MS) {
       await clock.run(STEP_MS);
       const chunk = (bytesPerSecond(tookMs, attempts.length) * STEP_MS) / 1000;
@@ -37,7 +38,8 @@ test("a download that meets its deadline needs one attempt, and a slower one two
 test("a slow link loses only the first seconds, and gets a deadline that fits it", async () => {
   const [first, second, ...others] = await attemptsFor(50e6, () => 50e3);
   assert.ok(first!.tookMs <= 6000);
-  assert.deepEqual([second, others], [{ timeoutMs: 2_000_000, tookMs: 1_000_000 }, []]);
+  assert.deepEqual([second!.tookMs, others], [1_000_000, []]);
+  assert.ok(second!.timeoutMs <= 1_500_000);
 });
 
 test("a link that becomes slow near the end still gets the snapshot", async () => {
@@ -47,11 +49,20 @@ test("a link that becomes slow near the end still gets the snapshot", async () =
 
 test("a stall ends an attempt after 30 s, and does not count as a slow link", async () => {
   const [first, second] = await attemptsFor(8e9, (ms, attempt) => (attempt === 0 && ms >= 2000 ? 0 : 100e6));
-  assert.deepEqual([first!.tookMs, second!.timeoutMs], [32_000, 2 * first!.timeoutMs]);
+  assert.deepEqual([first!.tookMs, second!.timeoutMs], [32_000, first!.timeoutMs]);
 });
 
 test("a disk that stands still for 45 s in every attempt still gets the snapshot", async () => {
-  assert.equal((await attemptsFor(100e6, (ms) => (ms > 1000 && ms < 46_000 ? 0 : 50e6))).length, 2);
+  assert.ok((await attemptsFor(100e6, (ms) => (ms > 1000 && ms < 46_000 ? 0 : 50e6), true)).length <= 7);
+});
+
+test("a slow disk gets more time only after three attempts, and what the fastest of them needs", async () => {
+  const attempts = await attemptsFor(100e6, (_ms, attempt) => (attempt === 1 ? 1e6 : 100e3), true);
+  assert.deepEqual(
+    attempts.slice(0, 3).map(({ timeoutMs }) => timeoutMs),
+    [40_000, 40_000, 40_000],
+  );
+  assert.ok(attempts[3]!.timeoutMs > 100_000 && attempts[3]!.timeoutMs <= 125_000);
 });
 
 test("a failure within the limits is not repeated", () => {

@@ -5,7 +5,9 @@
  * A deadline cannot be extended, and a snapshot cannot be resumed. A receiver that can begin again therefore starts
  * with a short one ({@link SnapshotAttempts}). Any other needs one that suffices for a very slow link.
  */
+import { LateAttempts, projectedMs } from "../../../base/transfer-speed.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
+import { TransferMeter } from "../../../io/transfer-meter.ts";
 
 /** For a receiver that cannot begin again: how long it may take no data. */
 export const RECEIVER_STALL_MS = 60_000;
@@ -18,7 +20,7 @@ const SLOWEST_BYTES_PER_MS = 20;
 const ONLY_ATTEMPT_BASE_MS = 600_000;
 /** The largest that etcd recommends. */
 const UNKNOWN_SIZE_BYTES = 8 * 2 ** 30;
-/** The speed is judged after this time at the earliest. A longer silence counts as this much, since it may be a freeze. */
+/** The speed is judged after this time at the earliest. */
 const SAMPLE_MS = 5000;
 /** Timers may fire early by a fraction of a millisecond. */
 const TIMER_SLACK_MS = 10;
@@ -35,6 +37,8 @@ export interface SnapshotLimits {
   /** Returns the call's timeout. `giveUp` must cancel the call. */
   begin(giveUp: () => void): number;
   received(bytes: number): void;
+  /** While the receiver is busy, it takes no data. */
+  setBusy?(isBusy: boolean): void;
   /**
    * Returns whether these limits have ended the call. If it has failed, it is then to be repeated on a new connection:
    * on a slow link, the bytes that are still on their way would hold it up for minutes.
@@ -42,7 +46,7 @@ export interface SnapshotLimits {
   end(): boolean;
 }
 
-/** Gives a call up when it stalls, or when its speed shows that it will miss its deadline. The next gets more time. */
+/** Gives a call up when it stalls, or when its speed shows that it will miss its deadline. The next may get more time. */
 export class SnapshotAttempts implements SnapshotLimits {
   readonly #clock: Clock;
   readonly #sizeBytes: number;
@@ -51,10 +55,8 @@ export class SnapshotAttempts implements SnapshotLimits {
   #giveUp: () => void = () => undefined;
   #timer: Timer | undefined = undefined;
   #isGivenUp = false;
-  #startMs = 0;
-  #lastMs = 0;
-  #activeMs = 0;
-  #bytes = 0;
+  readonly #late = new LateAttempts();
+  #meter: TransferMeter | undefined = undefined;
 
   constructor(clock: Clock, sizeBytes: number) {
     this.#clock = clock;
@@ -63,8 +65,7 @@ export class SnapshotAttempts implements SnapshotLimits {
   }
 
   begin(giveUp: () => void): number {
-    this.#startMs = this.#lastMs = this.#clock.now();
-    this.#activeMs = this.#bytes = 0;
+    this.#meter = new TransferMeter(this.#clock, this.#sizeBytes);
     this.#isGivenUp = false;
     this.#giveUp = giveUp;
     this.#timer = this.#clock.setRepeating(SAMPLE_MS / 5, () => this.#judge());
@@ -72,29 +73,26 @@ export class SnapshotAttempts implements SnapshotLimits {
   }
 
   received(bytes: number): void {
-    const nowMs = this.#clock.now();
-    this.#activeMs += Math.min(SAMPLE_MS, nowMs - this.#lastMs);
-    this.#lastMs = nowMs;
-    this.#bytes += bytes;
+    this.#meter!.received(bytes);
+  }
+
+  setBusy(isBusy: boolean): void {
+    this.#meter!.setBusy(isBusy);
   }
 
   end(): boolean {
     this.#timer?.cancel();
-    if (!this.#isGivenUp && this.#clock.now() - this.#startMs < this.#timeoutMs - TIMER_SLACK_MS) return false;
-    const neededMs = this.#activeMs < SAMPLE_MS ? 0 : this.#activeMs + this.#remainingMs;
-    this.#timeoutMs = Math.min(TIMEOUT_MS_MAX, Math.ceil(2 * Math.max(this.#timeoutMs, neededMs)));
+    const transfer = this.#meter!.stop();
+    if (!this.#isGivenUp && transfer.elapsedMs < this.#timeoutMs - TIMER_SLACK_MS) return false;
+    this.#timeoutMs = Math.min(TIMEOUT_MS_MAX, this.#late.nextTimeoutMs(transfer, this.#timeoutMs));
     return true;
   }
 
-  get #remainingMs(): number {
-    return (Math.max(0, this.#sizeBytes - this.#bytes) * this.#activeMs) / this.#bytes;
-  }
-
   #judge(): void {
-    const nowMs = this.#clock.now();
-    const hasStalled = nowMs - this.#lastMs >= this.#stallMs;
-    const hasSample = this.#activeMs >= Math.max(SAMPLE_MS, this.#timeoutMs / 10);
-    if (!hasStalled && !(hasSample && nowMs - this.#startMs + this.#remainingMs > this.#timeoutMs)) return;
+    const { transfer, silentMs } = this.#meter!;
+    const hasStalled = silentMs >= this.#stallMs;
+    const hasSample = transfer.elapsedMs - transfer.pauseMsMax >= Math.max(SAMPLE_MS, this.#timeoutMs / 10);
+    if (!hasStalled && !(hasSample && projectedMs(transfer) > this.#timeoutMs)) return;
     // A disk may need that long for each sync.
     if (hasStalled) this.#stallMs *= 2;
     this.#timer?.cancel();

@@ -138,7 +138,7 @@ export class SnapshotDownload {
       {
         onMessage: (bytes) => {
           attempts.received(bytes.length);
-          this.#take(SnapshotResponse.decode(bytes));
+          this.#take(SnapshotResponse.decode(bytes), attempts);
         },
         onEnd: (status) => {
           if (status.code === GrpcCode.OK) resolve();
@@ -172,7 +172,7 @@ export class SnapshotDownload {
     return equalBytes(new Uint8Array(this.#hash.digest()), this.#tail);
   }
 
-  #take(reply: SnapshotResponse): void {
+  #take(reply: SnapshotResponse, attempts: SnapshotLimits): void {
     if (this.version === "") this.version = reply.version;
     const { blob } = reply;
     if (blob.length === 0) return;
@@ -182,14 +182,15 @@ export class SnapshotDownload {
     this.#queueBytes += blob.length;
     if (this.#queueBytes >= QUEUE_BYTES_MAX && !this.#paused) {
       this.#paused = true;
+      attempts.setBusy?.(true);
       this.#call?.pauseReceiving();
     }
-    this.#writing ??= this.#drain();
+    this.#writing ??= this.#drain(attempts);
     const total = this.bytes + this.#remainingBytes;
     this.#progress.show(`snapshot: ${humanBytes(this.bytes)} of ${humanBytes(total)}`);
   }
 
-  async #drain(): Promise<void> {
+  async #drain(attempts: SnapshotLimits): Promise<void> {
     try {
       while (this.#queue.length > 0) {
         const chunks = this.#queue;
@@ -201,6 +202,7 @@ export class SnapshotDownload {
         await this.#syncs.wrote(bytes);
         if (this.#paused) {
           this.#paused = false;
+          attempts.setBusy?.(false);
           this.#call?.resumeReceiving();
         }
       }
