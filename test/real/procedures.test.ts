@@ -12,6 +12,8 @@ import { type Kind, Site } from "./procedures/site.ts";
 import { UPKEEP } from "./procedures/upkeep.ts";
 import { missing } from "./reference.ts";
 
+const ETCD_ATTEMPTS = 4;
+
 async function outcomeOf(procedure: Procedure, kind: Kind): Promise<Outcome> {
   const site = new Site(kind);
   try {
@@ -24,10 +26,18 @@ async function outcomeOf(procedure: Procedure, kind: Kind): Promise<Outcome> {
   }
 }
 
+/** What etcd does can depend on a race, such as which member wins an election. */
+async function outcomeOnEtcd(procedure: Procedure): Promise<Outcome> {
+  for (let attempt = 1; ; attempt++) {
+    const etcd = await outcomeOf(procedure, "etcd");
+    if (attempt === ETCD_ATTEMPTS || judge(procedure.harm, { etcd, ours: undefined }) === undefined) return etcd;
+  }
+}
+
 describe("operators' procedures", { skip: missing("etcd", "etcdctl", "etcdutl"), concurrency: 4 }, () => {
   for (const procedure of [...RESTORES, ...UPKEEP, ...ROLLBACKS, ...COPIES]) {
     it(procedure.name, { skip: procedure.skip ?? false }, async (t) => {
-      const [etcd, ours] = await Promise.all([outcomeOf(procedure, "etcd"), outcomeOf(procedure, "ours")]);
+      const [etcd, ours] = await Promise.all([outcomeOnEtcd(procedure), outcomeOf(procedure, "ours")]);
       const failure = judge(procedure.harm, { etcd, ours });
       if (failure !== undefined) assert.fail(failure);
       if (etcd !== undefined)

@@ -157,6 +157,8 @@ class Victim {
     await this.whileStopped((member) => {
       deleteFolder(member);
       renameSync(copy, member.dataDir);
+      // A snapshot of a volume keeps its inodes. A copy of the files would simply catch up.
+      rmSync(join(member.dataDir, "member/identity"));
     });
   }
 

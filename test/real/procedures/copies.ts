@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { nightly } from "../../support/variants.ts";
 import { backUp, backupOf, copy, ETCD_FOLDERS, putBack, remove, settle } from "./files.ts";
 import type { Procedure } from "./procedure.ts";
-import { type Machine, type Site, shell } from "./site.ts";
+import { base64, type Machine, type Site, shell } from "./site.ts";
 
 type Order = "before" | "after";
 
@@ -78,6 +78,9 @@ function clone(state: "live" | "quiet"): Procedure {
     async run(site) {
       const machines = await site.cluster(3);
       const [a] = machines;
+      // A forced etcd drops entries that its WAL does not mark as committed, which takes a later write.
+      await site.insist(a, () => site.call(a, "kv/put", { key: base64("later") }));
+      await settle();
       if (state === "quiet") await site.stop([a]);
       const copied = await backUpInOrder(site, [a], "after");
       if (state === "quiet") await site.up([a]);
