@@ -113,7 +113,7 @@ export const ROWS: readonly Row[] = [
   [{ log: "none" }, "found", "the data directory is empty"],
   // A copy is not damage. But one that takes itself for the only voter would lead a second cluster.
   [{ origin: "copied", standing: "alone", force: true, outgrown: true }, "refuse", "it is a copy from before its cluster grew"],
-  [{ origin: "copied", standing: "alone", log: ["whole", "behind"], outgrown: true }, "distrust", "it is a copy from before its cluster grew"],
+  [{ origin: "copied", standing: "alone", log: ["whole", "behind", "doubtful"], outgrown: true }, "distrust", "it is a copy from before its cluster grew"],
   [{ log: "behind" }, "accept", "it is a copy, and goes on with the entries that it has"],
   // The operator has chosen this member's data, whatever it lacks.
   [{ force: true, standing: "member", quorum: true, cloned: false }, "refuse", "the other members have a quorum, and it would remove them"],
