@@ -1,7 +1,10 @@
 /** Starts from saved indexes that are current, stale, damaged and foreign: each ends as a start that reads everything. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { utf8 } from "../../src/base/bytes.ts";
+import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { sleep } from "../../src/io/clock.ts";
+import { PutRequest } from "../../src/proto/generated/rpc.ts";
 import type { MemberConfig } from "../../src/server/member-config.ts";
 import type { RunningMember } from "../../src/server/running-member.ts";
 import { SAVE_MS_MAX } from "../../src/server/saved-index/save-index.ts";
@@ -9,9 +12,10 @@ import { BoltFile } from "../../src/storage/bolt/bolt-file.ts";
 import { assertEqualsFullScan } from "../support/full-scan.ts";
 import { DATABASE } from "./bit-rot.ts";
 import { SimulatedDisk } from "./disk.ts";
+import { SimulatedFile } from "./disk-file.ts";
 import { type Machine, machine, seedOr } from "./lone-member.ts";
 import { SeededRandom } from "./random.ts";
-import { dumpState, makeScript, runScript } from "./script.ts";
+import { dumpState, makeScript, runScript, type Step } from "./script.ts";
 
 const SEED = seedOr(64);
 const SAVED = "data/member/saved-index";
@@ -190,4 +194,52 @@ test("the scrubber finds damage that the start has skipped, and the next start r
   const idle = (await start(lone)).member;
   await world.runUntil(sleep(world, 11_000));
   assert.match(String(idle.damage.database?.message), /checksum is/);
+});
+
+test("a start from the index leaves every page in the system's cache, after few reads", async (t) => {
+  const lone = await used();
+  const { world, node } = lone;
+  const script = Array.from({ length: 150 }, (_, i): Step => {
+    const bytes = PutRequest.encode({ key: utf8(`object/${(i * 67) % 150}`), value: new Uint8Array(60_000) });
+    return { kind: "request", field: RequestField.Put, bytes };
+  });
+  const progress = { proposed: 0, answered: 0 };
+  await world.runUntil(runScript(node.running!, script, { from: 0, concurrent: 16, progress }));
+  await stop(lone);
+
+  // A model of the system's cache: a read goes to the disk if one of its pages was not read before.
+  const cached = new Set<number>();
+  let diskReads = 0;
+  for (const method of ["read", "readSync"] as const) {
+    const original: (into: Uint8Array, at: number) => unknown = SimulatedFile.prototype[method];
+    t.mock.method(SimulatedFile.prototype, method, function (this: SimulatedFile, into: Uint8Array, at: number) {
+      const before = cached.size;
+      if (this.path === DATABASE) for (let id = at >> 12; id << 12 < at + into.length; id++) cached.add(id);
+      if (cached.size > before) diskReads++;
+      return original.call(this, into, at);
+    });
+  }
+  const { state } = (await start(lone)).member;
+  await world.runUntil(sleep(world, 1000));
+  assert.ok(state.backend.file.wasMapped);
+  const afterStart = diskReads;
+  assert.ok(afterStart <= 15, `${afterStart} reads`);
+  assertEqualsFullScan(state);
+  assert.equal(diskReads, afterStart);
+});
+
+test("the scrubber waits for the prefetch of a slow disk", async (t) => {
+  const lone = await used();
+  const { world } = lone;
+  await stop(lone);
+  const { read } = SimulatedFile.prototype;
+  t.mock.method(SimulatedFile.prototype, "read", async function (this: SimulatedFile, into: Uint8Array, at: number) {
+    if (this.path === DATABASE && into.length >= 4 << 20) await sleep(world, 25_000);
+    return read.call(this, into, at);
+  });
+  const { member } = await start(lone);
+  await world.runUntil(sleep(world, 21_000));
+  assert.deepEqual([member.state.backend.file.isPrefetching, member.metrics.disk.scrubs], [true, 0]);
+  await world.runUntil(sleep(world, 11_000));
+  assert.deepEqual([member.state.backend.file.isPrefetching, member.metrics.disk.scrubs], [false, 1]);
 });

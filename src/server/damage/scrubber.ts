@@ -84,6 +84,8 @@ class Scrubber {
   #dueMs(): number {
     const { config, memberId, state } = this.#member;
     if (this.#lastPassMs !== undefined) return this.#lastPassMs + config.scrubIntervalMs;
+    // Both read the whole file, and clients wait for the prefetch.
+    if (state.backend.file.isPrefetching) return Number.POSITIVE_INFINITY;
     if (state.backend.file.wasMapped) return this.#startedMs;
     const ids = state.cluster.memberIds();
     const share = ids.filter((id) => id <= memberId).length / Math.max(1, ids.length);

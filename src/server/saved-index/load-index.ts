@@ -23,11 +23,13 @@ interface Loaded {
 export class IndexLoader implements PageMapSource {
   /** Set if {@link pageMapOf} has returned a map. */
   store: SavedStore | undefined;
+  readonly prefetchBytesMax: number;
   readonly #environment: Environment;
   readonly #watchedPrefixes: readonly string[];
 
   constructor(environment: Environment, watchedPrefixes: readonly string[]) {
     this.store = undefined;
+    this.prefetchBytesMax = environment.config.memoryBytes;
     this.#environment = environment;
     this.#watchedPrefixes = watchedPrefixes;
   }

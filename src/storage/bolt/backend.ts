@@ -80,6 +80,7 @@ export class BoltBackend implements Backend {
   static async open(options: BackendOptions, visit?: EntryVisitor, maps?: PageMapSource): Promise<BoltBackend> {
     const { fileSystem, path } = options;
     const file = await fileSystem.open(path, "write");
+    let bolt: BoltFile | undefined;
     try {
       if (!(await file.lock({ flockOnly: true, mayHoldLoop: options.isStart === true })))
         throw new BoltLockedError(path);
@@ -90,7 +91,8 @@ export class BoltBackend implements Backend {
         if (sync) await fileSystem.syncDirectory(parentOf(path));
       }
       const settings = { clock: options.clock, cache: options.cacheBytes ?? CACHE_BYTES_MAX, unsafeNoFsync: !sync };
-      const bolt = await BoltFile.open(file, settings, visit, maps);
+      bolt = await BoltFile.open(file, settings, visit, maps);
+      const { buckets } = bolt.state;
       if (bolt.damagedMeta !== undefined)
         options.logger.warn("a meta page of the database is damaged: the other one counts", {
           path,
@@ -100,13 +102,13 @@ export class BoltBackend implements Backend {
         options.logger.warn("the seal of a meta page is damaged: the checksums of the pages count without it", {
           path,
         });
-      const missing = Object.values(Bucket).filter((bucket) => !bolt.state.buckets.has(bucket));
+      const missing = Object.values(Bucket).filter((bucket) => !buckets.has(bucket));
       if (missing.length > 0) await bolt.commit(new Map(missing.map((bucket) => [bucket, { keys: [], values: [] }])));
       else if (bolt.damagedMeta !== undefined || bolt.hadDamagedSeal)
         await bolt.commit(new Map(), { bothMetaPages: true });
       return new BoltBackend(bolt, options);
     } catch (error) {
-      await closeAfterFailure(file);
+      await closeAfterFailure(bolt ?? file);
       throw error;
     }
   }

@@ -26,6 +26,7 @@ import {
   walkMappedFile,
 } from "./bolt-open.ts";
 import { ColdPageReader } from "./cache/cold-pages.ts";
+import type { FilePrefetch } from "./cache/file-prefetch.ts";
 import { PageCache } from "./cache/page-cache.ts";
 import { Pager } from "./cache/pager.ts";
 import { EarlySync } from "./commit/early-sync.ts";
@@ -83,8 +84,8 @@ export class BoltFile {
   #olderIsUnsure: boolean;
   /** What was wrong with a meta page when the file was opened. */
   readonly damagedMeta: FoundMeta["damage"];
-  /** It was opened with a page map, so the pages of the `key` bucket were not read. */
-  readonly wasMapped: boolean;
+  /** Only of a file that was opened with a page map. */
+  readonly #prefetch: FilePrefetch | undefined;
 
   private constructor(init: {
     file: File;
@@ -95,7 +96,7 @@ export class BoltFile {
     fileBytes: number;
     sync: boolean;
     damagedMeta: FoundMeta["damage"];
-    wasMapped: boolean;
+    prefetch: FilePrefetch | undefined;
   }) {
     this.file = init.file;
     this.pager = init.pager;
@@ -112,7 +113,7 @@ export class BoltFile {
     this.#isInBothMetaPages = false;
     this.#olderIsUnsure = true;
     this.damagedMeta = init.damagedMeta;
-    this.wasMapped = init.wasMapped;
+    this.#prefetch = init.prefetch;
   }
 
   /** Writes a database with empty buckets into an empty file. Durable when it resolves (but for the name in the folder). */
@@ -145,9 +146,9 @@ export class BoltFile {
     cache.expect(meta.pageCount);
     const pager = new Pager(file, cache, meta.pageCount);
     pager.verifier.isCoverageInDoubt = hasDoubtfulSeal;
-    const { free, buckets } = await (map === undefined
+    const { free, buckets, prefetch } = await (maps === undefined || map === undefined
       ? walkColdFile(pager, options.clock, meta, visit)
-      : walkMappedFile(pager, options.clock, meta, visit, map));
+      : walkMappedFile(pager, options.clock, meta, visit, { map, prefetchBytesMax: maps.prefetchBytesMax }));
     return new BoltFile({
       file,
       pager,
@@ -160,8 +161,18 @@ export class BoltFile {
       fileBytes,
       sync: options.unsafeNoFsync !== true,
       damagedMeta: damage,
-      wasMapped: map !== undefined,
+      prefetch,
     });
+  }
+
+  /** It was opened with a page map, so the pages of the `key` bucket were not verified. */
+  get wasMapped(): boolean {
+    return this.#prefetch !== undefined;
+  }
+
+  /** The pages that the opening left out are still being read into the system's cache. */
+  get isPrefetching(): boolean {
+    return this.#prefetch?.isRunning === true;
   }
 
   /** The seal of the newest meta page was damaged when the file was opened. The pages were verified without it. */
@@ -357,6 +368,7 @@ export class BoltFile {
 
   async close(): Promise<void> {
     try {
+      await this.#prefetch?.stop();
       await this.file.close();
     } finally {
       await this.pager.forgetAll();

@@ -8,7 +8,7 @@ import { Bucket } from "../../core/mvcc/backend.ts";
 import { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { File } from "../../io/file-system.ts";
-import { FilePrefetch } from "./cache/file-prefetch.ts";
+import { allChunks, FilePrefetch, usedChunks } from "./cache/file-prefetch.ts";
 import type { Pager } from "./cache/pager.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "./errors.ts";
 import { FreePages } from "./freelist/free-pages.ts";
@@ -31,6 +31,8 @@ export interface FoundMeta {
 
 /** Is asked once the file is locked. */
 export interface PageMapSource {
+  /** How much of a file that is opened with a map is prefetched: the system cannot cache more than the memory limit. */
+  readonly prefetchBytesMax: number;
   /** Undefined unless it has the map of exactly this transaction, which has checksums and two sound meta pages. */
   pageMapOf(found: FoundMeta): Promise<PageMap | undefined>;
 }
@@ -88,7 +90,7 @@ export async function walkColdFile(
   meta: Meta,
   visit: EntryVisitor | undefined,
 ): ReturnType<typeof walkFile> {
-  const prefetch = new FilePrefetch(pager.file, meta.pageCount * meta.pageSize);
+  const prefetch = new FilePrefetch(pager.file, allChunks(meta.pageCount * meta.pageSize));
   pager.scatteredReads.onSlow = () => prefetch.begin();
   try {
     return await walkFile(pager, clock, meta, visit);
@@ -98,22 +100,35 @@ export async function walkColdFile(
   }
 }
 
-/** As {@link walkFile}, but leaves out the `key` bucket, of which the map tells enough. */
+/**
+ * As {@link walkFile}, but leaves out the `key` bucket, of which the map tells enough. Its pages are prefetched in the
+ * background instead (ADR 0064). The caller stops the prefetch before it closes the file.
+ */
 export async function walkMappedFile(
   pager: Pager,
   clock: Clock,
   meta: Meta,
   visit: EntryVisitor | undefined,
-  map: PageMap,
+  { map, prefetchBytesMax }: { map: PageMap; prefetchBytesMax: number },
 ): Promise<WalkedFile> {
-  pager.verifier.adopt(map.checksums);
-  const { buckets } = await pager.verifier.learn(meta, () => walkTrees(pager, clock, meta, visit, Bucket.Key));
-  return { free: unusedPages(map.used), buckets };
+  const chunks = usedChunks(map.used, { pageSize: meta.pageSize, bytesMax: prefetchBytesMax });
+  const prefetch = new FilePrefetch(pager.file, chunks);
+  // Before the walk, since the leases may lie all over the file.
+  prefetch.begin();
+  try {
+    pager.verifier.adopt(map.checksums);
+    const { buckets } = await pager.verifier.learn(meta, () => walkTrees(pager, clock, meta, visit, Bucket.Key));
+    return { free: unusedPages(map.used), buckets, prefetch };
+  } catch (error) {
+    await prefetch.stop();
+    throw error;
+  }
 }
 
 interface WalkedFile {
   readonly free: FreePages;
   readonly buckets: Map<string, BucketState>;
+  readonly prefetch?: FilePrefetch;
 }
 
 /** Visits and verifies every page that the transaction reaches, with a new pager: what is not reached is free. */

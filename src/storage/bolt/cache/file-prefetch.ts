@@ -1,22 +1,43 @@
 /**
- * Reads a file from front to back in the thread pool, only so that the system caches it: what etcd has from MAP_POPULATE. After a reboot, a walk in the
- * order of the tree would wait for the disk at each leaf (ADR 0049).
+ * Reads a file from front to back in the thread pool, only so that the system caches it: what etcd has from
+ * MAP_POPULATE. After a reboot, a walk or a list would otherwise wait for the disk at each leaf (ADR 0049).
+ *
+ * One read is under way at a time, so the reads of clients and the writes of the WAL take turns with it.
  */
 import { type File, FileError } from "../../../io/file-system.ts";
 import { readMemory } from "../../../io/read-memory.ts";
 
-const PIECE_BYTES = 1 << 20;
+/**
+ * The next read is issued only when the loop turns, so a list on the loop gets several reads for each chunk. With 1 MiB
+ * it took most of a slow disk's reads. Larger chunks make the reads of clients wait longer behind them.
+ */
+const CHUNK_BYTES = 4 << 20;
+
+/** The positions of all chunks in the first `bytes` of a file. */
+export function allChunks(bytes: number): number[] {
+  return Array.from({ length: Math.ceil(bytes / CHUNK_BYTES) }, (_, i) => i * CHUNK_BYTES);
+}
+
+/** The positions of the chunks with a page in use, up to `bytesMax` in all. `used` has a byte for each page. */
+export function usedChunks(used: Uint8Array, { pageSize, bytesMax }: { pageSize: number; bytesMax: number }): number[] {
+  return allChunks(used.length * pageSize)
+    .filter((at) => used.subarray(at / pageSize, (at + CHUNK_BYTES) / pageSize).includes(1))
+    .slice(0, Math.ceil(bytesMax / CHUNK_BYTES));
+}
 
 export class FilePrefetch {
+  /** It has begun, and has chunks left to read. */
+  isRunning: boolean;
   readonly #file: Pick<File, "read">;
-  readonly #bytes: number;
+  readonly #chunks: readonly number[];
   #reading: Promise<void> | undefined;
   #isStopped: boolean;
 
-  /** For the first `bytes` of the file. */
-  constructor(file: Pick<File, "read">, bytes: number) {
+  /** `chunks` come from {@link allChunks} or {@link usedChunks}. */
+  constructor(file: Pick<File, "read">, chunks: readonly number[]) {
+    this.isRunning = false;
     this.#file = file;
-    this.#bytes = bytes;
+    this.#chunks = chunks;
     this.#reading = undefined;
     this.#isStopped = false;
   }
@@ -33,12 +54,15 @@ export class FilePrefetch {
   }
 
   async #readAll(): Promise<void> {
-    const piece = readMemory(PIECE_BYTES);
+    const chunk = readMemory(CHUNK_BYTES);
+    this.isRunning = true;
     try {
-      for (let at = 0; at < this.#bytes && !this.#isStopped; at += PIECE_BYTES) await this.#file.read(piece, at);
+      for (const at of this.#chunks) if (!this.#isStopped) await this.#file.read(chunk, at);
     } catch (error) {
       // The bad place may be a free page. If not, whoever needs it reports it.
       if (!(error instanceof FileError)) throw error;
+    } finally {
+      this.isRunning = false;
     }
   }
 }
