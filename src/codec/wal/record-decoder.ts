@@ -91,6 +91,13 @@ export class RecordDecoder {
     this.markKey = 0;
   }
 
+  /** Goes to a frame within a file, with the running CRC before it. Nothing at or after `end` is read. */
+  resume({ offset, crc, end }: { readonly offset: number; readonly crc: number; readonly end: number }): void {
+    this.beginFile(end, false);
+    this.offset = offset;
+    this.#crc = crc;
+  }
+
   /** Decodes the frame at b[at, end), which lies at `offset` of the file. */
   step(b: Uint8Array, at: number, end: number): Decoded {
     const inFile = this.#fileBytes - this.offset;

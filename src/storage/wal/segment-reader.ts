@@ -7,6 +7,7 @@ import { RecordType } from "../../codec/wal/record.ts";
 import { Decoded, RecordDecoder } from "../../codec/wal/record-decoder.ts";
 import type { File } from "../../io/file-system.ts";
 import { lookAfterHole } from "./after-hole.ts";
+import type { RecordPlace } from "./log-index.ts";
 import type { WalProblem, WalProblemKind } from "./wal-problem.ts";
 
 const PIECE_BYTES = 256 * 1024;
@@ -28,7 +29,7 @@ interface ReadableSegment {
 /** Sees every record. The data is bytes[start, end): a view of memory that is not used again, so it may be kept. */
 export interface RecordVisitor {
   /** Returns what is wrong with the record, if anything. */
-  record(type: number, bytes: Uint8Array, start: number, end: number): RecordProblem | undefined;
+  record(type: number, bytes: Uint8Array, start: number, end: number, place: RecordPlace): RecordProblem | undefined;
 }
 
 export interface RecordProblem {
@@ -108,7 +109,7 @@ async function readSegment(
   // Reading resumes only after the two records of the head.
   let records = decoder.offset === 0 ? 0 : 2;
   for (;;) {
-    const offset = decoder.offset;
+    const { offset, crc } = decoder;
     const problem = (kind: WalProblemKind, reason: string): WalProblem => ({
       kind,
       path: segment.path,
@@ -122,7 +123,8 @@ async function readSegment(
         if (records < 2 && decoder.type !== (records === 0 ? RecordType.Crc : RecordType.Metadata))
           return problem("damaged", "file does not begin with a crc and a metadata record");
         records++;
-        const wrong = visitor.record(decoder.type, piece, decoder.dataStart, decoder.dataEnd);
+        const place = { path: segment.path, offset, crc, end: decoder.offset };
+        const wrong = visitor.record(decoder.type, piece, decoder.dataStart, decoder.dataEnd, place);
         if (wrong !== undefined) return problem(wrong.kind, wrong.reason);
         at = decoder.next;
         break;

@@ -1,0 +1,171 @@
+/**
+ * Where the entries of a WAL are on disk, without their data. Records are noted in the order of the files, and folded
+ * into the log that they describe: an entry replaces those at and after its index (Raft paper, figure 7), and a
+ * snapshot that does not match the log discards all of it.
+ *
+ *   records:  1..40 (term 1)   41..60 (term 2)   51..70 (term 3)   snapshot 70 (term 3)   snapshot 900   901..950
+ *   the log after the third:   1..40, 41..50, 51..70               unchanged              empty          901..950
+ *
+ * Invariant: the spans of the log are consecutive. A snapshot that is older than all noted entries cannot be compared
+ * with them. If it came from a leader, they count as the log until the next entry replaces them.
+ */
+
+/** A span is read at once and fills one append message. It exceeds this only if it is a single entry. */
+const SPAN_BYTES_MAX = 1 << 20;
+/** Decoding so many holds the event loop for about a millisecond. */
+const SPAN_ENTRIES_MAX = 4096;
+
+/** Consecutive entries of one term in one segment. Records of other types may lie between them. */
+export interface Span {
+  readonly path: string;
+  /** Of the first entry's record, and the running CRC before it. */
+  readonly offset: number;
+  readonly crc: number;
+  readonly term: number;
+  readonly firstIndex: number;
+  lastIndex: number;
+  /** The last entry's record ends at or before this offset. */
+  end: number;
+}
+
+/** The place of an entry's record: as in {@link Span}. */
+export type RecordPlace = Pick<Span, "path" | "offset" | "crc" | "end">;
+
+interface EntryId {
+  readonly index: number;
+  readonly term: number;
+}
+
+interface SnapshotRecord extends EntryId {
+  readonly path: string;
+}
+
+export class LogIndex {
+  /** As they were written, replaced entries included. */
+  #written: (Span | SnapshotRecord)[];
+  /** The last of them, if the next entry may extend it. */
+  #open: Span | undefined;
+  #spans: Span[];
+  /** For each span, the bytes of all before it. */
+  #bytesBefore: number[];
+  #isCut: boolean;
+
+  constructor() {
+    this.#written = [];
+    this.#open = undefined;
+    this.#spans = [];
+    this.#bytesBefore = [];
+    this.#isCut = false;
+  }
+
+  /** The log, oldest first. */
+  get spans(): readonly Readonly<Span>[] {
+    return this.#spans;
+  }
+
+  /** A snapshot or a gap separates the log from earlier records, so older segments cannot extend it. */
+  get isCut(): boolean {
+    return this.#isCut;
+  }
+
+  noteEntry({ index, term }: EntryId, { path, offset, crc, end }: RecordPlace): void {
+    const open = this.#open;
+    const continues = open !== undefined && index === open.lastIndex + 1 && term === open.term && path === open.path;
+    if (continues && end - open.offset <= SPAN_BYTES_MAX && index - open.firstIndex < SPAN_ENTRIES_MAX) {
+      open.lastIndex = index;
+      open.end = end;
+      return;
+    }
+    this.#open = { path, offset, crc, term, firstIndex: index, lastIndex: index, end };
+    this.#note(this.#open);
+  }
+
+  noteSnapshot({ index, term }: EntryId, path: string): void {
+    this.#open = undefined;
+    this.#note({ path, index, term });
+  }
+
+  /** Adds the records that directly precede all that are noted here. */
+  prepend(older: LogIndex): void {
+    this.#rebuild([...older.#written, ...this.#written]);
+  }
+
+  /** Forgets this segment and all older ones. Their names sort by age. */
+  forgetThrough(path: string): void {
+    this.#rebuild(this.#written.filter((record) => record.path > path));
+  }
+
+  spanOf(index: number): Readonly<Span> | undefined {
+    return this.#spans[this.#positionOf(index)];
+  }
+
+  /** The bytes of the span with this entry and of all later ones; undefined if the entry is not known. */
+  bytesFrom(index: number): number | undefined {
+    const before = this.#bytesBefore[this.#positionOf(index)];
+    return before === undefined ? undefined : this.#bytes - before;
+  }
+
+  /** The highest index up to `index` whose term is at most `term`, or is not known. */
+  lastIndexUpToTerm(index: number, term: number): number {
+    let last = index;
+    for (let at = this.#positionOf(index); at >= 0 && this.#spans[at]!.term > term; at--)
+      last = this.#spans[at]!.firstIndex - 1;
+    return last;
+  }
+
+  get #bytes(): number {
+    const last = this.#spans.at(-1);
+    return last === undefined ? 0 : this.#bytesBefore.at(-1)! + last.end - last.offset;
+  }
+
+  /** -1 if no span has the entry. */
+  #positionOf(index: number): number {
+    let low = 0;
+    let high = this.#spans.length - 1;
+    while (low <= high) {
+      const middle = (low + high) >>> 1;
+      const { firstIndex, lastIndex } = this.#spans[middle]!;
+      if (index < firstIndex) high = middle - 1;
+      else if (index > lastIndex) low = middle + 1;
+      else return middle;
+    }
+    return -1;
+  }
+
+  #rebuild(records: readonly (Span | SnapshotRecord)[]): void {
+    this.#written = [];
+    this.#spans = [];
+    this.#bytesBefore = [];
+    this.#isCut = false;
+    for (const record of records) this.#note(record);
+    if (this.#open !== records.at(-1)) this.#open = undefined;
+  }
+
+  #note(record: Span | SnapshotRecord): void {
+    this.#written.push(record);
+    const last = this.#spans.at(-1);
+    if ("index" in record) {
+      // A member's own snapshot matches its log, or is older than the part that is noted here.
+      const isOwn = last === undefined || record.index < this.#spans[0]!.firstIndex;
+      if (!isOwn && this.spanOf(record.index)?.term !== record.term) this.#cut();
+      return;
+    }
+    if (last !== undefined && record.firstIndex > last.lastIndex + 1) this.#cut();
+    else this.#truncateFrom(record.firstIndex);
+    this.#bytesBefore.push(this.#bytes);
+    this.#spans.push(record);
+  }
+
+  #cut(): void {
+    this.#truncateFrom(0);
+    this.#isCut = true;
+  }
+
+  #truncateFrom(index: number): void {
+    const spans = this.#spans;
+    while (spans.length > 0 && spans.at(-1)!.firstIndex >= index) spans.pop();
+    this.#bytesBefore.length = spans.length;
+    const last = spans.at(-1);
+    if (last !== undefined && last.lastIndex >= index) spans[spans.length - 1] = { ...last, lastIndex: index - 1 };
+  }
+}

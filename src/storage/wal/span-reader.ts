@@ -1,0 +1,60 @@
+/** Reads a WAL in bounded memory: a pass over a segment notes where its entries are, and they are then read by spans. */
+import { RecordType } from "../../codec/wal/record.ts";
+import { decodeEntry, decodeSnapshot } from "../../codec/wal/record-data.ts";
+import { Decoded, RecordDecoder } from "../../codec/wal/record-decoder.ts";
+import type { File } from "../../io/file-system.ts";
+import type { Entry } from "../../proto/generated/raft.ts";
+import { crc32c } from "../crc32c.ts";
+import { LogIndex, type RecordPlace, type Span } from "./log-index.ts";
+import type { RecordProblem, RecordVisitor } from "./segment-reader.ts";
+import { WalDamagedError } from "./wal-problem.ts";
+
+/** Builds the {@link LogIndex} of the records that `readSegments()` visits. */
+export class IndexCollector implements RecordVisitor {
+  readonly index: LogIndex;
+  /** The running CRC at the beginning of the first segment. */
+  firstCrc: number | undefined;
+
+  constructor() {
+    this.index = new LogIndex();
+    this.firstCrc = undefined;
+  }
+
+  record(type: number, bytes: Uint8Array, start: number, end: number, at: RecordPlace): RecordProblem | undefined {
+    if (type === RecordType.Entry) {
+      const entry = decodeEntry(bytes, start, end);
+      if (entry === undefined) return { kind: "damaged", reason: "malformed entry" };
+      this.index.noteEntry(entry, at);
+    } else if (type === RecordType.Snapshot) {
+      const snapshot = decodeSnapshot(bytes, start, end);
+      if (snapshot === undefined) return { kind: "damaged", reason: "malformed snapshot record" };
+      this.index.noteSnapshot(snapshot, at.path);
+    } else if (type === RecordType.Metadata) this.firstCrc ??= at.crc;
+    return undefined;
+  }
+}
+
+/**
+ * The entries of a span, verified by their CRCs, as views of one new buffer. Bytes after the last entry need not have
+ * been written yet. Rejects with FileError or WalDamagedError.
+ */
+export async function readSpan(file: Pick<File, "read">, span: Readonly<Span>): Promise<Entry[]> {
+  const { path, offset, term, firstIndex, lastIndex } = span;
+  const bytes = new Uint8Array(span.end - offset);
+  const length = await file.read(bytes, offset);
+  const decoder = new RecordDecoder(crc32c);
+  decoder.resume({ offset, crc: span.crc, end: offset + length });
+  const entries: Entry[] = [];
+  for (let at = 0; firstIndex + entries.length <= lastIndex; at = decoder.next) {
+    const index = firstIndex + entries.length;
+    const isRecord = decoder.step(bytes, at, length) === Decoded.Record;
+    if (isRecord && decoder.type !== RecordType.Entry) continue;
+    const entry = isRecord ? decodeEntry(bytes, decoder.dataStart, decoder.dataEnd) : undefined;
+    if (entry?.index !== index || entry.term !== term) {
+      const reason = decoder.reason ?? `entry ${index} is missing`;
+      throw new WalDamagedError({ kind: "damaged", path, offset: offset + at, reason });
+    }
+    entries.push(entry);
+  }
+  return entries;
+}
