@@ -3,6 +3,7 @@
  *
  *     npm run bench -- kubeload [--pods 30000] [--rate 200] [--seconds 20] [--rounds 3] [--members 3] [--gets 50]
  *                               [--idle-seconds 10] [--node PATH]... [--skip-cold] [--chart FILE.svg] [--baseline DIST]
+ *                               [--pod-bytes 5000]
  *
  * etcd-ts runs on Node 26 and on the Node that runs this script, unless --node names others. The "just started" rows
  * come from separate clusters with 600 pods, over 8 s. The chart shows the first Node. Takes about 15 minutes. Linux.
@@ -32,6 +33,7 @@ const { values: options } = parseArgs({
   options: {
     members: { type: "string", default: "3" },
     pods: { type: "string", default: "30000" },
+    "pod-bytes": { type: "string", default: "5000" },
     rate: { type: "string", default: "200" },
     seconds: { type: "string", default: "20" },
     gets: { type: "string", default: "50" },
@@ -48,7 +50,9 @@ const { values: options } = parseArgs({
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_")));
 
 function runLoad({ command }: Server, ...flags: string[]): Figures {
-  const shared = (["members", "rate", "gets", "idle-seconds"] as const).map((name) => `-${name}=${options[name]}`);
+  const shared = (["members", "pod-bytes", "rate", "gets", "idle-seconds"] as const).map(
+    (name) => `-${name}=${options[name]}`,
+  );
   const args = [...shared, ...flags, ...command];
   const output = execFileSync(join(REFERENCE_FOLDER, "kubeload"), args, { encoding: "utf8", env });
   return JSON.parse(output) as Figures;

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -11,6 +12,9 @@ import (
 
 // progressPeriod is the shortest time between two progress requests of one watch cache in Kubernetes 1.38.
 const progressPeriod = 100 * time.Millisecond
+
+// onWatchFailure ends the run, unless it is replaced. If it returns, the cache watches again.
+var onWatchFailure = check
 
 // watchCache sends etcd what one API server's cache of one resource sends (k8s.io/apiserver/pkg/storage/cacher).
 // It keeps no objects, only the revision up to which it has seen all changes.
@@ -52,14 +56,24 @@ func startWatchCache(ctx context.Context, client *clientv3.Client, prefix string
 	w.revision = w.currentRevision(ctx)
 	// The client finds a watch's stream by the metadata of its context, so progress requests need the same one.
 	ctx = clientv3.WithRequireLeader(ctx)
-	responses := client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithRev(w.revision+1), clientv3.WithProgressNotify())
+	watch := func() clientv3.WatchChan {
+		return client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithRev(w.revision+1), clientv3.WithProgressNotify())
+	}
+	responses := watch()
 	go func() {
-		for response := range responses {
-			w.receive(response, progress)
-			onEvents(len(response.Events))
-		}
-		if ctx.Err() != context.Canceled {
-			panic("the watch of " + prefix + " has ended")
+		for {
+			var failure error
+			for response := range responses {
+				failure = response.Err()
+				w.receive(response, progress)
+				onEvents(len(response.Events))
+			}
+			if ctx.Err() == context.Canceled {
+				return
+			}
+			onWatchFailure(fmt.Errorf("the watch of %s has ended: %v", prefix, failure))
+			time.Sleep(time.Second)
+			responses = watch()
 		}
 	}()
 	go w.requestProgress(ctx)
@@ -92,7 +106,9 @@ func (w *watchCache) requestProgress(ctx context.Context) {
 			w.requestedAt = time.Now()
 		}
 		w.mutex.Unlock()
-		check(w.client.RequestProgress(ctx))
+		if err := w.client.RequestProgress(ctx); err != nil {
+			onWatchFailure(err)
+		}
 		time.Sleep(progressPeriod)
 	}
 }
@@ -109,7 +125,13 @@ func (w *watchCache) consistentGet(ctx context.Context) {
 	defer w.mutex.Unlock()
 	w.waitingFor = max(w.waitingFor, revision)
 	w.changed.Broadcast()
+	defer context.AfterFunc(ctx, func() {
+		w.mutex.Lock()
+		defer w.mutex.Unlock()
+		w.changed.Broadcast()
+	})()
 	for w.revision < revision {
+		check(ctx.Err())
 		w.changed.Wait()
 	}
 }

@@ -5,7 +5,7 @@
  * A cut is a permanent neighbour entry with the address of no network card: packets of one member to another leave and reach nobody, those of
  * the other direction arrive, the sender sees no error. It needs neither iptables nor a queueing discipline, only `ip` and the rights of root.
  */
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { freePort } from "../support/free-port.ts";
 
 export interface MemberAddress {
@@ -97,6 +97,12 @@ export class NamespaceNetwork implements MemberNetwork {
 
   connect(from: number, to: number): void {
     this.#neighbour(from, to, hardware(to));
+  }
+
+  /** Limits the bandwidth of all that reaches a member. Needs `tc`. */
+  throttle(at: number, bytesPerSecond: number): void {
+    const bucket = ["tbf", "rate", `${bytesPerSecond}bps`, "burst", "256kb", "latency", "50ms"];
+    execFileSync("tc", ["qdisc", "replace", "dev", `${this.#bridge}v${at}`, "root", ...bucket]);
   }
 
   heal(): void {
