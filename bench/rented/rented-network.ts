@@ -1,14 +1,17 @@
-/** Members on 127.0.0.1, each with a limit on its disk or its CPU, or behind a relay that delays its peer traffic. */
+/** Members on 127.0.0.1, each with a limit on its disk, CPU or memory, or behind a relay that delays its peer traffic. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { LoopbackNetwork, type MemberAddress, type MemberNetwork } from "../../test/real/member-network.ts";
-import { type ControlGroup, cpuGroup, diskGroup } from "../../test/support/control-group.ts";
+import { type ControlGroup, cpuGroup, diskGroup, memoryGroup } from "../../test/support/control-group.ts";
 
 export interface Machine {
   readonly iops?: number;
+  /** Only with `iops`. */
+  readonly readBytesPerSecond?: number;
   readonly cpus?: number;
-  readonly roundTripMs?: number;
+  readonly megabytes?: number | undefined;
+  readonly roundTripMs?: number | undefined;
 }
 
 export class RentedNetwork implements MemberNetwork {
@@ -22,9 +25,12 @@ export class RentedNetwork implements MemberNetwork {
   }
 
   async add(): Promise<MemberAddress> {
-    const { iops, cpus, roundTripMs } = this.#machine;
+    const { iops, readBytesPerSecond, cpus, megabytes, roundTripMs } = this.#machine;
     const address = await new LoopbackNetwork().add();
-    const groups = [...(iops ? [diskGroup(tmpdir(), iops)] : []), ...(cpus ? [cpuGroup(cpus)] : [])];
+    const memory = megabytes ? memoryGroup(megabytes) : undefined;
+    if (typeof memory === "string") throw new Error(memory);
+    const disk = iops ? diskGroup(tmpdir(), iops, readBytesPerSecond) : undefined;
+    const groups = [memory, disk, cpus ? cpuGroup(cpus) : undefined].filter((group) => group !== undefined);
     this.#groups.push(...groups);
     this.#listenUrls.push(address.peerUrl);
     const peerUrl = roundTripMs

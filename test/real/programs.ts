@@ -70,6 +70,7 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
   "etcd-3.6": { from: "go", module: "tools/etcd-3.6", programs: { "etcd-3.6": "go.etcd.io/etcd/server/v3" } },
   "etcd-3.5": { from: "go", module: "tools/etcd-3.5", programs: { "etcd-3.5": "go.etcd.io/etcd/server/v3" } },
   kubeload: { from: "go", module: "tools/etcd", programs: { kubeload: "./bench/kubeload" } },
+  sweepload: { from: "go", module: "tools/etcd", programs: { sweepload: "./bench/sweep" } },
   "kubernetes-1.38": {
     from: "go",
     module: "tools/kubernetes",

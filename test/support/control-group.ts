@@ -49,12 +49,19 @@ export function cpuGroup(cpus: number): ControlGroup {
   return controlGroup("cpu", { cfs_period_us: CPU_PERIOD_US, cfs_quota_us: Math.round(cpus * CPU_PERIOD_US) });
 }
 
-/** A new group with so many reads, and as many writes, a second on the disk of `path`. Throws if none can be made. */
-export function diskGroup(path: string, iops: number): ControlGroup {
+/**
+ * A new group with so many reads, and as many writes, a second on the disk of `path`. Throws if none can be made.
+ * `readBytesPerSecond` is unlimited if 0.
+ */
+export function diskGroup(path: string, iops: number, readBytesPerSecond = 0): ControlGroup {
   const { dev } = statSync(path);
   const device = `/sys/dev/block/${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}`;
   // Only a whole disk takes a limit.
   const disk = readFileSync(existsSync(`${device}/partition`) ? `${device}/../dev` : `${device}/dev`, "utf8").trim();
   const limit = `${disk} ${iops}`;
-  return controlGroup("blkio", { "throttle.read_iops_device": limit, "throttle.write_iops_device": limit });
+  return controlGroup("blkio", {
+    "throttle.read_iops_device": limit,
+    "throttle.write_iops_device": limit,
+    "throttle.read_bps_device": `${disk} ${readBytesPerSecond}`,
+  });
 }
