@@ -11,12 +11,14 @@ export class MessageRun {
   readonly #buffer: Uint8Array;
   #at: number;
   #messages: number;
+  #repeatedEvents: number;
   #bytesMax: number;
 
   constructor() {
     this.#buffer = new Uint8Array(RUN_BYTES_MAX);
     this.#at = 0;
     this.#messages = 0;
+    this.#repeatedEvents = 0;
     this.#bytesMax = 0;
   }
 
@@ -24,6 +26,7 @@ export class MessageRun {
   begin(call: ServerCall): void {
     this.#at = 0;
     this.#messages = 0;
+    this.#repeatedEvents = 0;
     this.#bytesMax = Math.min(RUN_BYTES_MAX, call.roomBytes);
   }
 
@@ -38,11 +41,13 @@ export class MessageRun {
     writeResponse(this.#buffer, at, response, headerField, messageBytes);
     this.#at = at + messageBytes;
     this.#messages++;
+    if (response.given > 1) this.#repeatedEvents += response.eventCount;
   }
 
   /** Sends what is there and starts anew. Returns false when the call asks to wait. */
   send(call: ServerCall): boolean {
-    const hasRoom = this.#messages === 0 || call.sendRun(this.#buffer.subarray(0, this.#at), this.#messages);
+    const hasRoom =
+      this.#messages === 0 || call.sendRun(this.#buffer.subarray(0, this.#at), this.#messages, this.#repeatedEvents);
     this.begin(call);
     return hasRoom;
   }

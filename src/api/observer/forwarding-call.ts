@@ -101,8 +101,8 @@ export class ForwardingCall implements ServerCall {
     return this.inner.send(...parts);
   }
 
-  sendRun(run: Uint8Array, messages: number): boolean {
-    return this.inner.sendRun(run, messages);
+  sendRun(run: Uint8Array, messages: number, repeatedEvents?: number): boolean {
+    return this.inner.sendRun(run, messages, repeatedEvents);
   }
 
   beginMessage(messageBytes: number): boolean {

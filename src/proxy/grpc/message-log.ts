@@ -83,9 +83,9 @@ class LoggedCall implements ServerCall {
     return this.#call.send(...parts);
   }
 
-  sendRun(run: Uint8Array, messages: number): boolean {
+  sendRun(run: Uint8Array, messages: number, repeatedEvents?: number): boolean {
     forEachMessage(run, (message) => this.#logSent([message]));
-    return this.#call.sendRun(run, messages);
+    return this.#call.sendRun(run, messages, repeatedEvents);
   }
 
   lend(bytes: number): Uint8Array {

@@ -92,8 +92,9 @@ export interface ServerCall {
   /**
    * Sends several small messages at once: `run`, at most {@link RUN_BYTES_MAX}, has them one behind the other, each with its gRPC envelope.
    * The bytes are copied: they are the caller's again after the call. Returns as `send` does.
+   * `repeatedEvents`: those of its watch events that the call has already sent to another watcher (ADR 0039).
    */
-  sendRun(run: Uint8Array, messages: number): boolean;
+  sendRun(run: Uint8Array, messages: number, repeatedEvents?: number): boolean;
   /**
    * Starts one message of exactly `messageBytes` that follows in pieces through `continueMessage` (lists of hundreds of megabytes).
    * Both return false when the caller should wait for onDrain.

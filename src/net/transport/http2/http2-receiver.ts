@@ -283,7 +283,6 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     if (streamId !== 0) return this.connectionError(Http2ErrorCode.ProtocolError, "SETTINGS on a stream");
     if ((flags & FrameFlag.Ack) !== 0) {
       if (end !== start) return this.connectionError(Http2ErrorCode.FrameSizeError, "SETTINGS acknowledgement size");
-      this.onSettingsAck();
       return this.spend(1);
     }
     if ((end - start) % 6 !== 0) return this.connectionError(Http2ErrorCode.FrameSizeError, "SETTINGS size");
@@ -312,9 +311,6 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
 
   /** The peer's settings have been applied. */
   protected onPeerSettings(): void {}
-
-  /** The peer has applied ours. */
-  protected onSettingsAck(): void {}
 
   #onPing(flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (streamId !== 0) return this.connectionError(Http2ErrorCode.ProtocolError, "PING on a stream");

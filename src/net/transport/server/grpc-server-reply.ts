@@ -12,7 +12,6 @@ import type { Span } from "../../tracing/span.ts";
 import { endCallSpan } from "../../tracing/tracer.ts";
 import { LentMemory } from "../grpc/lent-memory.ts";
 import { queueMessage, writeMessage, writeRun } from "../grpc/message-writer.ts";
-import { RunPace } from "../grpc/run-pace.ts";
 import { Http2Stream } from "../http2/http2-stream.ts";
 import type { Charge } from "../socket/charge.ts";
 import type { RequestHead } from "./request-head.ts";
@@ -39,8 +38,8 @@ export abstract class GrpcServerReply extends Http2Stream {
   /** What ends the call; undefined stands for OK. */
   #trailers: string[] | undefined;
   #lent: LentMemory | undefined;
-  /** Made for the first run. */
-  #pace: RunPace | undefined;
+  /** By the pace of its connection. */
+  #isHeld: boolean;
   readonly #startedMs: number;
 
   constructor(server: ServerConnection, id: number, head: RequestHead) {
@@ -59,7 +58,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     this.#extraHeaders = undefined;
     this.#trailers = undefined;
     this.#lent = undefined;
-    this.#pace = undefined;
+    this.#isHeld = false;
     this.#startedMs = server.context.metrics.measuresHandling ? server.clock.now() : 0;
   }
 
@@ -116,16 +115,22 @@ export abstract class GrpcServerReply extends Http2Stream {
     return this.#hasRoom();
   }
 
-  sendRun(run: Uint8Array, messages: number): boolean {
+  sendRun(run: Uint8Array, messages: number, repeatedEvents = 0): boolean {
     if (this.finished) return true;
     if (!this.#headersSent) this.#writeHeaders();
     this.#countSent(run.length - messages * ENVELOPE_BYTES, messages);
+    // The first run is the reply to a watch's creation, and starts the pace.
+    const { pace } = this.server;
+    if (repeatedEvents > 0 && !this.#isHeld) this.#isHeld = !pace.count(repeatedEvents, () => this.#resume());
     writeRun(this, run, messages);
-    this.#pace ??= new RunPace(this.server.roundTrips, () => this.onQueueShrunk());
-    this.#pace.count(run.length);
     if (this.queuedParts < QUEUED_RUNS_MAX) return this.#hasRoom();
     this.#wantsDrain = true;
     return false;
+  }
+
+  #resume(): void {
+    this.#isHeld = false;
+    this.onQueueShrunk();
   }
 
   #sendMessage(parts: Uint8Array[]): void {
@@ -137,7 +142,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   }
 
   #hasRoom(): boolean {
-    if (this.queuedBytes < this.http2.limits.sendHighWaterBytes && this.#pace?.isAhead !== true) return true;
+    if (this.queuedBytes < this.http2.limits.sendHighWaterBytes && !this.#isHeld) return true;
     this.#wantsDrain = true;
     return false;
   }
@@ -260,8 +265,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   }
 
   protected onQueueShrunk(): void {
-    if (!this.#wantsDrain || this.queuedBytes * 4 > this.http2.limits.sendHighWaterBytes) return;
-    if (this.#pace?.isAhead === true) return;
+    if (!this.#wantsDrain || this.#isHeld || this.queuedBytes * 4 > this.http2.limits.sendHighWaterBytes) return;
     this.#wantsDrain = false;
     if (!this.finished) this.tell(this.onDrain);
   }

@@ -1,7 +1,7 @@
 /** Runs of small messages: one frame for many, the same messages at the other end, whatever the windows do. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { setImmediate } from "node:timers/promises";
+import { setTimeout } from "node:timers/promises";
 import { type EchoTransport, echoTransport } from "../../../../test/support/echo-transport.ts";
 import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { StoppedClock } from "../../../../test/support/stopped-clock.ts";
@@ -9,6 +9,7 @@ import { ENVELOPE_BYTES, forEachMessage, writeEnvelope } from "../../../codec/gr
 import { FrameFlag, FrameType, pingFrame, windowUpdateFrame } from "../../../codec/http2/frame.ts";
 import { SettingId } from "../../../codec/http2/settings.ts";
 import { RUN_BYTES_MAX } from "../grpc/server-call.ts";
+import { REPEATS_PER_PING } from "../http2/fan-out-pace.ts";
 
 const MEASURING = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
@@ -89,37 +90,37 @@ test("few short runs wait in a call, as each keeps several times its bytes, and 
   expectMessages(raw, 500, 45);
 });
 
-test("a client that takes runs and does not come to acknowledge a PING gets 64 KiB, and the rest once it does", async () => {
+test("a client that acknowledges no PING gets all runs", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 1_000_000]]);
   raw.acknowledges = false;
   raw.openWindow(0, 1_000_000);
   raw.send(raw.callHeaders(1, "/test.Echo/Runs"), raw.message(1, Buffer.from("3000 95 100")));
-  const ping = await raw.next((f) => f.type === FrameType.Ping && f.flags === 0);
-  await raw.settle();
-  assert.equal(Buffer.concat(dataOf(raw)).length, 70_000);
-  raw.acknowledges = true;
-  raw.send(pingFrame(ping.payload, true));
   await ended(raw);
   expectMessages(raw, 3000, 95);
   raw.destroy();
 });
 
-test("a client that answered SETTINGS at once is near, however late its first PING comes back", async (t) => {
-  const clock = new StoppedClock(1);
-  const own = await echoTransport({ clock });
+test("a call with repeated events waits for a late PING, and is drained by its acknowledgement", async (t) => {
+  const own = await echoTransport();
   t.after(() => own.transport.destroy());
-  const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 1_000_000]]);
-  raw.acknowledges = false;
-  raw.openWindow(0, 1_000_000);
-  raw.send(raw.callHeaders(1, "/test.Echo/Runs"), raw.message(1, Buffer.from("3000 95 100")));
-  const ping = await raw.next((f) => f.type === FrameType.Ping && f.flags === 0);
-  // Enough turns for the delay not to be the server's own.
-  for (let turn = 0; turn < 4; turn++) await setImmediate();
-  clock.nowMs += 300;
-  raw.send(pingFrame(ping.payload, true));
-  await raw.next((f) => f.type === FrameType.Ping && f.flags === 0 && f !== ping);
+  const raw = await RawHttp2.connect(own.port);
+  raw.send(raw.callHeaders(1, "/test.Echo/Bidi"));
   await raw.settle();
-  assert.equal(Buffer.concat(dataOf(raw)).length, 110_000);
+  const [call] = own.open;
+  const run = new Uint8Array(ENVELOPE_BYTES);
+  call!.sendRun(run, 1);
+  await raw.settle();
+  await raw.settle();
+  raw.acknowledges = false;
+  raw.frames.length = 0;
+  while (call!.sendRun(run, 1, REPEATS_PER_PING)) await setTimeout(1);
+  let drains = 0;
+  call!.onDrain = () => drains++;
+  const ping = await raw.next((f) => f.type === FrameType.Ping && f.flags === 0);
+  assert.equal(drains, 0);
+  raw.send(pingFrame(ping.payload, true));
+  await raw.settle();
+  assert.equal(drains, 1);
 });
 
 test("a client is not taken for a flood because it acknowledges our PINGs, however fast they come", async (t) => {
@@ -139,7 +140,7 @@ test("a client is not taken for a flood because it acknowledges our PINGs, howev
   for (let trip = 0; trip < 4500; trip++) {
     raw.frames.length = 0;
     call!.sendRun(run, 1);
-    call!.sendRun(run, 1);
+    call!.sendRun(run, 1, REPEATS_PER_PING);
     const { payload } = await raw.next((f) => f.type === FrameType.Ping && f.flags === 0);
     // As Go's client, which measures the path when DATA arrives.
     raw.send(

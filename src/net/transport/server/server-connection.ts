@@ -4,6 +4,7 @@ import { equalBytes } from "../../../base/bytes.ts";
 import { CONNECTION_PREFACE, FRAME_PAYLOAD_BYTES_MIN, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
 import { HpackResult } from "../../../codec/http2/hpack-decoder.ts";
 import { PreparedBlock } from "../../../codec/http2/hpack-encoder.ts";
+import { FanOutPace } from "../http2/fan-out-pace.ts";
 import { FloodBudget } from "../http2/flood-budget.ts";
 import { HeadCache } from "../http2/head-cache.ts";
 import { Http2Connection } from "../http2/http2-connection.ts";
@@ -11,7 +12,6 @@ import { PING_TOKENS_MAX } from "../http2/http2-receiver.ts";
 import type { Http2ConnectionOptions } from "../http2/http2-sender.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import { type KeepaliveTarget, Pinger } from "../http2/keepalive.ts";
-import { RoundTrips } from "../http2/round-trips.ts";
 import type { MemoryAccount } from "../socket/client-memory.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import type { ServerConnectionContext } from "./connection-context.ts";
@@ -25,7 +25,7 @@ import { repetitionCost, trailersCost } from "./repetition-cost.ts";
 import { areValidTrailers, type RequestHead } from "./request-head.ts";
 
 const KEEPALIVE_PING: Uint8Array = new Uint8Array(8);
-const ROUND_TRIP_PING: Uint8Array = Uint8Array.of(2, 7, 1, 8, 2, 8, 1, 8);
+const PACE_PING: Uint8Array = Uint8Array.of(2, 7, 1, 8, 2, 8, 1, 8);
 
 export class ServerConnection extends Http2Connection implements DrainedConnection, KeepaliveTarget {
   readonly info: ConnectionInfo;
@@ -40,16 +40,13 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   readonly #pinger: Pinger;
   readonly #resets: FloodBudget;
   readonly #onGone: (connection: ServerConnection) => void;
-  readonly #openedMs: number;
-  /** From our SETTINGS to their acknowledgement; infinite before it. */
-  #settingsMs: number;
   #prefaceSeen: number;
   #lastStreamId: number;
   /** The highest number that the client left out: all above it, up to the last, were streams (RFC 9113 section 5.1.1). */
   #lastSkippedId: number;
   /** Since a graceful end was asked for. */
   #drain: Drain | undefined;
-  #roundTrips: RoundTrips | undefined;
+  #pace: FanOutPace | undefined;
 
   constructor(
     options: Http2ConnectionOptions,
@@ -71,13 +68,11 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.#pinger = new Pinger(clock, this, context.keepalive);
     this.#resets = new FloodBudget(clock, limits.resetBurst, limits.resetsPerSecond);
     this.#onGone = onGone;
-    this.#openedMs = clock.now();
-    this.#settingsMs = Number.POSITIVE_INFINITY;
     this.#prefaceSeen = 0;
     this.#lastStreamId = 0;
     this.#lastSkippedId = 0;
     this.#drain = undefined;
-    this.#roundTrips = undefined;
+    this.#pace = undefined;
     this.output.append(context.preface);
     this.attach(options.input);
     this.queueFlush();
@@ -255,21 +250,18 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.#countBuffered();
   }
 
-  get roundTrips(): RoundTrips {
-    this.#roundTrips ??= new RoundTrips(this.clock, () => {
+  /** Made on first use, which sends a PING. */
+  get pace(): FanOutPace {
+    this.#pace ??= new FanOutPace(this.clock, () => {
       // Pays for its acknowledgement.
       this.budget.earn(PING_TOKENS_MAX);
-      this.writeFrame(pingFrame(ROUND_TRIP_PING, false));
+      this.writeFrame(pingFrame(PACE_PING, false));
     });
-    return this.#roundTrips;
-  }
-
-  protected override onSettingsAck(): void {
-    this.#settingsMs = Math.min(this.#settingsMs, this.clock.now() - this.#openedMs);
+    return this.#pace;
   }
 
   protected onPingAck(opaque: Uint8Array): void {
-    if (equalBytes(opaque, ROUND_TRIP_PING)) this.#roundTrips?.end(this.#settingsMs);
+    if (equalBytes(opaque, PACE_PING)) this.#pace?.onPingAck();
     this.#drain?.onPingAck(opaque);
   }
 
@@ -325,6 +317,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   protected onClosed(): void {
     this.account.close();
     this.#pinger.stop();
+    this.#pace?.stop();
     this.#drain?.stop();
     this.#onGone(this);
   }
