@@ -33,6 +33,7 @@ const ROUNDS = 7;
 class SlotBackend implements Backend {
   readonly sizeBytes = 0;
   readonly sizeInUseBytes = 0;
+  readonly dataBytes = 0;
   readonly waitedMs = 0;
   readonly #slots: (Uint8Array | undefined)[] = [];
 

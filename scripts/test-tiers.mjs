@@ -84,6 +84,7 @@ export const LONG = [
   "test/sim/repair/maintenance.test.ts",
   "test/sim/repair/membership.test.ts",
   "test/sim/repair/own-cluster.test.ts",
+  "test/sim/repair/pinned-space.test.ts",
   "test/sim/repair/restored-start.test.ts",
   "test/sim/repair/runaway-restart.test.ts",
   "test/sim/repair/runaway.test.ts",

@@ -59,6 +59,7 @@ import { SnapshotRestart } from "./snapshot/snapshot-restart.ts";
 import { CompactionRunner } from "./upkeep/compaction-runner.ts";
 import { Defragmentation } from "./upkeep/defragmentation.ts";
 import { memberJobs } from "./upkeep/member-jobs.ts";
+import { pinLimitJob } from "./upkeep/space/pin-limit.ts";
 import { walReserveJob } from "./upkeep/space/wal-reserve.ts";
 import { Upkeep } from "./upkeep/upkeep.ts";
 import { VersionKeeper } from "./upkeep/version-keeper.ts";
@@ -215,7 +216,7 @@ export class Member implements MemberHost {
     this.upkeep.add(scrubberJob(this, raft.wal), failedReadJob(this, raft.wal), this.voterDisks, this.slowness);
     const freeDiskBytes = async (): Promise<number | undefined> =>
       await parts.fileSystem.availableBytes?.(parts.dirs.snap);
-    this.upkeep.add(walReserveJob(this, { wal: raft.wal, snapshots, freeDiskBytes }));
+    this.upkeep.add(walReserveJob(this, { wal: raft.wal, snapshots, freeDiskBytes }), pinLimitJob(this, freeDiskBytes));
     this.peers = network.connect(this);
   }
 

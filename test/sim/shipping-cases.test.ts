@@ -169,17 +169,6 @@ test("a stuck upload holds neither writes nor WAL files, and its gap is listed a
   for (const { timeMs, revision } of [from, to]) assert.equal((await shipping.restore({ timeMs })).revision, revision);
 });
 
-test("a stuck base is released before the database reaches its quota", async () => {
-  const shipping = new ShippingCluster({ config: { quotaBackendBytes: 1 << 20 }, tuning: { intervalMs: 50 } });
-  shipping.fault = (_node, _operation, key) => (key.endsWith(".gz") ? never() : undefined);
-  shipping.cluster.startAll();
-  await shipping.write(20);
-  const { backend } = shipping.cluster.leader!.running!.member.state;
-  assert.equal(backend.openReaders, 1);
-  while (backend.openReaders > 0) await shipping.write(1, 3000);
-  assert.equal(shipping.restorableMs, 0);
-});
-
 test("a member ships its last writes when it stops, but does not wait for a dead store", async () => {
   const shipping = await ShippingCluster.start();
   const { cluster } = shipping;

@@ -181,6 +181,10 @@ export class MemoryBackend implements Backend {
     return this.#fileBytes;
   }
 
+  get dataBytes(): number {
+    return this.sizeInUseBytes;
+  }
+
   get sizeInUseBytes(): number {
     return bytesOf(this.#durable);
   }

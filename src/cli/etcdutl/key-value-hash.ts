@@ -102,12 +102,14 @@ async function hashWithIndex(
 class DiscardingBackend implements Backend {
   readonly sizeBytes: number;
   readonly sizeInUseBytes: number;
+  readonly dataBytes: number;
   readonly waitedMs = 0;
   readonly #reader: BoltPinnedReader;
 
   constructor(reader: BoltPinnedReader) {
     this.sizeBytes = reader.sizeBytes;
     this.sizeInUseBytes = reader.sizeBytes;
+    this.dataBytes = reader.sizeBytes;
     this.#reader = reader;
   }
 

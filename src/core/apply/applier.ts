@@ -55,7 +55,7 @@ import type { CompactionJob } from "../mvcc/compaction.ts";
 import type { Store } from "../mvcc/store.ts";
 import { NO_EVENTS, type WatchEvent } from "../mvcc/watch-event.ts";
 import { applyAuth, authRequest } from "./auth-requests.ts";
-import { type BackendQuota, LEASE_COST_BYTES, putCostBytes, txnCostBytes } from "./quota-cost.ts";
+import { type BackendQuota, countedBytes, LEASE_COST_BYTES, putCostBytes, txnCostBytes } from "./quota-cost.ts";
 import { type RaftRequestReader, RequestField } from "./raft-request.ts";
 
 /** What applying one request gave. */
@@ -194,7 +194,7 @@ export class Applier {
     this.#refuseCorrupt();
     this.#refuseWithoutSpace();
     if (auth.enabled) throwRefusal(refusePut(auth.access, whoOf(request), this.#attachedKeys, put));
-    const hasRoom = quota.hasRoom(store.backend.sizeBytes, putCostBytes(put));
+    const hasRoom = quota.hasRoom(countedBytes(store.backend), putCostBytes(put));
     this.#applied(applyPut(store, put, wanted ? header : undefined));
     if (!hasRoom) this.#result.error = etcdError("NoSpace");
   }
@@ -209,7 +209,7 @@ export class Applier {
     const cost = txnCostBytes(txn);
     if (cost > 0) this.#refuseWithoutSpace();
     if (auth.enabled) throwRefusal(refuseTxn(auth.access, whoOf(request), this.#attachedKeys, txn));
-    const hasRoom = quota.hasRoom(store.backend.sizeBytes, cost);
+    const hasRoom = quota.hasRoom(countedBytes(store.backend), cost);
     const executed = shallow ?? pathOfDeepTxn(store, payload.subarray(start, end));
     this.#goOn(new TxnInSteps(store, executed, wanted, keysPerStep), wanted, hasRoom);
   }
@@ -266,7 +266,7 @@ export class Applier {
     const { store, lessor, quota, header } = this.#parts;
     this.#refuseCorrupt();
     this.#refuseWithoutSpace();
-    const hasRoom = quota.hasRoom(store.backend.sizeBytes, LEASE_COST_BYTES);
+    const hasRoom = quota.hasRoom(countedBytes(store.backend), LEASE_COST_BYTES);
     const ttl = lessor.grant(grant.id, grant.ttl, nowMs).ttlSeconds;
     const body = LeaseGrantResponse.encode({ id: grant.id, ttl });
     this.#result.response = concatBytes([header.response(store.revision), body]);

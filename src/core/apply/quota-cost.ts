@@ -2,6 +2,7 @@
  * What a request may add to the database, in bytes, for the quota (etcd server/storage/quota.go). Estimates, equal on every member.
  */
 import type { PutRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
+import type { Backend } from "../mvcc/backend.ts";
 
 export const KEY_VALUE_OVERHEAD_BYTES = 256;
 export const LEASE_COST_BYTES = 64;
@@ -24,15 +25,25 @@ function opsCostBytes(ops: readonly RequestOp[]): number {
   return bytes;
 }
 
+/** A file of this many times the quota is full, whatever it holds. */
+const FILE_QUOTAS_MAX = 3;
+
+/**
+ * The size that the quota limits: the pages that hold data.
+ * DIVERGES: etcd counts the whole file, with its free pages and those that only a snapshot needs (ADR 0058).
+ */
+export function countedBytes({ dataBytes, sizeBytes }: Pick<Backend, "dataBytes" | "sizeBytes">): number {
+  return Math.max(dataBytes, Math.floor(sizeBytes / FILE_QUOTAS_MAX));
+}
+
 /** Space above the quota (`core/space/quota-guard.ts`). */
 export interface QuotaReserve {
   readonly reserveBytes: number;
-  readonly isRestricting: boolean;
   /** Whether a write that exceeds the quota fits into the reserve. */
   hasRoom(costBytes: number): boolean;
 }
 
-/** The quota on the size of the database file; disabled when negative. */
+/** The quota on {@link countedBytes}; disabled when negative. */
 export class BackendQuota {
   readonly bytesMax: number;
   readonly #reserve: QuotaReserve | undefined;
@@ -42,9 +53,9 @@ export class BackendQuota {
     this.#reserve = reserve;
   }
 
-  /** The size at which more writes would be refused than now: the quota, or during a restriction the reserve's end. */
+  /** The most data that is ever admitted: the quota and its reserve. */
   get ceilingBytes(): number {
-    return this.bytesMax + (this.#reserve?.isRestricting === true ? this.#reserve.reserveBytes : 0);
+    return this.bytesMax < 0 ? Number.POSITIVE_INFINITY : this.bytesMax + (this.#reserve?.reserveBytes ?? 0);
   }
 
   /** Requests that add nothing always fit. */

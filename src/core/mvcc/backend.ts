@@ -84,10 +84,12 @@ export interface Backend extends BackendReader {
   commit(): Promise<void>;
   /** Commits, then pins what was committed. */
   pin(): Promise<PinnedReader>;
-  /** Bytes of the file (etcd's dbSize; what the quota compares). */
+  /** Bytes of the file (etcd's dbSize). */
   readonly sizeBytes: number;
   /** Bytes of pages in use (etcd's dbSizeInUse). */
   readonly sizeInUseBytes: number;
+  /** Bytes of the pages that hold the committed data: those in use, less those that only a pinned reader needs. */
+  readonly dataBytes: number;
   /** Milliseconds that reads have held the event loop for the disk so far. */
   readonly waitedMs: number;
 }

@@ -25,9 +25,10 @@ const putOf = (key: string, value: string) => PutRequest.create({ key: latin1Byt
 
 /** A member whose file has the size that the test sets. */
 function member({ enforcesPrefixQuotas = true } = {}) {
-  const file = { sizeBytes: 0 };
+  const file = { sizeBytes: 0, freeBytes: 0 };
   const size = { get: () => file.sizeBytes };
-  const backend = Object.defineProperties(new MemoryBackend(), { sizeBytes: size, sizeInUseBytes: size });
+  const dataBytes = { get: () => file.sizeBytes - file.freeBytes };
+  const backend = Object.defineProperties(new MemoryBackend(), { sizeBytes: size, dataBytes });
   const store = new Store({ backend, leases: new NoLeases(), crc32c, watchedPrefixes: ["/a/"] });
   putKey(store, "compact_rev_key", "0");
   const trend = new UsageTrend(store.usage);
@@ -217,17 +218,17 @@ test("a culprit's write that exceeds the whole reserve is refused without the al
   assert.equal(admission.willRefuse(txnOf(putOf("/registry/pods/big", x(400_000))), 0), false);
 });
 
-test("free pages do not use up the reserve, unless they take as much again", () => {
-  const { file, guard, fill } = member();
-  fill(WIDGETS, 100);
-  guard.review(0);
-  const hasRoomAt = (share: number): boolean => {
-    file.sizeBytes = share * QUOTA;
-    return guard.hasRoom(1000);
+test("free pages use up neither the quota nor the reserve, until the file is three times as large", () => {
+  const { file, guard } = member();
+  const judge = (data: number, size: number): boolean[] => {
+    Object.assign(file, { sizeBytes: size * QUOTA, freeBytes: (size - data) * QUOTA });
+    return [guard.exceedsQuota(1000), guard.hasRoom(1000)];
   };
-  assert.deepEqual([1.24, 1.4, 1.5].map(hasRoomAt), [true, true, false]);
-  fill("/registry/pods/", 20);
-  assert.deepEqual([1.24, 1.25].map(hasRoomAt), [true, false]);
+  assert.deepEqual(judge(0.99, 2.99), [false, true]);
+  assert.deepEqual(judge(0.5, 3), [true, true]);
+  assert.deepEqual(judge(1.24, 3), [true, true]);
+  assert.deepEqual(judge(1.25, 1.25), [true, false]);
+  assert.deepEqual(judge(0.5, 3.75), [true, false]);
 });
 
 test("a prefix quota refuses growth, sums a transaction, and lets Kubernetes renew and delete", () => {

@@ -3,14 +3,14 @@
  * DIVERGES: etcd raises NOSPACE, which refuses every write (ADR 0058).
  *
  * A write that fits below the quota is never refused, as in etcd. A restriction begins with the first that does not,
- * and ends when the file is below the quota. It is this member's own state: nothing of it is in the log or the database.
+ * and ends when the data is below the quota. It is this member's own state: nothing of it is in the log or the database.
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { countedBytes } from "../apply/quota-cost.ts";
 import type { Store } from "../mvcc/store.ts";
 import { type Blame, blameAtQuota, blames, isRegrouped, lists, widenBlame } from "./blame.ts";
 import type { Growth } from "./culprits.ts";
 import { CureAllowance } from "./cure-allowance.ts";
-import { DataSize } from "./data-size.ts";
 import type { KeyUpdate } from "./key-update.ts";
 import { COMPACT_REV_KEY } from "./resource-prefix.ts";
 import type { Resource } from "./resource-usage.ts";
@@ -21,8 +21,6 @@ import type { UsageTrend } from "./usage-trend.ts";
 const REVIEW_RESERVE_SHARE = 1 / 16;
 /** Once the file has half the quota, one commit of a compaction copies at most this share of the reserve. */
 const COMPACTION_RESERVE_SHARE = 1 / 16;
-/** While less than this share of the reserve holds data, free pages do not use it up. */
-const DATA_RESERVE_SHARE = 3 / 4;
 const UNCOMMITTED_RESERVE_SHARE = 1 / 8;
 
 export interface GuardSettings {
@@ -55,14 +53,12 @@ export class QuotaGuard {
   conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
   refusedWrites = 0;
   readonly #store: Store;
-  readonly #data: DataSize;
   readonly #trend: UsageTrend;
   readonly #settings: GuardSettings;
   #restriction: Restriction | undefined = undefined;
 
   constructor(store: Store, trend: UsageTrend, settings: GuardSettings) {
     this.#store = store;
-    this.#data = new DataSize(store, settings.quotaBytes);
     this.#trend = trend;
     this.#settings = settings;
   }
@@ -105,11 +101,10 @@ export class QuotaGuard {
 
   /** Continues the restriction from before a restart or a snapshot, unless the file has room or the quota was raised. */
   resume(blame: Blame, nowMs: number): void {
-    const { sizeBytes, sizeInUseBytes: inUseBytes } = this.#store.backend;
+    const sizeBytes = countedBytes(this.#store.backend);
     const { quotaBytes } = this.#settings;
     // A file just below the quota may pass it when the log is replayed.
-    if (hasRoom({ sizeBytes, inUseBytes, quotaBytes }) || (quotaBytes > blame.quotaBytes && !this.exceedsQuota(0)))
-      return;
+    if (hasRoom({ sizeBytes, quotaBytes }) || (quotaBytes > blame.quotaBytes && !this.exceedsQuota(0))) return;
     this.#restrict(blame, nowMs);
     if (blame.knowsDeepRoots !== true) this.#restriction!.deepRoots = 0;
     this.#followLayout(this.#restriction!);
@@ -121,20 +116,14 @@ export class QuotaGuard {
     const { backend, usage } = this.#store;
     const { sizeBytes, storedBytes } = this.#restriction.peak;
     // A compaction may leave pages half empty and none free.
-    const packedBytes = Math.min(backend.sizeInUseBytes, (sizeBytes * usage.storedBytes) / Math.max(1, storedBytes));
+    const packedBytes = Math.min(backend.dataBytes, (sizeBytes * usage.storedBytes) / Math.max(1, storedBytes));
     return { packedBytes, reserveBytes: this.reserveBytes };
   }
 
-  /**
-   * Whether a write fits into the reserve. A compaction or a pinned reader can extend the file by copies that are free
-   * a moment later and take new writes. Those do not use the reserve up, unless they take as much again.
-   */
+  /** Whether a write fits into the reserve. */
   hasRoom(costBytes: number): boolean {
     const { reserveBytes } = this;
-    const { quotaBytes } = this.#settings;
-    const excessBytes = this.#store.backend.sizeBytes + costBytes - quotaBytes;
-    if (reserveBytes === 0 || excessBytes >= 2 * reserveBytes) return false;
-    return excessBytes < reserveBytes || this.#data.bytes + costBytes - quotaBytes < DATA_RESERVE_SHARE * reserveBytes;
+    return reserveBytes > 0 && countedBytes(this.#store.backend) + costBytes < this.#settings.quotaBytes + reserveBytes;
   }
 
   /**
@@ -143,13 +132,12 @@ export class QuotaGuard {
    */
   exceedsQuota(costBytes: number): boolean {
     const { quotaBytes, reserveBytes } = this.#settings;
-    if (this.#store.backend.sizeBytes + costBytes >= quotaBytes) return true;
+    if (countedBytes(this.#store.backend) + costBytes >= quotaBytes) return true;
     return this.#store.usage.storedBytes >= quotaBytes + UNCOMMITTED_RESERVE_SHARE * reserveBytes;
   }
 
   /** Call it every few seconds. Begins, widens or ends the restriction. */
   review(nowMs: number): void {
-    this.#data.sample();
     this.prepare(0, nowMs);
     const { sizeBytes } = this.#store.backend;
     const { quotaBytes } = this.#settings;
@@ -189,12 +177,13 @@ export class QuotaGuard {
 
   /** Why a write with these puts is refused; undefined if it is admitted. */
   refusal(updates: readonly KeyUpdate[], costBytes: number): string | undefined {
-    const { backend, revision, compactRevision } = this.#store;
+    const { backend, usage, revision, compactRevision } = this.#store;
     const { quotaBytes } = this.#settings;
     const { reserveBytes } = this;
-    const reserve = { reserveBytes, usedBytes: this.#data.bytes - quotaBytes, revision, compactRevision };
-    // A cure never raises the alarm, and never extends a file that has passed the reserve.
-    const fits = backend.sizeBytes + costBytes < quotaBytes + reserveBytes;
+    const usedBytes = Math.max(backend.dataBytes, usage.storedBytes) - quotaBytes;
+    const reserve = { reserveBytes, usedBytes, revision, compactRevision };
+    // A cure never raises the alarm.
+    const fits = this.hasRoom(costBytes);
     const refused = updates.find(
       (update) => this.refuses(update.key, costBytes) && !(fits && this.#restriction!.allowance.take(update, reserve)),
     );
@@ -254,7 +243,7 @@ export class QuotaGuard {
       sizeBytes,
       storedBytes: sizeBytes < peak.sizeBytes ? storedBytes : Math.max(storedBytes, peak.storedBytes),
     };
-    if (sizeBytes < this.#settings.quotaBytes) return;
+    if (countedBytes(backend) < this.#settings.quotaBytes) return;
     restriction.blame = widenBlame(restriction.blame, usage.resources(), { ...this.#growth(), reserveBytes });
   }
 }

@@ -51,7 +51,7 @@ export interface DefragmentationContext {
   readonly isHealthy: boolean;
 }
 
-export function hasRoom({ sizeBytes, quotaBytes }: SpaceUsage): boolean {
+export function hasRoom({ sizeBytes, quotaBytes }: Pick<SpaceUsage, "sizeBytes" | "quotaBytes">): boolean {
   return sizeBytes < ROOM_RATIO * quotaBytes;
 }
 

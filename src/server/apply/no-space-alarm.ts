@@ -2,15 +2,15 @@
 
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { GUARD_OFF } from "../../base/text/quota-guard-off.ts";
+import { countedBytes } from "../../core/apply/quota-cost.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
-import { hasFreePages } from "../../core/space/space-policy.ts";
 import { AlarmAction, type AlarmMember, AlarmRequest, AlarmType } from "../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
 import { guardOffReason } from "../upkeep/space/guard-status.ts";
 
 /** Whether a write that may add so much would fit, asked before it is proposed. On a full disk nothing fits. */
 export function fits({ outOfSpace, state }: MemberHost, costBytes: number): boolean {
-  return costBytes === 0 || (!outOfSpace && state.quota.hasRoom(state.backend.sizeBytes, costBytes));
+  return costBytes === 0 || (!outOfSpace && state.quota.hasRoom(countedBytes(state.backend), costBytes));
 }
 
 /**
@@ -47,11 +47,14 @@ export function raiseNoSpace(member: MemberHost, then: () => void): void {
     if (reason !== undefined)
       member.logger.warn("the quota guard is off, so all writes are refused", { reason: GUARD_OFF[reason] });
     const { sizeBytes, sizeInUseBytes: inUseBytes } = backend;
-    if (hasFreePages({ sizeBytes, inUseBytes }))
-      member.logger.warn("the quota counts free pages; a defragmentation is needed to release them", {
-        "free-bytes": sizeBytes - inUseBytes,
-        "auto-maintenance": member.config.autoMaintenance,
-      });
+    if (countedBytes(backend) > backend.dataBytes)
+      member.logger.warn(
+        "free pages have made the file three times as large as the quota; a defragmentation is needed to release them",
+        {
+          "free-bytes": sizeBytes - inUseBytes,
+          "auto-maintenance": member.config.autoMaintenance,
+        },
+      );
   }
   const request = AlarmRequest.encode({
     action: AlarmAction.ACTIVATE,

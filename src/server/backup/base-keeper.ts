@@ -14,8 +14,6 @@ import type { RunningTime } from "./running-time.ts";
 
 /** The pause after a failed base doubles up to this many intervals. */
 const RETRY_INTERVALS_MAX = 256;
-/** A pinned snapshot can double the database file. It is given up before that could raise NOSPACE. */
-const QUOTA_SHARE_MAX = 0.95;
 
 export class BaseKeeper {
   /** The bytes of log that this member has shipped since its last base. */
@@ -92,16 +90,6 @@ export class BaseKeeper {
     const ageMs = Math.max(tip.timeMs - base.timeMs, this.#runningTime.ms - (base.runMs ?? 0));
     const isOld = ageMs >= Math.min(tuning.baseMs, member.config.backupRetentionMs || tuning.baseMs);
     return isOld || tip.index - base.index >= tuning.baseEntries || this.logBytes >= tuning.baseLogBytes;
-  }
-
-  /** Call it regularly, also while the store does not respond. */
-  protectQuota(): void {
-    const { backend, quota } = this.#parts.member.state;
-    if (this.#pinned === undefined || quota.bytesMax < 0) return;
-    const { sizeBytes } = this.#pinned.snapshot;
-    const limit = Math.max(QUOTA_SHARE_MAX * quota.ceilingBytes, (sizeBytes + quota.ceilingBytes) / 2);
-    if (sizeBytes < quota.ceilingBytes && backend.sizeBytes > limit)
-      this.cancel("the database grew close to its quota");
   }
 
   /** Releases the pinned snapshot at once. The upload fails at its next step. */

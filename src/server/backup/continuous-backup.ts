@@ -167,7 +167,6 @@ export class ContinuousBackup implements Job {
     const { member, log, failures } = this.#parts;
     log.wallClock.read();
     if (!member.isPublished || member.isStopping) return;
-    this.#bases.protectQuota();
     if (this.#step === undefined) this.#step = { startMs: member.clock.now(), ended: this.#runStep() };
     else if (this.#hasPassed(SLOW_STEP, this.#step.startMs)) failures.report("ship the log", "the store is too slow");
   }

@@ -11,7 +11,7 @@ import { type MarkerLocation, removeMarker } from "../../storage/marker-file.ts"
 import { raiseNoSpace } from "../apply/no-space-alarm.ts";
 import type { Member } from "../member.ts";
 import { type Job, periodicJob } from "../upkeep/job.ts";
-import { spaceUsage } from "../upkeep/space/space-usage.ts";
+import { countedUsage } from "../upkeep/space/space-usage.ts";
 
 const CHECK_MS = 2000;
 
@@ -35,7 +35,7 @@ export function formerAlarmsJob(location: MarkerLocation, member: Member, record
       return;
     }
     if (member.state.alarms.isRaised(AlarmType.CORRUPT) || member.misplacement !== undefined) return;
-    if (hasRoom(spaceUsage(member.state))) for (const id of ids) await disarm(member, id);
+    if (hasRoom(countedUsage(member.state))) for (const id of ids) await disarm(member, id);
     // Only a member's own alarm starts a rescue compaction, without which there might never be room.
     else if (!alarmedIds().includes(member.memberId)) await new Promise<void>((done) => raiseNoSpace(member, done));
   });

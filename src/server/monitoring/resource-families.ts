@@ -6,7 +6,7 @@ import { isKubernetesPrefix } from "../../core/space/resource-prefix.ts";
 import { OTHER_RESOURCES, type Resource } from "../../core/space/resource-usage.ts";
 import type { Member } from "../member.ts";
 import { guardOffReason, mayRescueByCompaction } from "../upkeep/space/guard-status.ts";
-import { spaceUsage } from "../upkeep/space/space-usage.ts";
+import { countedUsage } from "../upkeep/space/space-usage.ts";
 
 /** The label `resource` names at most so many resources of each kind, and `(other)`. */
 const LARGEST_NAMED = 20;
@@ -76,7 +76,7 @@ function guardFamilies(f: MetricFamilies, member: Parts): void {
     "etcd_ts_quota_forecast_seconds",
     "Time until the data in use reaches the quota, by the resource that grows fastest. Absent without growth.",
     () => {
-      const forecast = member.state.trend.forecast(spaceUsage(member.state), member.clock.now());
+      const forecast = member.state.trend.forecast(countedUsage(member.state), member.clock.now());
       if (forecast === undefined) return [];
       const resource = mayName(member, forecast.resource) ? forecast.resource.name : OTHER_RESOURCES;
       return [{ labels: { resource }, value: Math.round(forecast.seconds) }];

@@ -40,6 +40,7 @@ export class BoltBackend implements Backend {
   readonly #log: Logger;
   readonly #writes: GroupCommit;
   readonly #defragmenter: Defragmenter;
+  readonly #snapshots: Set<BoltSnapshot>;
   /** Another file takes the name of this one. */
   #retired: boolean;
   /** Closed, but for readers that were there when it was retired. */
@@ -57,6 +58,7 @@ export class BoltBackend implements Backend {
       this.#listenForDamage();
       this.#closeIfUnused(old);
     });
+    this.#snapshots = new Set();
     this.#retired = false;
     this.#isLeftToReaders = false;
     this.#closing = undefined;
@@ -124,6 +126,15 @@ export class BoltBackend implements Backend {
 
   get sizeInUseBytes(): number {
     return this.#writes.file.sizeInUseBytes;
+  }
+
+  get dataBytes(): number {
+    return this.#writes.file.dataBytes;
+  }
+
+  /** Snapshots that are still being read, oldest first. */
+  get openSnapshots(): ReadonlySet<BoltSnapshot> {
+    return this.#snapshots;
   }
 
   get waitedMs(): number {
@@ -273,9 +284,12 @@ export class BoltBackend implements Backend {
     const startMs = this.#clock.now();
     let reader = await this.pin();
     if (reader.buffered !== undefined) reader = await committedInMemory(reader, reader.buffered, this.#clock);
-    return new BoltSnapshot(reader, () => {
+    const snapshot = new BoltSnapshot(reader, () => {
+      this.#snapshots.delete(snapshot);
       this.#options.observer?.snapshot?.((this.#clock.now() - startMs) / 1000);
     });
+    this.#snapshots.add(snapshot);
+    return snapshot;
   }
 
   /** CRC32C over all buckets (Maintenance.Hash), in slices. */

@@ -72,6 +72,8 @@ export class BoltFile {
   #state: TransactionState;
   /** Bytes up to the high-water mark (etcd's dbSize). Kept with the state, as every put asks for it. */
   sizeBytes: number;
+  /** Bytes of the pages that the newest transaction holds: neither free nor kept for a reader. */
+  dataBytes: number;
   #fileBytes: number;
   /** No sync while a copy is made that nobody relies on yet. */
   sync: boolean;
@@ -106,6 +108,7 @@ export class BoltFile {
     this.#free = init.free;
     this.#state = init.state;
     this.sizeBytes = init.state.meta.pageCount * init.pager.pageSize;
+    this.dataBytes = this.#countDataBytes();
     this.#fileBytes = init.fileBytes;
     this.sync = init.sync;
     this.#committing = false;
@@ -190,6 +193,17 @@ export class BoltFile {
     const { pageCount } = this.#state.meta;
     const unused = this.#free.freeCount + this.#free.pending.spareCount;
     return (pageCount - Math.min(pageCount, unused)) * this.pager.pageSize;
+  }
+
+  /** Bytes of replaced pages that only pinned readers keep from reuse. */
+  get pinnedBytes(): number {
+    const { pending } = this.#free;
+    return (pending.count - pending.spareCount) * this.pager.pageSize;
+  }
+
+  /** Valid only while no commit has taken pages that its transaction does not name yet. */
+  #countDataBytes(): number {
+    return (this.#state.meta.pageCount - this.#free.freeCount - this.#free.pending.count) * this.pager.pageSize;
   }
 
   /** Both meta pages name the newest transaction's tree: damage to one of them costs nothing. */
@@ -289,6 +303,7 @@ export class BoltFile {
     this.sizeBytes = next.meta.pageCount * this.pager.pageSize;
     this.#isInBothMetaPages = false;
     this.#free.pending.add(next.meta.txid, transaction.freed);
+    this.dataBytes = this.#countDataBytes();
     this.#release();
   }
 

@@ -29,6 +29,9 @@ export class BoltSnapshot {
   #at: number;
   #hasFailed: boolean;
   #closed: boolean;
+  #cancellation: Error | undefined;
+  /** {@link pieces} has yielded, so nothing reads the file. */
+  #isWaiting: boolean;
 
   constructor(reader: BoltPinnedReader, onClose: () => void) {
     this.reader = reader;
@@ -40,6 +43,8 @@ export class BoltSnapshot {
     this.#at = 0;
     this.#hasFailed = false;
     this.#closed = false;
+    this.#cancellation = undefined;
+    this.#isWaiting = false;
   }
 
   /** {@link pieces} has given all that the file had: up to its end, or to a read that failed. */
@@ -85,10 +90,15 @@ export class BoltSnapshot {
    */
   async *pieces(check?: EntryVisitor): AsyncGenerator<Uint8Array, void, void> {
     try {
-      for (let piece = await this.read(); piece !== undefined; piece = await this.read()) yield piece;
+      for (let piece = await this.read(); piece !== undefined; piece = await this.read()) {
+        this.#isWaiting = true;
+        if (this.#cancellation === undefined) yield piece;
+        this.#isWaiting = false;
+        if (this.#cancellation !== undefined) throw this.#cancellation;
+      }
       if (check !== undefined && !this.#closed) await this.#walk(check);
     } catch (error) {
-      this.#hasFailed = true;
+      this.#hasFailed = error !== this.#cancellation;
       if (error instanceof BoltDamagedError && !this.#closed) this.reader.file.pager.verifier.record(error);
       throw error;
     } finally {
@@ -107,6 +117,12 @@ export class BoltSnapshot {
     const meta = { ...this.reader.state.meta, freelist: undefined };
     const pager = new Pager(file, new PageCache({ clock, pageSize, cacheBytes: 0 }), meta.pageCount);
     await walkFile(pager, clock, meta, visit);
+  }
+
+  /** Releases the transaction as soon as no read is under way, and makes {@link pieces} throw `reason`. */
+  cancel(reason: Error): void {
+    this.#cancellation = reason;
+    if (this.#isWaiting) this.close();
   }
 
   /** Gives the transaction free. May be called more than once. */

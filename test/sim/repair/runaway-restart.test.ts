@@ -44,8 +44,10 @@ test("restarts keep the culprit, and its deletion cures although other data take
       assert.equal(await write(SECRETS), "ok");
       assert.equal(await write("/registry/leases/"), "ok");
     }
+    const compactor = clients.compact();
     await deleteWidgets(cluster, clients);
     await requireAdmitted(cluster, clients);
+    compactor.cancel();
     assert.ok(stateOf(node).backend.sizeBytes > 0.9 * QUOTA_BYTES, "the file stays above 90%");
     const restrictions = logged(cluster, "the quota is reached").length;
     await cluster.run(2 * MINUTE_MS);

@@ -11,7 +11,7 @@ import { ALARM_MS_MIN, isWorthRescue, mayEndAlarm, needsCompaction } from "../..
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest } from "../../../proto/generated/rpc.ts";
 import type { Member } from "../../member.ts";
 import type { QuotaAlarm } from "./quota-alarm.ts";
-import { isCompactedByKubernetes, spaceUsage } from "./space-usage.ts";
+import { countedUsage, isCompactedByKubernetes } from "./space-usage.ts";
 
 const COMPACTION_PAUSE_MS = 15_000;
 
@@ -48,7 +48,7 @@ export class QuotaRescue {
   #relievesRestriction(): boolean {
     const { state } = this.#member;
     if (state.admission?.guard?.isRestricting !== true || this.#history?.usage !== state.store.usage) return false;
-    const usage = spaceUsage(state);
+    const usage = countedUsage(state);
     return (
       needsCompaction(usage) &&
       isWorthRescue(usage, this.#history.ages.expiredRevision - state.store.usage.droppedBytes)
@@ -58,7 +58,8 @@ export class QuotaRescue {
   async compactIfDue(): Promise<void> {
     const { clock, config, logger, metrics, state } = this.#member;
     const revision = this.#ages.expiredRevision;
-    const isDue = this.#alarm.raisedMs === undefined ? this.#relievesRestriction() : needsCompaction(spaceUsage(state));
+    const isDue =
+      this.#alarm.raisedMs === undefined ? this.#relievesRestriction() : needsCompaction(countedUsage(state));
     if (!isDue) return;
     if (revision <= Math.max(1, state.store.compactRevision) || state.store.compaction !== undefined) return;
     const permission = this.#compactionPermission();
@@ -108,7 +109,7 @@ export class QuotaRescue {
     const { clock, state } = this.#member;
     const { raisedMs } = this.#alarm;
     if (raisedMs === undefined || clock.now() - raisedMs < ALARM_MS_MIN) return false;
-    return mayEndAlarm(spaceUsage(state), state.admission?.guard?.reserveBytes ?? 0);
+    return mayEndAlarm(countedUsage(state), state.admission?.guard?.reserveBytes ?? 0);
   }
 
   #propose(field: RequestField, request: Uint8Array): Promise<unknown> {

@@ -5,7 +5,7 @@ import type { Resource } from "../../../core/space/resource-usage.ts";
 import { needsAdvice } from "../../../core/space/space-policy.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
 import type { Member } from "../../member.ts";
-import { isCompactedByKubernetes, spaceUsage } from "./space-usage.ts";
+import { countedUsage, isCompactedByKubernetes } from "./space-usage.ts";
 
 const REPEAT_MS = 3_600_000;
 /** A new alarm brings the next measurement forward, but not closer than this to the last one. */
@@ -33,7 +33,7 @@ export class SpaceAdvice {
     const isAlarmed = state.alarms.isRaised(AlarmType.NOSPACE);
     const repeatMs = isAlarmed && !this.#measured.wasAlarmed ? ALARM_REPEAT_MS : REPEAT_MS;
     if (clock.now() - this.#measured.atMs < repeatMs) return;
-    if (!needsAdvice(spaceUsage(state)) || state.store.compaction !== undefined) return;
+    if (!needsAdvice(countedUsage(state)) || state.store.compaction !== undefined) return;
     this.#measured = { atMs: clock.now(), wasAlarmed: isAlarmed };
     this.#warnOfUsage();
   }

@@ -37,11 +37,18 @@ export class PendingPages {
   #replaced: Replaced[];
   /** Oldest first. */
   readonly #pinned: Pinned[];
+  #count: number;
 
   constructor() {
     this.#writers = new Uint32Array(0);
     this.#replaced = [];
     this.#pinned = [];
+    this.#count = 0;
+  }
+
+  /** All pending pages, whoever needs them. */
+  get count(): number {
+    return this.#count;
   }
 
   /** That transaction writes these pages. */
@@ -57,6 +64,7 @@ export class PendingPages {
   /** Notes what a transaction replaced, when its meta page is durable. Keeps `runs`. */
   add(txid: number, runs: number[]): void {
     if (runs.length > 0) this.#replaced.push({ txid, runs });
+    for (let i = 1; i < runs.length; i += 2) this.#count += runs[i]!;
   }
 
   /** First page and count of each run; for the checker. */
@@ -102,7 +110,10 @@ export class PendingPages {
     this.#replaced = this.#replaced.filter(({ txid }) => txid > oldestTxid);
     for (const replaced of due)
       this.#divide(replaced, (first, count, holder) => {
-        if (holder === undefined) return free(first, count);
+        if (holder === undefined) {
+          this.#count -= count;
+          return free(first, count);
+        }
         if (holder.kept.at(-1)?.txid !== replaced.txid) holder.kept.push({ txid: replaced.txid, runs: [] });
         holder.kept.at(-1)!.runs.push(first, count);
       });
