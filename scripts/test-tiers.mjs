@@ -94,6 +94,7 @@ export const LONG = [
   "test/sim/single-member.test.ts",
   "test/sim/snapshot-",
   "test/storage/self-repair.test.ts",
+  "test/sim/wal-catch-up.test.ts",
   "test/sim/write-overload.test.ts",
   "test/storage/damaged-disk.test.ts",
   "test/storage/damaged-files.test.ts",

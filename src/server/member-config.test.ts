@@ -15,12 +15,12 @@ test("events and entries, whose objects are on the heap, follow a heap that is s
   const config = { ...DEFAULT_SERVER_CONFIG, initialCluster: "default=http://127.0.0.1:2380" };
   const bounds = (memory: number, heap: number): number[] => {
     const member = memberConfig(config, { memoryBytes: memory * 2 ** 20, heapBytes: heap * 2 ** 20 });
-    return [member.watchTotalEvents, member.catchupBytes / 2 ** 20, member.catchupAfterSnapshotEntries];
+    return [member.watchTotalEvents, member.catchupBytes / 2 ** 20];
   };
-  assert.deepEqual(bounds(65_536, 4096), [2 ** 20, 256, 2 ** 22]);
-  assert.deepEqual(bounds(65_536, 128), [2 ** 15, 32, 2 ** 17]);
+  assert.deepEqual(bounds(65_536, 4096), [2 ** 20, 256]);
+  assert.deepEqual(bounds(65_536, 128), [2 ** 15, 32]);
   // V8's own choice is half of the memory. The limit that it tells is higher by the young generation.
-  assert.deepEqual(bounds(256, 320), [2 ** 15, 32, 2 ** 17]);
+  assert.deepEqual(bounds(256, 320), [2 ** 15, 32]);
 });
 
 test("the log is cut before a start would have no heap for its entries, whatever --snapshot-count says", () => {

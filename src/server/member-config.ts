@@ -37,8 +37,8 @@ export interface MemberConfig
   readonly watchLooksMax: number;
   /** How often what is left of a long lease is written down, with the feature LeaseCheckpoint. */
   readonly leaseCheckpointMs: number;
-  /** How long entries are kept for a follower that was given a snapshot. */
-  readonly snapshotReleaseMs: number;
+  /** Applied entries that stay in memory. A follower that needs older ones gets them from the WAL. */
+  readonly logMemoryEntries: number;
   /** How often snapshots and log segments beyond `maxSnapshots` and `maxWals` are removed. */
   readonly purgeMs: number;
   /** A stop saves the index of a database with so many bytes in use. A start reads a smaller one in about a second. */
@@ -48,6 +48,7 @@ export interface MemberConfig
   readonly followLimits: RevisionLimits;
 }
 
+export const DEFAULT_CATCHUP_ENTRIES = 5000;
 export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
 
 /** `limits`: what the process may use. Throws BootstrapError that says what does not fit. */
@@ -69,7 +70,7 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
     electionTicks: electionTicks(config),
     autoCompaction: compaction.policy,
     snapshotCount: Math.min(config.snapshotCount || 10_000, budget.snapshotCountMax),
-    snapshotCatchupEntries: config.snapshotCatchupEntries || 5000,
+    snapshotCatchupEntries: config.snapshotCatchupEntries || DEFAULT_CATCHUP_ENTRIES,
     quotaBackendBytes: config.quotaBackendBytes || DEFAULT_QUOTA_BYTES,
     backendCacheBytes: config.backendCacheBytes || budget.backendCacheBytes,
     backendBatchIntervalMs: config.backendBatchIntervalMs || 100,
@@ -86,7 +87,7 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
     watchQueuedBytes: 8 << 20,
     watchLooksMax: LOOKS_MAX,
     leaseCheckpointMs: 300_000,
-    snapshotReleaseMs: 30_000,
+    logMemoryEntries: 100,
     purgeMs: 30_000,
     savedIndexDatabaseBytesMin: 128 << 20,
     bulkRestoreKeysMin: 20_000,

@@ -399,7 +399,7 @@ export class Member implements MemberHost {
     await this.compactions.stop();
     await this.#snapshots.idle;
     await jobsStopped;
-    await allTried([() => this.raft.log.close(), () => this.#closeDatabase()]);
+    await allTried([() => this.raft.close(), () => this.#closeDatabase()]);
   }
 
   async #closeDatabase(): Promise<void> {

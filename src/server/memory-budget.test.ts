@@ -12,7 +12,6 @@ test("from 2 GiB on, a member keeps the same, but for the entries around a snaps
       snapshotBytes: 256 * MIB,
       watchTotalBytes: 256 * MIB,
       catchupBytes: 256 * MIB,
-      catchupAfterSnapshotBytes: memoryBytes / 4,
       proposalWindowBytes: 2 * MIB,
       waitingProposalBytes: 320 * MIB,
       memoryBytes,
@@ -20,12 +19,12 @@ test("from 2 GiB on, a member keeps the same, but for the entries around a snaps
   }
 });
 
-test("what a running member keeps is little more than half of its memory, in whole bytes", () => {
+test("what a running member keeps is less than half of its memory, in whole bytes", () => {
   for (const memoryBytes of [128 * MIB, 500_000_001, 2048 * MIB]) {
     const budget = memoryBudget(memoryBytes);
-    const { backendCacheBytes, backendBatchBytes, watchTotalBytes, catchupAfterSnapshotBytes } = budget;
-    const sum = backendCacheBytes + 2 * backendBatchBytes + watchTotalBytes + catchupAfterSnapshotBytes;
-    assert.ok(sum < 0.55 * memoryBytes, `${sum} of ${memoryBytes}`);
+    const { backendCacheBytes, backendBatchBytes, watchTotalBytes, catchupBytes } = budget;
+    const sum = backendCacheBytes + 2 * backendBatchBytes + watchTotalBytes + catchupBytes;
+    assert.ok(sum < 0.5 * memoryBytes, `${sum} of ${memoryBytes}`);
     assert.ok(Object.values(budget).every(Number.isInteger));
   }
 });

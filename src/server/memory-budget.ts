@@ -20,7 +20,7 @@ const WRITE_OVERHEAD_BYTES = 256;
 /** What a simple token takes there. */
 const TOKEN_BYTES = 256;
 
-/** All in bytes. From 2 GiB of memory on, only `catchupAfterSnapshotBytes` and `memoryBytes` grow. */
+/** All in bytes. From 2 GiB of memory on, only `memoryBytes` grows. */
 export interface MemoryBudget {
   /** Pages of the database. */
   readonly backendCacheBytes: number;
@@ -30,10 +30,8 @@ export interface MemoryBudget {
   readonly snapshotBytes: number;
   /** What may wait for all clients that do not read their watches. */
   readonly watchTotalBytes: number;
-  /** Applied entries that stay in memory for followers. One that is further behind is given the database. A member holds as much that is not applied, and half as much of others' proposals. */
+  /** Entries that a member holds and has not applied, or has on their way to one follower. It holds half as much of others' proposals. */
   readonly catchupBytes: number;
-  /** The same while a follower is given the database, and for `snapshotReleaseMs` after that. */
-  readonly catchupAfterSnapshotBytes: number;
   /** Own writes of one class of sizes that are proposed and not applied, from which on further ones may wait (ADR 0052). */
   readonly proposalWindowBytes: number;
   /** Those that wait, from which on further ones are refused. */
@@ -50,7 +48,6 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
     snapshotBytes: share(8, 256 << 20),
     watchTotalBytes: share(8, 256 << 20),
     catchupBytes: share(8, 256 << 20),
-    catchupAfterSnapshotBytes: share(4, Number.POSITIVE_INFINITY),
     proposalWindowBytes: share(256, 2 << 20),
     waitingProposalBytes: share(6, 320 << 20),
     memoryBytes,
@@ -61,8 +58,6 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
 export interface HeapBudget extends Pick<MemoryBudget, "catchupBytes"> {
   /** Beside `watchTotalBytes`. */
   readonly watchTotalEvents: number;
-  /** Beside `catchupAfterSnapshotBytes`. */
-  readonly catchupAfterSnapshotEntries: number;
   /** Beside `snapshotBytes`. */
   readonly snapshotCountMax: number;
   /** Beside `backendBatchBytes`, for what gathers behind a slow commit. That commit may hold as many. */
@@ -76,7 +71,6 @@ export function heapBudget({ memoryBytes, heapBytes }: MemoryLimits): HeapBudget
   return {
     catchupBytes: Math.min(quarter, memoryBudget(memoryBytes).catchupBytes),
     watchTotalEvents: Math.floor(quarter / 2 / EVENT_OVERHEAD_BYTES),
-    catchupAfterSnapshotEntries: Math.floor(quarter / ENTRY_OVERHEAD_BYTES),
     snapshotCountMax: Math.floor(quarter / ENTRY_OVERHEAD_BYTES),
     backendWaitingWrites: Math.floor(quarter / 4 / WRITE_OVERHEAD_BYTES),
     simpleTokensMax: Math.floor(quarter / 2 / TOKEN_BYTES),

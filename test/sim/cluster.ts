@@ -43,7 +43,6 @@ export const CONFIG: Partial<MemberConfig> & Pick<MemberConfig, "features"> = {
   electionTicks: 10,
   snapshotCount: 60,
   snapshotCatchupEntries: 20,
-  snapshotReleaseMs: 500,
   purgeMs: 1000,
   maxSnapshots: 1,
   maxWals: 1,

@@ -93,7 +93,7 @@ class SimulatedPeers implements PeerTransport, Listener {
     for (const bytes of packet) {
       const message = MessageCodec.decode(bytes.slice());
       // Another one may have its address by now.
-      if (message.to === running.member.memberId) process.nextTurn(() => running.member.raft.driver.step(message));
+      if (message.to === running.member.memberId) process.nextTurn(() => running.member.raft.step(message));
     }
   }
 
@@ -147,7 +147,7 @@ class SimulatedPeers implements PeerTransport, Listener {
       () => {
         stored = true;
         // As `SnapshotReceiver` does: in this turn, whatever has become of the sender.
-        if (this.#isAdmittedBy(target, running)) running.member.raft.driver.step(MessageCodec.decode(bytes));
+        if (this.#isAdmittedBy(target, running)) running.member.raft.step(MessageCodec.decode(bytes));
       },
       () => {
         stored = false;

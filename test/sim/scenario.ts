@@ -105,7 +105,7 @@ export function runScenario(options: ScenarioOptions): Promise<ScenarioResult> {
 export function variantOf(seed: number): Partial<MemberConfig> {
   const random = new SeededRandom(seed);
   const snapshotCount = [10, 20, 60, 400, 10_000][random.integer(5)]!;
-  const snapshotCatchupEntries = [2, 20, 100, 5000][random.integer(4)]!;
+  const snapshotCatchupEntries = [2, 20, 100, 5000, 5000][random.integer(5)]!;
   const features = {
     ...CONFIG.features,
     InitialCorruptCheck: !random.chance(0.5),
@@ -132,6 +132,7 @@ export function variantOf(seed: number): Partial<MemberConfig> {
   const watchLooksMax = [0, 3, LOOKS_MAX, LOOKS_MAX][random.integer(4)]!;
   const savedIndexDatabaseBytesMin = random.chance(0.6) ? 0 : Number.POSITIVE_INFINITY;
   const bulkRestoreKeysMin = random.chance(0.5) ? 0 : Number.POSITIVE_INFINITY;
+  const logMemoryEntries = [0, 5, 100][random.integer(3)]!;
   return {
     heartbeatIntervalMs,
     electionTicks,
@@ -142,7 +143,7 @@ export function variantOf(seed: number): Partial<MemberConfig> {
     snapshotCount,
     snapshotBytes,
     catchupBytes: snapshotBytes,
-    catchupAfterSnapshotBytes: 2 * snapshotBytes,
+    logMemoryEntries,
     snapshotCatchupEntries,
     features,
     keysPerStep,

@@ -1,5 +1,6 @@
 /** Parameters of a raft node and their validation. */
 import { AssertionError } from "../../base/assert.ts";
+import type { OlderEntries } from "./older-entries.ts";
 import type { RaftLogger } from "./raft-logger.ts";
 import type { Storage } from "./storage.ts";
 import { isLocalMessageTarget, NO_LIMIT, NONE } from "./types.ts";
@@ -22,6 +23,8 @@ export interface Config {
   readonly heartbeatTick: number;
   /** What is stable. Raft reads from it only. */
   readonly storage: Storage;
+  /** Entries before those of `storage` that a leader may still send. Unset: it sends a snapshot instead. */
+  readonly olderEntries?: OlderEntries | undefined;
   /** Uniform integer in [0, bound); gives the election timeouts. */
   readonly randomInt: (bound: number) => number;
   readonly logger: RaftLogger;
@@ -88,6 +91,7 @@ export function resolveConfig(config: Config): ResolvedConfig {
     electionTick: config.electionTick,
     heartbeatTick: config.heartbeatTick,
     storage: config.storage,
+    olderEntries: config.olderEntries,
     randomInt: config.randomInt,
     logger: config.logger,
     applied: config.applied ?? 0,

@@ -28,6 +28,7 @@ export type { DoubtOptions, Position } from "./doubt.ts";
 export { entriesSize, entrySize, payloadsSize } from "./entry-size.ts";
 export { MemoryStorage } from "./memory-storage.ts";
 export { entryTypeName, messageTypeName } from "./names.ts";
+export type { OlderEntries } from "./older-entries.ts";
 export * from "./raft-error.ts";
 export { type RaftLogger, SILENT_RAFT_LOGGER } from "./raft-logger.ts";
 export { RawNode } from "./raw-node.ts";

@@ -20,6 +20,7 @@ import { Raft } from "./raft.ts";
 import { NO_PEERS, NONEMPTY_STORAGE, type RaftError, STEP_LOCAL_MESSAGE, STEP_PEER_NOT_FOUND } from "./raft-error.ts";
 import { ownReadIndex } from "./read-index.ts";
 import { mustSync, type Ready, type SoftState } from "./ready.ts";
+import { resumeReplication } from "./replication.ts";
 import { StateType } from "./state-type.ts";
 import { type BasicStatus, basicStatus, type Status, status } from "./status.ts";
 import {
@@ -301,6 +302,11 @@ export class RawNode {
     const message = newMessage(MessageType.MsgUnreachable, NONE);
     message.from = id;
     this.#raft.step(message);
+  }
+
+  /** `Config.olderEntries` has loaded something, or has found that it cannot. */
+  resumeReplication(): void {
+    if (this.#raft.state === StateType.StateLeader) resumeReplication(this.#raft);
   }
 
   /** What became of the snapshot sent to this node. Without a report its replication may stay paused. */

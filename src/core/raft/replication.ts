@@ -2,7 +2,9 @@
 import { AssertionError, assert } from "../../base/assert.ts";
 import { payloadsSize } from "./entry-size.ts";
 import { StaleLeaderLogError } from "./lost-entries-error.ts";
+import type { OlderEntries } from "./older-entries.ts";
 import { RaftError, SNAPSHOT_TEMPORARILY_UNAVAILABLE } from "./raft-error.ts";
+import { TERM_COMPACTED } from "./raft-log.ts";
 import type { RaftState } from "./raft-state.ts";
 import { type Progress, ProgressState } from "./tracker/progress.ts";
 import { type Entry, isEmptySnapshot, MessageType, newMessage, snapshotIndex, snapshotTerm } from "./types.ts";
@@ -19,8 +21,10 @@ export function sendAppend(raft: RaftState, progress: Progress): void {
 export function maybeSendAppend(raft: RaftState, progress: Progress, sendIfEmpty: boolean): boolean {
   if (progress.isPaused()) return false;
   const { log } = raft;
-  const prevIndex = progress.next - 1;
-  const prevTerm = log.term(prevIndex);
+  const prevTerm = log.term(progress.next - 1);
+  const { olderEntries } = raft.config;
+  if (prevTerm === TERM_COMPACTED && olderEntries !== undefined)
+    return maybeSendOlder(raft, progress, olderEntries, sendIfEmpty);
   if (prevTerm < 0) return maybeSendSnapshot(raft, progress);
 
   let entries: Entry[] = [];
@@ -32,16 +36,44 @@ export function maybeSendAppend(raft: RaftState, progress: Progress, sendIfEmpty
     entries = found;
   }
   if (entries.length === 0 && !sendIfEmpty) return false;
+  send(raft, progress, prevTerm, entries);
+  return true;
+}
 
+/** As {@link maybeSendAppend}, for a member that needs entries from before the storage's first. */
+function maybeSendOlder(raft: RaftState, progress: Progress, older: OlderEntries, sendIfEmpty: boolean): boolean {
+  // Nothing is loaded for a member that is down.
+  if (!progress.recentActive) return false;
+  const { id, next, inflights } = progress;
+  const prevTerm = older.termBefore(id, next);
+  if (prevTerm === "loading") return false;
+  if (prevTerm === "snapshot") return maybeSendSnapshot(raft, progress);
+  const isFull = inflights.full() || inflights.bytes >= older.inflightBytesMax;
+  if (isFull && !sendIfEmpty) return false;
+  const entries = isFull ? [] : older.entries(id, next);
+  if (entries === "loading") return false;
+  send(raft, progress, prevTerm, entries);
+  if (isFull) progress.appendFlowPaused = true;
+  return true;
+}
+
+function send(raft: RaftState, progress: Progress, prevTerm: number, entries: Entry[]): void {
+  const { log } = raft;
   const message = newMessage(MessageType.MsgApp, progress.id);
-  message.index = prevIndex;
+  message.index = progress.next - 1;
   message.logTerm = prevTerm;
   message.entries = entries;
   message.commit = log.committed;
   raft.send(message);
   progress.sentEntries(entries.length, payloadsSize(entries) + entries.length * raft.config.inflightEntryBytes);
   progress.sentCommit = log.committed;
-  return true;
+}
+
+/** Goes on with the members that have waited for older entries to be loaded. */
+export function resumeReplication(raft: RaftState): void {
+  const firstIndex = raft.log.firstIndex();
+  for (const progress of raft.tracker.members)
+    if (progress.id !== raft.id && progress.next < firstIndex) while (maybeSendAppend(raft, progress, false));
 }
 
 function maybeSendSnapshot(raft: RaftState, progress: Progress): boolean {

@@ -140,8 +140,12 @@ function handleRejection(raft: RaftState, progress: Progress, message: Message):
     `${raft.hexId} received MsgAppResp(rejected, hint: (index ${message.rejectHint}, term ${message.logTerm})) from ${from} ` +
       `for index ${message.index}`,
   );
-  const nextProbe =
-    message.logTerm > 0 ? raft.log.findConflictByTerm(message.rejectHint, message.logTerm).index : message.rejectHint;
+  let nextProbe = message.rejectHint;
+  if (message.logTerm > 0) {
+    nextProbe = raft.log.findConflictByTerm(nextProbe, message.logTerm).index;
+    if (nextProbe < raft.log.firstIndex())
+      nextProbe = raft.config.olderEntries?.lastIndexUpToTerm(nextProbe, message.logTerm) ?? nextProbe;
+  }
   if (!progress.maybeDecreaseTo(message.index, nextProbe)) return;
   raft.logger.debug(`${raft.hexId} decreased progress of ${from} to [${progress.toString()}]`);
   if (progress.state === ProgressState.StateReplicate) progress.becomeProbe();

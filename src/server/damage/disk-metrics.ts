@@ -29,4 +29,14 @@ export function damageFamilies(families: MetricFamilies, member: MemberHost): vo
     "Bytes that the scrubber has read.",
     () => metrics.disk.scrubbedBytes,
   );
+  families.counter(
+    "etcd_ts_wal_served_bytes_total",
+    "Bytes of entries that this member, as the leader, has read from its WAL for lagging members.",
+    () => metrics.disk.walServedBytes,
+  );
+  families.gauge(
+    "etcd_ts_wal_kept_bytes",
+    "Bytes of WAL segments beyond --max-wals that are kept for lagging members.",
+    () => metrics.disk.walKeptBytes,
+  );
 }

@@ -19,7 +19,7 @@ export class MemberMetrics {
   snapshotApplyInProgress: number;
   learnerPromotions: number;
   readonly maintenance: MaintenanceMetrics;
-  readonly disk: { scrubs: number; scrubbedBytes: number };
+  readonly disk: { scrubs: number; scrubbedBytes: number; walServedBytes: number; walKeptBytes: number };
   readonly walSyncSeconds: Histogram;
   readonly waits: RecentWaits;
   readonly pace: BackgroundPace;
@@ -56,7 +56,7 @@ export class MemberMetrics {
     this.snapshotApplyInProgress = 0;
     this.learnerPromotions = 0;
     this.maintenance = new MaintenanceMetrics();
-    this.disk = { scrubs: 0, scrubbedBytes: 0 };
+    this.disk = { scrubs: 0, scrubbedBytes: 0, walServedBytes: 0, walKeptBytes: 0 };
     this.walSyncSeconds = new Histogram(SECONDS);
     this.waits = new RecentWaits();
     this.pace = new BackgroundPace();

@@ -21,6 +21,7 @@ import { RequestIdGenerator } from "./request-id.ts";
 import { SnapshotRetries } from "./snapshot-retries.ts";
 import { SoleVoter } from "./sole-voter.ts";
 import { UnwritableLeader } from "./unwritable-leader.ts";
+import { WalCatchUp } from "./wal-catch-up.ts";
 
 export interface RaftDecisions {
   /** Applies in order; calls `done` when everything is applied. */
@@ -42,6 +43,7 @@ export class MemberRaft {
   readonly pending: PendingRequests;
   readonly proposer: Proposer;
   readonly #member: MemberHost;
+  readonly #catchUp: WalCatchUp;
   readonly #decisions: RaftDecisions;
   readonly #soleVoter: SoleVoter;
   readonly #electionTicks: ElectionTickAdvance;
@@ -58,15 +60,17 @@ export class MemberRaft {
     this.#decisions = decisions;
     this.#heartbeat = undefined;
     this.ids = new RequestIdGenerator(memberId, clock.wallNow());
+    this.#catchUp = new WalCatchUp(member, parts, () => this.driver.resumeReplication());
     this.snapshotFiles = new SnapshotFiles({
       ...parts,
       wal,
+      segmentsToKeep: () => this.#catchUp.segmentsToKeep(),
       commitIndex: () => this.driver.node.basicStatus().hardState.commit,
     });
     this.log = new MemberLog({ wal, storage, snapshots: this.snapshotFiles, committedIndex: hardState.commit });
     this.driver = new RaftDriver({
       id: memberId,
-      node: createRaftNode(raft, parts),
+      node: createRaftNode(raft, parts, this.#catchUp.entries),
       clock,
       hardState,
       backlogBytes: config.catchupBytes,
@@ -121,6 +125,18 @@ export class MemberRaft {
     this.driver.stop();
   }
 
+  /** After {@link stop}, when nothing is applied any more. */
+  async close(): Promise<void> {
+    await this.#catchUp.entries.close();
+    await this.log.close();
+  }
+
+  /** A message of a peer. */
+  step(message: Message): void {
+    this.driver.step(message);
+    if (message.from === this.driver.node.leader) this.#catchUp.needed.received(message);
+  }
+
   /** Tells those who wait for raft, and those who still come, that the member stops: nothing that it proposes or asks will be confirmed. */
   refuseRequests(): void {
     this.reads.stop();
@@ -130,6 +146,7 @@ export class MemberRaft {
   /** A heartbeat: time passes for raft, and for everybody who waits for it. */
   #tick(): void {
     const isInTime = this.leadership.tick();
+    this.#catchUp.tick();
     this.driver.tick();
     // After a pause of the whole process what the disk ended meanwhile was not heard of yet.
     if (isInTime) this.#unwritable.tick(this.driver.writeStallMs(), this.driver.isBacklogFull);
@@ -154,6 +171,7 @@ export class MemberRaft {
     const out: Message[] = [];
     for (const message of messages) {
       if (state.cluster.isRemoved(message.to)) continue;
+      this.#catchUp.needed.sending(message);
       if (message.type === MessageType.MsgSnap) void this.#sendSnapshot(message);
       else out.push(message);
     }
@@ -166,6 +184,9 @@ export class MemberRaft {
     if (await this.#decisions.sendSnapshot(message)) {
       this.#snapshotRetries.delivered(to);
       this.driver.reportSnapshot(to, "finish");
-    } else this.#snapshotRetries.failed(to, this.#member.clock.now());
+    } else {
+      this.#catchUp.needed.snapshotFailed(to);
+      this.#snapshotRetries.failed(to, this.#member.clock.now());
+    }
   }
 }

@@ -224,6 +224,13 @@ export class RaftDriver {
     this.schedule();
   }
 
+  /** Entries for a lagging follower have been read from the WAL. */
+  resumeReplication(): void {
+    if (this.#stopped) return;
+    this.#node.resumeReplication();
+    this.schedule();
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#writes.stop();

@@ -1,5 +1,6 @@
 /** The raft node of a member, with etcd's settings (etcd server/etcdserver/bootstrap.go, raftConfig). */
 import { assert } from "../../base/assert.ts";
+import type { OlderEntries } from "../../core/raft/older-entries.ts";
 import { RawNode } from "../../core/raft/raw-node.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";
@@ -13,6 +14,7 @@ const MAX_INFLIGHT_MESSAGES = 512;
 export function createRaftNode(
   raft: BootstrappedRaft,
   options: { config: MemberConfig; random: Random; logger: Logger },
+  olderEntries?: OlderEntries,
 ): RawNode {
   const { config, random } = options;
   const logger = options.logger.with({ logger: "raft" });
@@ -21,6 +23,7 @@ export function createRaftNode(
     electionTick: config.electionTicks,
     heartbeatTick: 1,
     storage: raft.storage,
+    olderEntries,
     randomInt: (bound) => random.integer(bound),
     logger: {
       debug: (message) => logger.debug(message),

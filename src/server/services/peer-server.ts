@@ -11,7 +11,7 @@ import { openDatabaseCopy } from "../snapshot/database-copy.ts";
 /** `running`: known by the time that anybody can ask. */
 export function peerServer(running: () => RunningMember): PeerServer {
   return {
-    step: (message) => running().member.raft.driver.step(message),
+    step: (message) => running().member.raft.step(message),
     reportUnreachable: (id) => running().member.reportUnreachable(id),
     removedFromCluster: () => running().member.end(new MemberRemovedError()),
     isRemoved: (id) => running().member.state.cluster.isRemoved(id),

@@ -58,6 +58,7 @@ async function withFiles(
       metrics: new MemberMetrics(),
       config,
       commitIndex: () => COMMIT_INDEX,
+      segmentsToKeep: async () => config.maxWals,
     });
     await use(files, wal, disk);
   };

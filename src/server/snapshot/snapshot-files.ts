@@ -23,6 +23,7 @@ export class SnapshotFiles {
   readonly #logger: Logger;
   readonly #wal: Wal;
   readonly #limits: FileLimits;
+  readonly #segmentsToKeep: () => Promise<number>;
   readonly #metrics: MemberMetrics;
   readonly #snapshotter: Snapshotter;
   /** Of the newest snapshot in the log: a start takes the record that stands last, and reads the entries behind it. */
@@ -42,11 +43,14 @@ export class SnapshotFiles {
     metrics: MemberMetrics;
     config: FileLimits;
     commitIndex(): number;
+    /** `maxWals`, or more while a member that lags needs them. */
+    segmentsToKeep(): Promise<number>;
   }) {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#wal = options.wal;
     this.#limits = options.config;
+    this.#segmentsToKeep = options.segmentsToKeep;
     this.#metrics = options.metrics;
     this.#snapshotter = new Snapshotter({
       fileSystem: options.fileSystem,
@@ -129,7 +133,7 @@ export class SnapshotFiles {
     const { maxSnapshots, maxWals } = this.#limits;
     if (maxSnapshots > 0) await this.#snapshotter.purge(maxSnapshots);
     await this.#snapshotter.releaseDatabases((found) => found < appliedIndex);
-    if (maxWals > 0) await this.#wal.purge(maxWals);
+    if (maxWals > 0) await this.#wal.purge(await this.#segmentsToKeep());
   }
 
   /**
@@ -140,7 +144,7 @@ export class SnapshotFiles {
     const { maxWals } = this.#limits;
     if (maxWals <= 0 || this.#purgedTail === this.#wal.tailFile) return;
     this.#purgedTail = this.#wal.tailFile;
-    await this.#wal.purge(maxWals);
+    await this.#wal.purge(await this.#segmentsToKeep());
   }
 
   /**

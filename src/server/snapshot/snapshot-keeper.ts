@@ -2,9 +2,7 @@
  * When raft's log is cut: snapshots in memory every hundred entries, on disk every --snapshot-count or `snapshotBytes`, and the whole database for a follower that
  * is too far behind (etcd server/etcdserver/server.go: snapshot, compactRaftLog).
  *
- * Invariants:
- * - The database is durable up to a snapshot's index, in both of its meta pages, before anything below it is let go.
- * - While a follower is given a snapshot, and a while after, the entries behind it are kept, as far as memory allows.
+ * Invariant: the database is durable up to a snapshot's index, in both of its meta pages, before anything below it is let go.
  */
 import { idHex } from "../../base/bytes.ts";
 import type { MemoryStorage } from "../../core/raft/memory-storage.ts";
@@ -14,19 +12,10 @@ import type { MemberHost } from "../member-host.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../memory-budget.ts";
 import { SentDatabases } from "./sent-databases.ts";
 
-/** Applied entries between compactions of raft's log in memory, and their bytes. */
+/** Applied entries between compactions of raft's log in memory. */
 const MEMORY_COMPACTION_ENTRIES = 100;
-const MEMORY_COMPACTION_BYTES = 8 << 20;
-/** What is kept may exceed its bound by a 64th before it is cut. A cut moves all entries that stay: 2 to 6 ms for a million. */
-const KEPT_EXCESS = 1 + 1 / 64;
-/** What stays in memory where there is no follower that could need it. */
-const KEPT_ALONE: Kept = { entries: 100, bytes: 8 << 20 };
-
-/** Applied entries in memory: how many at most, and their bytes. */
-interface Kept {
-  readonly entries: number;
-  readonly bytes: number;
-}
+/** Of applied entries: what a compaction leaves at most, and what brings the next one. */
+const KEPT_BYTES = 4 << 20;
 
 export class SnapshotKeeper {
   readonly #member: MemberHost;
@@ -40,9 +29,6 @@ export class SnapshotKeeper {
   #lengths: number[];
   #keptBytes: number;
   #newBytes: number;
-  #inFlight: number;
-  /** Clock time until which more of raft's log is kept: a follower that was given a snapshot is still to take what follows it. */
-  #keptUntilMs: number;
   #force: boolean;
   #saving: Promise<void>;
   /** The snapshot that is being saved, and the next. A newer one takes the place of that: on a slow disk they would pile up, and a stop waits for all. */
@@ -57,8 +43,6 @@ export class SnapshotKeeper {
     this.#lengths = [];
     this.#keptBytes = 0;
     this.#newBytes = 0;
-    this.#inFlight = 0;
-    this.#keptUntilMs = Number.NEGATIVE_INFINITY;
     this.#force = false;
     this.#saving = Promise.resolve();
     this.#unsaved = [];
@@ -109,7 +93,7 @@ export class SnapshotKeeper {
     const isLong = this.#bytesBehind > config.snapshotBytes;
     const toDisk =
       ((this.#force || isLong) && applied !== this.#diskIndex) || applied - this.#diskIndex > config.snapshotCount;
-    const isDue = applied > this.#memoryIndex + MEMORY_COMPACTION_ENTRIES || this.#newBytes > MEMORY_COMPACTION_BYTES;
+    const isDue = applied > this.#memoryIndex + MEMORY_COMPACTION_ENTRIES || this.#newBytes > KEPT_BYTES;
     if (!toDisk && !isDue) return;
     // Entries that are committed and applied but whose own write is still under way are not in the storage yet.
     if (applied > this.#storage.lastIndex()) return;
@@ -151,42 +135,28 @@ export class SnapshotKeeper {
     }
   }
 
+  /**
+   * DIVERGES: etcd keeps five thousand entries however long they are, and all of them around a snapshot. Here a follower
+   * gets older entries from the WAL (ADR 0066). Few entries also die in V8's young generation, with the buffers that
+   * their requests came in.
+   */
   #compact(applied: number): void {
-    const { entries, bytes } = this.#kept();
+    const { logMemoryEntries, snapshotCatchupEntries } = this.#member.config;
+    const entries = Math.min(logMemoryEntries, snapshotCatchupEntries);
     const lengths = this.#lengths;
-    if (lengths.length <= entries * KEPT_EXCESS && this.#keptBytes <= bytes * KEPT_EXCESS) return;
     let drop = 0;
-    while (lengths.length - drop > entries || this.#keptBytes > bytes) this.#keptBytes -= lengths[drop++]!;
+    while (lengths.length - drop > entries || this.#keptBytes > KEPT_BYTES) this.#keptBytes -= lengths[drop++]!;
     lengths.splice(0, drop);
     this.#storage.compact(applied - lengths.length);
   }
 
-  /**
-   * DIVERGES: etcd keeps five thousand entries, also where there is no follower and however long they are: with a megabyte each, five gigabytes in every
-   * member. (They would also outlive V8's young generation, with the memory that their requests came in.) Around a snapshot it keeps all.
-   */
-  #kept(): Kept {
-    const { clock, config, confState } = this.#member;
-    if (this.#inFlight > 0 || clock.now() < this.#keptUntilMs)
-      return { entries: config.catchupAfterSnapshotEntries, bytes: config.catchupAfterSnapshotBytes };
-    const isAlone = confState.voters.length === 1 && confState.learners.length === 0;
-    if (!isAlone) return { entries: config.snapshotCatchupEntries, bytes: config.catchupBytes };
-    return { entries: Math.min(config.snapshotCatchupEntries, KEPT_ALONE.entries), bytes: KEPT_ALONE.bytes };
-  }
-
   /** Gives a follower the database as it is now; resolves to whether it has it. */
   async send(message: Message): Promise<boolean> {
-    const { logger, clock, config } = this.#member;
-    this.#inFlight++;
-    let isDelivered = false;
     try {
-      isDelivered = await this.#databases.send(message);
+      return await this.#databases.send(message);
     } catch (error) {
-      logger.warn("failed to send a snapshot", { to: idHex(message.to), error: String(error) });
+      this.#member.logger.warn("failed to send a snapshot", { to: idHex(message.to), error: String(error) });
+      return false;
     }
-    this.#inFlight--;
-    // A time, not a timer: that would keep the process of a stopping member alive.
-    if (isDelivered) this.#keptUntilMs = clock.now() + config.snapshotReleaseMs;
-    return isDelivered;
   }
 }

@@ -132,6 +132,19 @@ test("bytesFrom() counts whole spans up to the end", () => {
   );
 });
 
+test("termBefore() knows the term of the snapshot that the log follows", () => {
+  const { whole } = written([
+    ["append", 3, 100],
+    ["receivedSnapshot", 7],
+    ["replace", 0, 100],
+    ["append", 1, 100],
+  ]);
+  assert.deepEqual(
+    [3, 10, 11, 12, 13].map((index) => whole.termBefore(index)),
+    [undefined, undefined, 2, 3, undefined],
+  );
+});
+
 test("lastIndexUpToTerm() skips whole terms, and stops where the index begins", () => {
   const { whole } = written([
     ["receivedSnapshot", 10],

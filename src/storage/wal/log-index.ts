@@ -48,6 +48,8 @@ export class LogIndex {
   #spans: Span[];
   /** For each span, the bytes of all before it. */
   #bytesBefore: number[];
+  /** The snapshot that the log follows. */
+  #base: EntryId | undefined;
   #isCut: boolean;
 
   constructor() {
@@ -55,6 +57,7 @@ export class LogIndex {
     this.#open = undefined;
     this.#spans = [];
     this.#bytesBefore = [];
+    this.#base = undefined;
     this.#isCut = false;
   }
 
@@ -99,6 +102,12 @@ export class LogIndex {
     return this.#spans[this.#positionOf(index)];
   }
 
+  /** The term before an entry of the log; undefined unless both are known. */
+  termBefore(index: number): number | undefined {
+    if (this.spanOf(index) === undefined) return undefined;
+    return this.spanOf(index - 1)?.term ?? (this.#base?.index === index - 1 ? this.#base.term : undefined);
+  }
+
   /** The bytes of the span with this entry and of all later ones; undefined if the entry is not known. */
   bytesFrom(index: number): number | undefined {
     const before = this.#bytesBefore[this.#positionOf(index)];
@@ -136,6 +145,7 @@ export class LogIndex {
     this.#written = [];
     this.#spans = [];
     this.#bytesBefore = [];
+    this.#base = undefined;
     this.#isCut = false;
     for (const record of records) this.#note(record);
     if (this.#open !== records.at(-1)) this.#open = undefined;
@@ -148,6 +158,7 @@ export class LogIndex {
       // A member's own snapshot matches its log, or is older than the part that is noted here.
       const isOwn = last === undefined || record.index < this.#spans[0]!.firstIndex;
       if (!isOwn && this.spanOf(record.index)?.term !== record.term) this.#cut();
+      if (this.#spans.length === 0 && record.index >= (this.#base?.index ?? 0)) this.#base = record;
       return;
     }
     if (last !== undefined && record.firstIndex > last.lastIndex + 1) this.#cut();

@@ -241,13 +241,14 @@ export class SegmentWriter {
   }
 
   /** See `Wal.purge`. */
-  async purge(maxFiles: number): Promise<string[]> {
+  async purge(maxFiles: number, removing: (path: string) => void): Promise<string[]> {
     const { fileSystem, directory, log } = this.#options;
     const names = (await fileSystem.list(directory)).filter((name) => parseSegmentFileName(name) !== undefined);
     const purged: string[] = [];
     for (const name of names.slice(0, Math.max(0, names.length - maxFiles))) {
       const path = `${directory}/${name}`;
       if (this.#segments.some((segment) => segment.path === path)) break;
+      removing(path);
       await fileSystem.remove(path);
       log.info("purged", { path });
       purged.push(name);

@@ -30,6 +30,7 @@ import { type AppliedEntry, createLog, type OpenedLog, openLog } from "./opened-
 import { type PreparedSegment, SegmentPipeline } from "./segment-pipeline.ts";
 import { type Chunk, type DurableSegment, type Segment, SegmentWriter } from "./segment-writer.ts";
 import { SyncMarker } from "./sync-marker.ts";
+import { WalHistory } from "./wal-history.ts";
 import { SEGMENT_BYTES, type WalOptions } from "./wal-options.ts";
 import { type WalProblem, WalWriteError } from "./wal-problem.ts";
 import type { WalContents, WalStart } from "./wal-reader.ts";
@@ -41,6 +42,7 @@ export type WalOpenResult =
 const DONE: Promise<void> = Promise.resolve();
 
 export class Wal {
+  readonly history: WalHistory;
   readonly #options: WalOptions;
   readonly #metadata: Uint8Array;
   readonly #encoder: RecordEncoder;
@@ -71,6 +73,7 @@ export class Wal {
     this.#marker = new SyncMarker(this.#encoder, tail.markKey, options);
     this.#writer = new SegmentWriter(options, segments, tail);
     this.#target = segments.at(-1)!;
+    this.history = new WalHistory(options, tail.isNew ? undefined : { ...tail, path: this.#target.path });
     this.#offset = tail.offset;
     this.#headBytes = 0;
     this.#queue = [];
@@ -172,7 +175,7 @@ export class Wal {
     this.#makeRoom(entries);
     this.#marker.markIfDue(this.#offset);
     const encoder = this.#encoder;
-    for (let i = 0; i < entries.length; i++) encoder.entry(entries[i]!);
+    for (let i = 0; i < entries.length; i++) this.#encodeEntry(entries[i]!);
     if (entries.length !== 0) this.#lastIndex = entries[entries.length - 1]!.index;
     if (hasState) {
       this.#hardState = state;
@@ -191,6 +194,7 @@ export class Wal {
     assert(snapshot.index === 0 || snapshot.confState !== undefined, "a snapshot record has a conf state");
     this.#marker.markIfDue(this.#offset);
     this.#encoder.data(RecordType.Snapshot, encodeSnapshot(snapshot));
+    this.history.index.noteSnapshot(snapshot, this.#target.path);
     if (snapshot.index > this.#lastIndex) this.#lastIndex = snapshot.index;
     return this.#flush();
   }
@@ -213,7 +217,7 @@ export class Wal {
    * Removes the oldest segments until `maxFiles` are left or one is still needed. Returns the names of those removed. Rejects with FileError.
    */
   purge(maxFiles: number): Promise<string[]> {
-    return this.#writer.purge(maxFiles);
+    return this.#writer.purge(maxFiles, (path) => this.history.purging(path));
   }
 
   /** No write waits any more, for room or because it is held. True when one did: it may fail, and its caller is told so. */
@@ -232,6 +236,14 @@ export class Wal {
       () => this.#pipeline.close(),
       () => this.#writer.close(this.#target),
     ]);
+  }
+
+  #encodeEntry(entry: Entry): void {
+    const encoder = this.#encoder;
+    const { crc } = encoder;
+    const offset = this.#offset + encoder.length;
+    encoder.entry(entry);
+    this.history.index.noteEntry(entry, { path: this.#target.path, offset, crc, end: this.#offset + encoder.length });
   }
 
   /** Begins the next segment when the batch may not fit into what is reserved of this one. */
