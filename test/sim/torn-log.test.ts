@@ -61,6 +61,8 @@ test("a member starts again behind its snapshot of entries that the log did not 
   cluster.network.isolate(torn);
   cluster.start(torn);
   await cluster.run(5000);
+  // Without word from a leader it would keep the segment for others.
+  await cluster.await(torn.running!.member.snapshotFiles.makeRoom(), 1000, "the purge");
   const names = await cluster.await(torn.disk.list("data/member/wal"), 1000, "the files");
   assert.ok(!names.some((name) => name.startsWith("0000000000000000-")), "the first segment is purged");
   cluster.crash(torn, false);

@@ -244,21 +244,15 @@ test("a new member needs one snapshot, however much is written while it arrives"
   assert.ok(leader.running!.member.metrics.disk.walServedBytes > 300_000);
 });
 
-test("a follower that does not respond is sent at most 8 MiB from the WAL", async (t) => {
+test("a follower that does not respond is sent about 8 MiB from the WAL", async () => {
   const { cluster, leader, away } = await withOneAway(1, 3, { walSegmentBytes: 4 << 20, backendBatchBytes: 4 << 20 });
   await write(cluster, 120, 200_000);
-  cluster.network.isolate(away);
   cluster.start(away);
   assert.ok(await cluster.runUntil(() => away.running !== undefined, 10_000));
-  // The first write confirms the leader's probe.
-  away.disk.inject({ operations: ["write"], path: ".wal", skip: 1, stallMs: 3000 });
-  const appends = appendsTo(t, leader, away.running!.member.memberId);
-  cluster.network.rejoin(away);
+  away.disk.inject({ operations: ["write"], path: ".wal", skip: 6, stallMs: 3000 });
   await cluster.run(2500);
-  const bytes = appends()
-    .flatMap(({ entries }) => entries)
-    .reduce((sum, { data }) => sum + data.length, 0);
-  assert.ok(bytes > 8 << 20 && bytes < 12 << 20, `${bytes}`);
+  const { inflights } = leader.running!.member.node.status().progress!.get(away.running!.member.memberId)!;
+  assert.ok(inflights.bytes >= 8 << 20 && inflights.bytes <= 9 << 20, `${inflights.bytes}`);
   await checkSame(cluster, leader, away);
   assert.equal(snapshotsOf(away), 0);
 });
