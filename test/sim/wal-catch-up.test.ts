@@ -246,7 +246,7 @@ test("a new member needs one snapshot, however much is written while it arrives"
 
 test("a follower that does not respond is sent about 8 MiB from the WAL", async () => {
   const { cluster, leader, away } = await withOneAway(1, 3, { walSegmentBytes: 4 << 20, backendBatchBytes: 4 << 20 });
-  await write(cluster, 120, 200_000);
+  await write(cluster, 180, 200_000);
   cluster.start(away);
   assert.ok(await cluster.runUntil(() => away.running !== undefined, 10_000));
   away.disk.inject({ operations: ["write"], path: ".wal", skip: 6, stallMs: 3000 });
