@@ -42,6 +42,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} applies {{ $value | humanizePercentage }} of the writes that another member applies: its disk or network is slow or hangs."
           runbook: docs/guide/runbook.md#everything-is-slow
+      - alert: EtcdMemberNotGaining
+        expr: max without (cause) (max_over_time(etcd_ts_catch_up_not_gaining{job="etcd"}[1m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports that member {{ $labels.member }} is behind and not gaining: run etcdctl doctor."
+          runbook: docs/guide/runbook.md#a-member-is-catching-up
       - alert: EtcdSpaceLow
         expr: etcd_mvcc_db_total_size_in_bytes{job="etcd"} / etcd_server_quota_backend_bytes{job="etcd"} > 0.85
         for: 10m

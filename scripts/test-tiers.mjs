@@ -64,6 +64,7 @@ export const LONG = [
   "test/raft/safety.test.ts",
   "test/security/empty-authorities.test.ts",
   "test/sim/auth.test.ts",
+  "test/sim/catch-up-reports.test.ts",
   "test/sim/cluster",
   "test/sim/corruption.test.ts",
   "test/sim/damaged-copies.test.ts",

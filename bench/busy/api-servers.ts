@@ -82,7 +82,7 @@ export class ApiServers {
   failures(): string[] {
     const counts = new Map<string, number>();
     for (const { kind, error } of this.#calls) {
-      const text = `${kind}: ${error?.replaceAll(/:\d{4,5}\b/g, ":PORT")}`;
+      const text = `${kind}: ${error?.replaceAll(/:\d{4,5}\b/g, ":PORT").replace(/\/registry\/\w+\//, "a resource")}`;
       if (error !== undefined) counts.set(text, (counts.get(text) ?? 0) + 1);
     }
     return [...counts].map(([text, count]) => `${count} × ${text}`);

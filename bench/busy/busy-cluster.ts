@@ -125,6 +125,7 @@ export class BusyCluster {
   /** A member is level when it has applied what the others had committed one poll earlier. */
   async #return(member: ProcessMember): Promise<Return> {
     const others = this.processes.running;
+    const logLength = this.processes.log(member).length;
     const startMs = performance.now();
     this.processes.spawn(member, "existing");
     let seconds = Number.NaN;
@@ -140,16 +141,10 @@ export class BusyCluster {
       seconds = (performance.now() - startMs) / 1000;
       break;
     }
-    return { seconds, snapshots: await snapshotsReceived(member) };
+    // From the log, since a member serves no metrics before it has caught up.
+    const logged = this.processes.log(member).slice(logLength);
+    return { seconds, snapshots: logged.split("received and saved database snapshot").length - 1 };
   }
-}
-
-/** Since the member's start. NaN if it does not respond. */
-async function snapshotsReceived({ url }: ProcessMember): Promise<number> {
-  const response = await fetch(`${url}/metrics`, { signal: AbortSignal.timeout(10_000) }).catch(() => undefined);
-  if (response?.ok !== true) return Number.NaN;
-  const samples = (await response.text()).matchAll(/^etcd_network_snapshot_receive_success\S* (\d+)$/gm);
-  return [...samples].reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
 /** A change of membership is refused until the members have been connected for a few seconds. */
@@ -166,7 +161,7 @@ async function retried<T>(change: () => Promise<T>): Promise<T> {
 
 export function returnText({ seconds, snapshots }: Return): string {
   const level = Number.isNaN(seconds) ? "NEVER level" : `level after ${seconds.toFixed(1)} s`;
-  return `${level}, snapshots received: ${Number.isNaN(snapshots) ? "unknown" : snapshots}`;
+  return `${level}, snapshots received: ${snapshots}`;
 }
 
 /** The servers that a flag names, or both. */

@@ -31,6 +31,11 @@ export function isUnstarted(member: MemberSurvey): boolean {
   return member.clientUrls.length === 0 && !isResponding(member);
 }
 
+/** Its leader is bringing it up to date. That explains why it does not serve, and a restart would only set it back. */
+export function isCatchingUp({ catchUp }: MemberSurvey): boolean {
+  return catchUp !== undefined && catchUp.problem !== "stalled";
+}
+
 export function metricsOf({ endpoint }: RespondingMember): Metrics | undefined {
   return endpoint.metrics.ok ? endpoint.metrics.value : undefined;
 }
@@ -79,7 +84,7 @@ export function leaderIdOf(survey: Survey): string | undefined {
 /** Whether the member takes part in Raft. One that this machine cannot reach does, if its peers say so. */
 export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
   if (isResponding(member)) return isServing(member);
-  if (member.endpoint === undefined || isHung(member.endpoint)) return false;
+  if (member.endpoint === undefined || isHung(member.endpoint) || isCatchingUp(member)) return false;
   const serving = responding(survey).filter(isServing);
   // A stock follower keeps its connection to a frozen member after the leader has lost it.
   const isLost = serving.some((peer) => peer.state.isLeader && isConnected(peer, member) === false);
@@ -103,6 +108,7 @@ export function mayBeFrozen(survey: Survey, member: MemberSurvey): boolean {
 
 /** Why a member that did not respond was not checked. */
 export function silenceOf(survey: Survey, member: MemberSurvey): string {
+  if (isCatchingUp(member)) return `${nameOf(member)} is catching up`;
   if (isAvailable(survey, member)) return `${nameOf(member)} is up, but not reachable from here`;
   return `${nameOf(member)} ${isAvailabilityUnknown(survey, member) ? "is not reachable from here" : "did not respond"}`;
 }

@@ -54,12 +54,13 @@ function isUpElsewhere({ role, isAvailable }: MemberReport): boolean {
 }
 
 function memberRow(member: MemberReport, leaderId: string | undefined): string[] {
-  const { name, id, isLearner, state, lagEntries } = member;
+  const { name, id, isLearner, state, catchUp, lagEntries = catchUp?.entriesBehind } = member;
   const voterRole = leaderId === undefined ? "voter" : id === leaderId ? "leader" : "follower";
   const ownRole = member.follow === undefined ? member.role : "standby";
   const role = isUpElsewhere(member) ? `${isLearner ? "learner" : voterRole}*` : ownRole;
   const sizes = [state?.sizeBytes, state?.sizeInUseBytes, state?.quotaBytes];
-  const cells = [name, id, role, state?.version, lagEntries?.toString()];
+  const isGaining = catchUp !== undefined && catchUp.problem === undefined;
+  const cells = [name, id, isGaining ? "catching up" : role, state?.version, lagEntries?.toString()];
   return [...cells, ...sizes.map((bytes = 0) => bytes > 0 && humanBytes(bytes))].map((cell) =>
     terminalText(cell || "-"),
   );

@@ -1,5 +1,6 @@
 /** Runs all checks on a survey. The report is plain data that `JSON.stringify` accepts. */
 
+import type { CatchUp } from "../base/catch-up.ts";
 import type { FollowStatus } from "../proto/follow-methods.ts";
 import { checkHashes, checkVersions } from "./checks/agreement.ts";
 import { checkLag, checkQuorum, checkUnstarted } from "./checks/consensus.ts";
@@ -33,6 +34,7 @@ export interface MemberReport extends ListedMember {
   readonly endpoint: string | undefined;
   readonly lagEntries: number | undefined;
   readonly state: MemberState | undefined;
+  readonly catchUp?: CatchUp;
   /** Only for a member with --follow. */
   readonly follow?: FollowStatus;
 }
@@ -144,6 +146,7 @@ function memberReport(survey: Survey, member: MemberSurvey): MemberReport {
     endpoint: endpoint?.url,
     lagEntries,
     state,
+    ...(member.catchUp !== undefined && { catchUp: member.catchUp }),
     ...(endpoint?.follow?.ok === true && { follow: endpoint.follow.value }),
   };
 }

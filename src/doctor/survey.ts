@@ -1,4 +1,5 @@
 /** A survey: everything that was observed of a cluster, as data. `surveyor.ts` takes it; `checks/` judge it. */
+import type { CatchUp } from "../base/catch-up.ts";
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
 import type { FollowStatus } from "../proto/follow-methods.ts";
 import type { ResourceContents } from "./key-groups.ts";
@@ -95,6 +96,8 @@ export interface MemberSurvey extends ListedMember {
   readonly peerPorts: readonly PortSurvey[];
   /** Entries that were committed when the survey began, and that the member has not applied. */
   readonly lagEntries?: number | undefined;
+  /** Only for a member that is behind, and either moves or is known not to gain. */
+  readonly catchUp?: CatchUp | undefined;
   /** Whether it responded to heartbeats during the survey; undefined if that was not observed. */
   readonly isHeardByLeader?: boolean | undefined;
   readonly hash?: Probe<KeyHash> | undefined;

@@ -12,6 +12,7 @@ import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
 import { examined, withProxy } from "../net/transport/client/failure-evidence.ts";
 import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../proto/follow-methods.ts";
 import type { StatusResponse } from "../proto/generated/rpc.ts";
+import { withCatchUp } from "./catch-up-survey.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import { withLeaderContact } from "./leader-contact.ts";
 import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
@@ -89,11 +90,8 @@ export class Surveyor {
       })),
     );
     const { auth, tls, dialTimeoutMs } = this.#options;
-    const members = await withLeaderContact(
-      probed,
-      (url) => this.metrics(url),
-      Math.max(dialTimeoutMs, SILENCE_MS_MIN),
-    );
+    const heard = await withLeaderContact(probed, (url) => this.metrics(url), Math.max(dialTimeoutMs, SILENCE_MS_MIN));
+    const members = await withCatchUp(heard, this);
     const access = { hasLogin: auth !== undefined, skipsVerification: tls?.rejectUnauthorized === false };
     const isForwarded =
       membership.hasMemberList && !members.some((member) => this.#respondsAsAdvertised(member, visited));

@@ -5,9 +5,11 @@ import { HandClock } from "../../test/support/fake-call.ts";
 import { etcdError } from "../base/errors/etcd-error.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import type { MemberHost } from "./member-host.ts";
+import { MemberMetrics } from "./monitoring/member-metrics.ts";
 import { publish } from "./publication.ts";
 
 const MEMBER = {
+  metrics: new MemberMetrics(),
   config: { name: "m1", advertiseClientUrls: [], heartbeatIntervalMs: 100, electionTicks: 10 },
   memberId: 1n,
   clusterId: 2n,

@@ -46,7 +46,8 @@ export async function publish(
       if (await Promise.race([proposed, replaced.promise])) break;
     } catch (error) {
       if (member.isStopping) return false;
-      if (clock.now() >= quietUntilMs) {
+      // While the member catches up, the reports on that say why it waits.
+      if (clock.now() >= quietUntilMs && !member.metrics.catchUp.members.has(memberId)) {
         quietUntilMs = clock.now() + requestTimeoutMs(config);
         logger.warn("failed to publish local member to cluster through raft", {
           ...told,

@@ -14,6 +14,7 @@ const read = (name: string): string => readFileSync(join(repository, "contrib", 
 
 /** Shown once there are peers, alarms, a backup, a source to follow, keys or quotas. */
 const LATER: readonly string[] = [
+  "etcd_ts_catch_up_not_gaining",
   "etcd_ts_cpu_wait_ratio",
   "etcd_ts_follow_lag_seconds",
   "etcd_ts_follow_state",

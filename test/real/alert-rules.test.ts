@@ -42,6 +42,7 @@ const CASES: Readonly<Record<string, Case>> = {
     firing: { etcd_server_proposals_applied_total: [6000, 5900, 0].map(perMinute) },
     quiet: { etcd_server_proposals_applied_total: perMinute(600) },
   },
+  EtcdMemberNotGaining: oneMember('etcd_ts_catch_up_not_gaining{member="7",cause="slow"}', level(0), level(1)),
   EtcdSpaceLow: oneMember("etcd_mvcc_db_total_size_in_bytes", level(50), level(90), {
     etcd_server_quota_backend_bytes: level(100),
   }),

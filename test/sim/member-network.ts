@@ -143,16 +143,18 @@ class SimulatedPeers implements PeerTransport, Listener {
       }
     });
     let stored: boolean | undefined;
-    running.member.snapshotFiles.databases.receive(message.snapshot!.metadata!.index, channel).then(
-      () => {
-        stored = true;
-        // As `SnapshotReceiver` does: in this turn, whatever has become of the sender.
-        if (this.#isAdmittedBy(target, running)) running.member.raft.step(MessageCodec.decode(bytes));
-      },
-      () => {
-        stored = false;
-      },
-    );
+    running.member.snapshotFiles.databases
+      .receive(message.snapshot!.metadata!.index, channel, undefined, database.totalBytes)
+      .then(
+        () => {
+          stored = true;
+          // As `SnapshotReceiver` does: in this turn, whatever has become of the sender.
+          if (this.#isAdmittedBy(target, running)) running.member.raft.step(MessageCodec.decode(bytes));
+        },
+        () => {
+          stored = false;
+        },
+      );
     try {
       for await (const piece of database.pieces) {
         if (!isUp() || stored === false) return false;

@@ -1,7 +1,9 @@
 /** The quorum and its margin, lagging members, and members that never started. */
+import { CATCH_UP_PROBLEMS, type CatchUp, catchUpText } from "../../base/catch-up.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import {
   isAvailable,
+  isCatchingUp,
   isServing,
   isUnstarted,
   mayBeFrozen,
@@ -14,7 +16,7 @@ import {
   workingEndpoint,
 } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
-import { LAG_ENTRIES_MAX, type RespondingMember, type Survey } from "../survey.ts";
+import { LAG_ENTRIES_MAX, type MemberSurvey, type RespondingMember, type Survey } from "../survey.ts";
 
 export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
   const members = responding(survey);
@@ -22,7 +24,7 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
     yield noQuorum(survey, etcdctl);
     return;
   }
-  for (const member of members.filter((each) => !isServing(each)))
+  for (const member of members.filter((each) => !isServing(each) && !isCatchingUp(each)))
     yield {
       code: "member-isolated",
       severity: "warning",
@@ -40,8 +42,7 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
     yield { skipped: survey.hasMemberList ? "the state of some voters is unknown" : "the member list is unavailable" };
   if (quorum === undefined || quorum.tolerance > 0 || quorum.voters === 1) return;
   const missing = survey.members.filter((member) => !member.isLearner && !isAvailable(survey, member));
-  const advice =
-    missing.length > 0 ? `Bring back ${namesOf(missing)} before any restart.` : "Add a third member with etcd --join.";
+  const advice = missing.length > 0 ? adviceOnMissing(missing) : "Add a third member with etcd --join.";
   yield {
     code: "no-fault-tolerance",
     severity: missing.length > 0 ? "critical" : "warning",
@@ -49,6 +50,12 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
     evidence: [`${quorum.available} of ${quorum.voters} voters are available, and a quorum needs ${quorum.needed}`],
     remedy: [statusStep(survey, etcdctl, advice)],
   };
+}
+
+function adviceOnMissing(missing: readonly MemberSurvey[]): string {
+  const down = missing.filter((member) => !isCatchingUp(member));
+  if (down.length > 0) return `Bring back ${namesOf(down)} before any restart.`;
+  return `Let ${namesOf(missing)} catch up before any restart.`;
 }
 
 function outage(member: RespondingMember): string {
@@ -85,9 +92,10 @@ function noQuorum(survey: Survey, etcdctl: Etcdctl): Finding {
 }
 
 export function* checkLag(survey: Survey, etcdctl: Etcdctl): Results {
-  for (const member of responding(survey)) {
-    const { lagEntries = 0, state } = member;
-    if (lagEntries <= LAG_ENTRIES_MAX) continue;
+  for (const member of survey.members) {
+    const { lagEntries = 0, state, catchUp } = member;
+    if (catchUp !== undefined) yield catchingUp(survey, member, catchUp, etcdctl);
+    if (catchUp !== undefined || state === undefined || lagEntries <= LAG_ENTRIES_MAX) continue;
     const isApplySlow = state.committedIndex - state.appliedIndex > lagEntries / 2;
     const advice = isApplySlow
       ? "It applies entries too slowly: check its CPU and disk."
@@ -103,9 +111,24 @@ export function* checkLag(survey: Survey, etcdctl: Etcdctl): Results {
   }
 }
 
+function catchingUp(survey: Survey, member: MemberSurvey, catchUp: CatchUp, etcdctl: Etcdctl): Finding {
+  const { problem } = catchUp;
+  const advice =
+    problem === undefined ? "Wait, and restart no member until it has caught up." : CATCH_UP_PROBLEMS[problem];
+  const command = reading`${etcdctl(workingEndpoint(survey, member))} doctor --skip-hashes`;
+  return {
+    code: problem === undefined ? "member-catching-up" : "member-lagging",
+    severity: "warning",
+    memberId: member.id,
+    summary: `member ${nameOf(member)} is ${problem === undefined ? "catching up" : "behind and not gaining"}`,
+    evidence: [catchUpText(catchUp), ...(member.state === undefined ? ["it does not serve clients yet"] : [])],
+    remedy: [{ text: `${advice} Follow the progress with:`, command }],
+  };
+}
+
 export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
   if (!survey.hasMemberList) yield { skipped: "the member list is unavailable" };
-  for (const member of survey.members.filter(isUnstarted))
+  for (const member of survey.members.filter((each) => isUnstarted(each) && !isCatchingUp(each)))
     yield {
       code: "member-unstarted",
       severity: "warning",

@@ -4,6 +4,7 @@ import { connectionAdvice } from "../../net/transport/client/connection-advice.t
 import {
   isAvailabilityUnknown,
   isAvailable,
+  isCatchingUp,
   isConnected,
   isFollower,
   isHung,
@@ -23,7 +24,7 @@ import { type EndpointSurvey, isResponding, type MemberSurvey, type Survey } fro
 
 export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of survey.members) {
-    if (isResponding(member) || member.endpoint === undefined) continue;
+    if (isResponding(member) || member.endpoint === undefined || isCatchingUp(member)) continue;
     const mayBeUp = isAvailable(survey, member) || isAvailabilityUnknown(survey, member);
     const isNamed = survey.endpoints.includes(member.endpoint);
     if (survey.isForwarded && mayBeUp && !isNamed && !member.endpoint.port.isOpen)
@@ -156,7 +157,7 @@ function* failedCalls(survey: Survey, etcdctl: Etcdctl): Results {
   if (denied !== undefined) yield accessDenied(denied.endpoint, etcdctl);
   for (const member of voters) {
     const { statusFailure } = member.endpoint;
-    if (statusFailure === undefined || statusFailure.kind === "denied") continue;
+    if (statusFailure === undefined || statusFailure.kind === "denied" || isCatchingUp(member)) continue;
     yield { ...silentEndpoint(member.endpoint, `member ${nameOf(member)}`, etcdctl), memberId: member.id };
   }
 }

@@ -16,7 +16,7 @@ export interface PeerServer {
   /** See `core/membership/cluster-recognition.ts`. */
   tokenClaim?(): string;
   /** Stores the database of the snapshot at that index, durably; resolves to its bytes. Keeps nothing when the chunks fail. */
-  saveDatabase(index: number, chunks: AsyncIterable<Uint8Array>): Promise<number>;
+  saveDatabase(index: number, chunks: AsyncIterable<Uint8Array>, announcedBytes?: number): Promise<number>;
   /** For a member that repairs its own. Rejects if this one's is known to be damaged. */
   openDatabase(): Promise<DatabaseCopy>;
   diskState(): DiskState;

@@ -106,10 +106,8 @@ export class SnapshotReceiver {
         ...fields,
         "incoming-snapshot-message-size-bytes": body.messageBytes,
       });
-      const bytes = await server.saveDatabase(
-        index,
-        body.rest(announced === undefined ? undefined : Number(announced)),
-      );
+      const announcedBytes = announced === undefined ? undefined : Number(announced);
+      const bytes = await server.saveDatabase(index, body.rest(announcedBytes), announcedBytes);
       this.#stalls = 0;
       counters.receivedBytes += bytes;
       logger.info("received and saved database snapshot", {

@@ -12,6 +12,7 @@ import { damageFamilies } from "../damage/disk-metrics.ts";
 import { followFamilies } from "../follow/follow-families.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { RunningMember } from "../running-member.ts";
+import { catchUpFamilies } from "./catch-up-families.ts";
 import { maintenanceFamilies } from "./maintenance-metrics.ts";
 import { memoryFamilies } from "./memory-families.ts";
 import { grpcFamilies, peerFamilies, tlsFamilies } from "./network-families.ts";
@@ -38,6 +39,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   featureFamilies(families, running.member.config);
   watchFamilies(families, running);
   memoryFamilies(families, running.member);
+  catchUpFamilies(families, running.member.metrics.catchUp);
   maintenanceFamilies(families, running.member.metrics.maintenance);
   damageFamilies(families, running.member);
   resourceFamilies(families, running.member);

@@ -3,6 +3,7 @@
 import { exponentialBounds, Histogram } from "../../base/histogram.ts";
 import { BackgroundPace } from "../../core/latency/background-pace.ts";
 import { RecentWaits } from "../../core/latency/recent-waits.ts";
+import { CatchUpMetrics } from "./catch-up-metrics.ts";
 import { MaintenanceMetrics } from "./maintenance-metrics.ts";
 import { OutcomeHistograms } from "./outcome-histograms.ts";
 
@@ -19,6 +20,7 @@ export class MemberMetrics {
   snapshotApplyInProgress: number;
   learnerPromotions: number;
   readonly maintenance: MaintenanceMetrics;
+  readonly catchUp: CatchUpMetrics;
   readonly disk: { scrubs: number; scrubbedBytes: number; walServedBytes: number; walKeptBytes: number };
   readonly walSyncSeconds: Histogram;
   readonly waits: RecentWaits;
@@ -56,6 +58,7 @@ export class MemberMetrics {
     this.snapshotApplyInProgress = 0;
     this.learnerPromotions = 0;
     this.maintenance = new MaintenanceMetrics();
+    this.catchUp = new CatchUpMetrics();
     this.disk = { scrubs: 0, scrubbedBytes: 0, walServedBytes: 0, walKeptBytes: 0 };
     this.walSyncSeconds = new Histogram(SECONDS);
     this.waits = new RecentWaits();

@@ -133,6 +133,7 @@ export class MemberRaft {
 
   /** A message of a peer. */
   step(message: Message): void {
+    this.#member.metrics.catchUp.received(message);
     this.driver.step(message);
     if (message.from === this.driver.node.leader) this.#catchUp.needed.received(message);
   }

@@ -17,7 +17,8 @@ export function peerServer(running: () => RunningMember): PeerServer {
     isRemoved: (id) => running().member.state.cluster.isRemoved(id),
     members: () => running().member.state.cluster.members(),
     tokenClaim: () => tokenClaim(running().member.config),
-    saveDatabase: (index, chunks) => running().member.snapshotFiles.databases.receive(index, chunks),
+    saveDatabase: (index, chunks, totalBytes) =>
+      running().member.snapshotFiles.databases.receive(index, chunks, undefined, totalBytes),
     openDatabase: () => openDatabaseCopy(running().member),
     diskState: () => {
       const { damage } = running().member;

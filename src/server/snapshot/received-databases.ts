@@ -4,6 +4,7 @@
  * DIVERGES: etcd takes whatever comes. Here the log goes first, and files that nothing needs make room: a follower on a tight disk comes back by itself. And
  * a database is read through before raft hears of it: else one leader's bad disk would cost its followers their good databases.
  */
+import type { DatabaseTransfer } from "../../core/catch-up/catch-up-tracker.ts";
 import type { Clock } from "../../io/clock.ts";
 import { type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
@@ -11,6 +12,7 @@ import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import type { Snapshotter } from "../../storage/snap/snapshotter.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import { entryCheck } from "../entry-check.ts";
+import { CountedTransfer } from "../monitoring/catch-up-metrics.ts";
 
 export interface ReceivedDatabasesParts {
   readonly fileSystem: FileSystem;
@@ -26,27 +28,39 @@ export interface ReceivedDatabasesParts {
 export class ReceivedDatabases {
   readonly #parts: ReceivedDatabasesParts;
   /** Those under way; they never reject. */
-  readonly #receipts: Set<Promise<void>>;
+  readonly #receipts: Map<Promise<void>, DatabaseTransfer>;
 
   constructor(parts: ReceivedDatabasesParts) {
     this.#parts = parts;
-    this.#receipts = new Set();
+    this.#receipts = new Map();
   }
 
   /** Resolves when those that are under way have ended. */
   get idle(): Promise<unknown> {
-    return Promise.all(this.#receipts);
+    return Promise.all(this.#receipts.keys());
+  }
+
+  /** The newest one that is under way. */
+  get transfer(): DatabaseTransfer | undefined {
+    return [...this.#receipts.values()].at(-1);
   }
 
   /**
    * Keeps the database of the snapshot with this index, as {@link Snapshotter.saveDatabase}. Raft must be given the snapshot in the turn in which this
    * resolves: later the file counts as one that raft did not want. `check` takes the place of the usual one, and may change the file.
+   * `totalBytes` is what the sender has announced.
    */
-  receive(index: number, chunks: AsyncIterable<Uint8Array>, check?: (path: string) => Promise<void>): Promise<number> {
-    const receipt = this.#save(index, chunks, check ?? ((path) => this.#check(path)));
+  receive(
+    index: number,
+    chunks: AsyncIterable<Uint8Array>,
+    check?: (path: string) => Promise<void>,
+    totalBytes?: number,
+  ): Promise<number> {
+    const transfer = new CountedTransfer(this.#parts.clock.now(), totalBytes);
+    const receipt = this.#save(index, transfer.count(chunks), check ?? ((path) => this.#check(path)));
     const ended = (): void => void this.#receipts.delete(settled);
     const settled = receipt.then(ended, ended);
-    this.#receipts.add(settled);
+    this.#receipts.set(settled, transfer);
     return receipt;
   }
 

@@ -5,6 +5,7 @@ import { MessageType, newMessage } from "../../core/raft/types.ts";
 import { FileError } from "../../io/file-system.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import type { MemberHost } from "../member-host.ts";
+import { MemberMetrics } from "../monitoring/member-metrics.ts";
 import { SentDatabases } from "./sent-databases.ts";
 
 /** Member 1 of four, which stays the leader whomever it asks, and cannot read its database to the end. It sends that to member 2. */
@@ -22,6 +23,8 @@ function damagedLeader() {
     isStopping: false,
     logger: SILENT_LOGGER,
     memberId: 1n,
+    clock: { now: () => 0 },
+    metrics: new MemberMetrics(),
     node: { basicStatus: () => ({ hardState: { commit: 0 } }), withProgress() {} },
     peers: { sendSnapshot: async () => transfer.isDelivered, activeSinceMs: Number },
     state: { cluster: { votingMembers: () => [1n, 2n, 3n, 4n].map((id) => ({ id })) }, backend: { snapshot } },

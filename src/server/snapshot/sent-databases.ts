@@ -14,6 +14,7 @@ import { type Message, NONE } from "../../core/raft/types.ts";
 import { type BoltSnapshot, SNAPSHOT_PIECE_BYTES } from "../../storage/bolt/snapshot.ts";
 import { entryCheck } from "../entry-check.ts";
 import type { MemberHost } from "../member-host.ts";
+import { CountedTransfer } from "../monitoring/catch-up-metrics.ts";
 import { successorOf } from "../raft/leadership-transfer.ts";
 import { isReadFailure } from "../reading-turns.ts";
 
@@ -34,8 +35,11 @@ export class SentDatabases {
 
   /** Sends the database as it is now; resolves to whether the follower has it. Rejects when it cannot be committed or read. */
   async send(message: Message): Promise<boolean> {
-    const { logger, peers } = this.#member;
+    const { clock, logger, metrics, peers } = this.#member;
     const database = await this.#pin();
+    const { sending } = metrics.catchUp;
+    const transfer = new CountedTransfer(clock.now(), database.sizeBytes);
+    sending.set(message.to, transfer);
     try {
       // Entries were applied while the snapshot was being made. Its index is the one inside it, or they would be applied twice.
       const { index, term: storedTerm } = loadConsistentIndex(database.reader);
@@ -50,11 +54,12 @@ export class SentDatabases {
         snapshot: { data: encodeV2Membership(membership), metadata: { confState, index, term } },
       };
       logger.info("sending merged snapshot", { to: idHex(message.to), bytes: database.sizeBytes, index });
-      if (await peers.sendSnapshot(merged, { totalBytes: database.sizeBytes, pieces: database })) {
+      if (await peers.sendSnapshot(merged, { totalBytes: database.sizeBytes, pieces: transfer.count(database) })) {
         this.#asked = [];
         return true;
       }
     } finally {
+      if (sending.get(message.to) === transfer) sending.delete(message.to);
       database.close();
     }
     // A transfer that the other end broke off says nothing about the file.

@@ -4,6 +4,7 @@ import { LEASE_TICK_MS } from "../../core/lease/lease-clock.ts";
 import { MONITOR_VERSION_INTERVAL_MS } from "../../core/version/version-monitor.ts";
 import type { MemberHost } from "../member-host.ts";
 import { autoCompactionOf } from "./auto-compaction.ts";
+import { catchUpWatch } from "./catch-up-watch.ts";
 import { DATA_DIR_LOOK_MS } from "./data-dir-watch.ts";
 import { type Job, periodicJob, timerJob } from "./job.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
@@ -35,5 +36,6 @@ export function memberJobs(
     autoCompactionOf(member),
     new RootFinder(member),
     memoryWatch(member),
+    catchUpWatch(member),
   ];
 }
