@@ -249,9 +249,12 @@ test("a follower that does not respond is sent about 8 MiB from the WAL", async 
   await write(cluster, 180, 200_000);
   cluster.start(away);
   assert.ok(await cluster.runUntil(() => away.running !== undefined, 10_000));
-  away.disk.inject({ operations: ["write"], path: ".wal", skip: 6, stallMs: 3000 });
+  const progress = () => leader.running!.member.node.status().progress!.get(away.running!.member.memberId)!;
+  const { match } = progress();
+  while (progress().match === match) await cluster.run(1);
+  away.disk.inject({ operations: ["write"], path: ".wal", stallMs: 3000 });
   await cluster.run(2500);
-  const { inflights } = leader.running!.member.node.status().progress!.get(away.running!.member.memberId)!;
+  const { inflights } = progress();
   assert.ok(inflights.bytes >= 8 << 20 && inflights.bytes <= 9 << 20, `${inflights.bytes}`);
   await checkSame(cluster, leader, away);
   assert.equal(snapshotsOf(away), 0);
