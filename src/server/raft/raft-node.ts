@@ -4,12 +4,15 @@ import type { OlderEntries } from "../../core/raft/older-entries.ts";
 import { RawNode } from "../../core/raft/raw-node.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";
+import { STREAM_QUEUE_BYTES_MAX } from "../../net/peer/stream-writer.ts";
 import type { BootstrappedRaft } from "../bootstrap/bootstrap.ts";
 import type { MemberConfig } from "../member-config.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../memory-budget.ts";
 
 const MAX_SIZE_PER_MESSAGE = 1024 * 1024;
 const MAX_INFLIGHT_MESSAGES = 512;
+/** What is in flight must fit into a stream's queue, or the excess is dropped and sent again. 500 MB/s at 100 ms. */
+const INFLIGHT_BYTES_MAX = (3 / 4) * STREAM_QUEUE_BYTES_MAX;
 
 export function createRaftNode(
   raft: BootstrappedRaft,
@@ -35,7 +38,7 @@ export function createRaftNode(
     maxSizePerMsg: MAX_SIZE_PER_MESSAGE,
     maxInflightMsgs: MAX_INFLIGHT_MESSAGES,
     // DIVERGES: etcd has no such bound. A follower like this member would pass over more (`backlog.ts`).
-    maxInflightBytes: Math.max(MAX_SIZE_PER_MESSAGE, config.catchupBytes),
+    maxInflightBytes: Math.max(MAX_SIZE_PER_MESSAGE, Math.min(config.catchupBytes, INFLIGHT_BYTES_MAX)),
     inflightEntryBytes: ENTRY_OVERHEAD_BYTES,
     checkQuorum: true,
     preVote: config.preVote,
