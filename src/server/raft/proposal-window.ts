@@ -53,8 +53,8 @@ export class ProposalWindow {
   /** For how long the last one that has ended was in flight. */
   #tookMs: number;
 
-  constructor(limits: WindowLimits, owner: ProposalWindowOwner) {
-    this.#size = new WindowSize(limits.proposalWindowBytes);
+  constructor(limits: WindowLimits, owner: ProposalWindowOwner, baseDelay?: { readonly ms: number }) {
+    this.#size = new WindowSize(limits.proposalWindowBytes, baseDelay);
     this.#waitingBytesMax = limits.waitingProposalBytes;
     this.#owner = owner;
     this.#waiting = new Map();
@@ -62,6 +62,10 @@ export class ProposalWindow {
     this.#inFlight = [];
     this.#inFlightBytes = 0;
     this.#tookMs = 0;
+  }
+
+  get isEmpty(): boolean {
+    return this.#inFlight.length === 0;
   }
 
   /** Proposes it now, or when there is room. False when too much waits already: it is not taken. */

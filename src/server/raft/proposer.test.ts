@@ -182,3 +182,28 @@ test("a member that takes no writes takes no change of the membership either", a
   assert.deepEqual(proposed, []);
   await assert.rejects(refused, { kind: "Stopped" });
 });
+
+test("a burst of large writes is proposed at once as far as the delay of small ones calls for", () => {
+  const burstAfter = (...writes: { bytes: number; tookMs: number }[]): number => {
+    const windowLimits = { proposalWindowBytes: 32_000, waitingProposalBytes: 10_000_000 };
+    const { proposer, proposed, pending, clock } = proposerWith({ requestBytesMax: 10_000, windowLimits });
+    const put = (bytes: number): void =>
+      proposer.propose(RequestField.Put, new Uint8Array(bytes), undefined, { settle: () => undefined });
+    for (const { bytes, tookMs } of writes) {
+      put(bytes);
+      clock.advance(tookMs);
+      pending.take(proposed.pop()!);
+      proposer.applied();
+    }
+    for (let i = 0; i < 100; i++) put(8000);
+    return proposed.length;
+  };
+  const near = { bytes: 1, tookMs: 2 };
+  const far = { bytes: 1, tookMs: 100 };
+  assert.equal(burstAfter(near), 4);
+  assert.equal(burstAfter(far), 50);
+  assert.equal(burstAfter(near, { bytes: 1, tookMs: 900 }), 4, "one stall");
+  assert.equal(burstAfter(near, ...Array(9).fill({ bytes: 8000, tookMs: 900 })), 4, "a narrow link");
+  assert.equal(burstAfter(near, ...Array(6).fill(far)), 50, "the cluster has got distant members");
+  assert.equal(burstAfter(far, near), 4);
+});

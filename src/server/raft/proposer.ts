@@ -11,6 +11,7 @@ import { inOnePiece } from "../../core/kv/encoded-pieces.ts";
 import type { ConfChange } from "../../core/raft/types.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Span } from "../../net/tracing/span.ts";
+import { BaseDelay } from "./base-delay.ts";
 import type { AppliedRequest, AskingCall, PendingRequest, PendingRequests } from "./pending-requests.ts";
 import { ProposalWindow, type ProposalWindowOwner, type WindowLimits } from "./proposal-window.ts";
 import type { RaftDriver } from "./raft-driver.ts";
@@ -37,6 +38,7 @@ export class Proposer {
   /** Why the member takes no such request for now; field 0 is a change of the membership. */
   readonly #refusal: (field: number) => EtcdError | undefined;
   readonly #windowBytes: number;
+  readonly #baseDelay: BaseDelay;
   readonly #mediumWrites: ProposalWindow;
   readonly #largeWrites: ProposalWindow;
   /** Requests that were not committed, as far as this member knows. */
@@ -67,8 +69,9 @@ export class Proposer {
       cancelIfUnwanted: (suffix) => this.cancelIfUnwanted(suffix),
     };
     this.#windowBytes = options.windowLimits.proposalWindowBytes;
-    this.#mediumWrites = new ProposalWindow(options.windowLimits, owner);
-    this.#largeWrites = new ProposalWindow(options.windowLimits, owner);
+    this.#baseDelay = new BaseDelay();
+    this.#mediumWrites = new ProposalWindow(options.windowLimits, owner, this.#baseDelay);
+    this.#largeWrites = new ProposalWindow(options.windowLimits, owner, this.#baseDelay);
     this.failed = 0;
   }
 
@@ -93,11 +96,15 @@ export class Proposer {
       waiting.settle(undefined, etcdError("RequestTooLarge"));
       return;
     }
-    this.#pending.add(suffix, this.#clock.now(), waiting, field);
+    const nowMs = this.#clock.now();
+    this.#pending.add(suffix, nowMs, waiting, field);
     waiting.span?.event("Send raft proposal");
     // Only clients send these. The member's own requests, such as checkpoints of leases, rely on their order.
-    if (data.length > SMALL_SHARE * this.#windowBytes && (field === RequestField.Put || field === RequestField.Txn))
-      this.#proposeInWindow(data, suffix, waiting);
+    const isWrite = field === RequestField.Put || field === RequestField.Txn;
+    const isLarge = data.length > SMALL_SHARE * this.#windowBytes;
+    if (isWrite && this.#mediumWrites.isEmpty && this.#largeWrites.isEmpty)
+      this.#baseDelay.proposed(suffix, nowMs, isLarge);
+    if (isWrite && isLarge) this.#proposeInWindow(data, suffix, waiting);
     else this.#driver.propose(data, suffix, waiting.goesFirst);
   }
 
@@ -112,6 +119,7 @@ export class Proposer {
   /** Entries were applied: writes that wait may have room now. */
   applied(): void {
     const nowMs = this.#clock.now();
+    this.#baseDelay.advance(nowMs, this.#pending);
     this.#mediumWrites.advance(nowMs);
     this.#largeWrites.advance(nowMs);
   }

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { WindowSize } from "./window-size.ts";
 
 /** The size after each round, beginning with 10 bytes. */
-function sizesOf(rounds: number, delayMs: (bytes: number, round: number) => number): number[] {
-  const size = new WindowSize(10);
+function sizesOf(rounds: number, delayMs: (bytes: number, round: number) => number, baseDelayMs = 0): number[] {
+  const size = new WindowSize(10, { ms: baseDelayMs });
   let nowMs = 0;
   return Array.from({ length: rounds }, (_, round) => {
     const sinceMs = nowMs;
@@ -44,4 +44,20 @@ test("the size grows again after a disk has become slow", () => {
 test("a stall in the first round is forgotten", () => {
   const sizes = sizesOf(20, (bytes, round) => (round === 0 ? 400 : bytes));
   assert.deepEqual([sizes[10], sizes[19]], [100, 40]);
+});
+
+test("the first round is as large as the delay of single writes calls for", () => {
+  const sizes = [0, 2, 8, 16, 100, 1000].map((ms) => new WindowSize(1000, { ms }).bytes);
+  assert.deepEqual(sizes, [1000, 1000, 1000, 2000, 12_500, 16_000]);
+});
+
+test("at a distance no round is smaller than the first", () => {
+  const sizes = sizesOf(40, () => 100, 100);
+  assert.equal(Math.min(...sizes), 125);
+});
+
+test("over a link that is distant and narrow the size falls to what that carries", () => {
+  // It takes two seconds for the first round, and a second for 62 bytes.
+  const sizes = sizesOf(40, (bytes) => Math.max(100, 16 * bytes), 100);
+  assert.ok(Math.max(...sizes) <= 62.5, String(sizes));
 });
