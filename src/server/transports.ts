@@ -5,7 +5,7 @@ import { SNAPSHOT_PATH } from "../net/peer/snapshot-body.ts";
 import { Transport } from "../net/transport/server/transport.ts";
 import { TransportMetrics } from "../net/transport/server/transport-metrics.ts";
 import { ClientMemory } from "../net/transport/socket/client-memory.ts";
-import { DEFAULT_LIMITS } from "../net/transport/socket/limits.ts";
+import { DEFAULT_LIMITS, requestLimits } from "../net/transport/socket/limits.ts";
 import { httpSurface } from "./http-surface.ts";
 import { clientMemoryLimits } from "./memory-budget.ts";
 import type { RunningMember } from "./running-member.ts";
@@ -49,7 +49,7 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
   const concurrentStreamsMax = config.maxConcurrentStreams || Number.POSITIVE_INFINITY;
   // A message counts twice while it is handed over.
   const gatheredBytesMax = Math.max(DEFAULT_LIMITS.gatheredBytesMax, 2 * messageBytesMax);
-  const limits = { messageBytesMax, concurrentStreamsMax, gatheredBytesMax };
+  const limits = { ...requestLimits(messageBytesMax), concurrentStreamsMax, gatheredBytesMax };
   const metrics = new TransportMetrics(config.metrics === "extensive");
   const { bytesMax, answerBytesMax } = clientMemoryLimits({ ...memoryLimits(), messageBytesMax });
   const clientMemory = new ClientMemory(

@@ -22,6 +22,7 @@ import type { ListenAddress } from "../../net/transport/server/incoming-sockets.
 import { Transport } from "../../net/transport/server/transport.ts";
 import { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import { ClientMemory } from "../../net/transport/socket/client-memory.ts";
+import { requestLimits } from "../../net/transport/socket/limits.ts";
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import { ElectionService } from "../../proto/generated/election.ts";
 import { LockService } from "../../proto/generated/lock.ts";
@@ -141,7 +142,7 @@ export class GrpcProxy {
       http: http.client,
       metrics,
       clientMemory,
-      limits: { messageBytesMax: REQUEST_BYTES_MAX, concurrentStreamsMax: options.concurrentStreamsMax },
+      limits: { ...requestLimits(REQUEST_BYTES_MAX), concurrentStreamsMax: options.concurrentStreamsMax },
       keepalive: options.keepalive,
     });
     const metricsTransport =

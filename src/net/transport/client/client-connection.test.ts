@@ -146,6 +146,23 @@ test("a connection that is reset ends its calls in grpc-go's words", async () =>
   await server.transport.close(0);
 });
 
+test("the window of a call that takes what comes grows from 4 MiB to grpc-go's 16, and no further", async (t) => {
+  const server = await echoTransport();
+  const channel = await dial(server.port);
+  t.after(() => {
+    channel.close();
+    return server.transport.close(200);
+  });
+  const windows: number[] = [];
+  await new Promise((onEnd) => {
+    const onMessage = (): void => void windows.push(call.receiveWindow + call.uncreditedBytes);
+    const call: GrpcClientCall = channel.open("/test.Echo/ServerStream", { onMessage, onEnd });
+    call.sendLast(Buffer.from("30 1000000"));
+  });
+  const mebibytes = windows.map((bytes) => Math.round(bytes / 2 ** 20));
+  assert.deepEqual([mebibytes[0], mebibytes[15], mebibytes.at(-1)], [4, 16, 16]);
+});
+
 test("a call given up while thousands of small messages are on their way costs the others nothing", async () => {
   const server = await echoTransport();
   const channel = await dial(server.port);

@@ -11,6 +11,7 @@ import { ProtoError } from "../../../proto/proto-error.ts";
 import type { DeadlineEntry } from "../grpc/deadlines.ts";
 import { queueMessage, writeMessage } from "../grpc/message-writer.ts";
 import { Http2Stream } from "../http2/http2-stream.ts";
+import { WINDOW_BYTES_MAX } from "../socket/limits.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import type { ResponseHead } from "./response-head.ts";
 
@@ -61,6 +62,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
   #halfClosed: boolean;
   #finished: boolean;
   #wantsDrain: boolean;
+  #windowBytes: number;
 
   constructor(client: ClientConnection, head: PreparedBlock, timeout: string | undefined, listener: CallListener) {
     super(client, 0);
@@ -79,6 +81,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     this.#halfClosed = false;
     this.#finished = false;
     this.#wantsDrain = false;
+    this.#windowBytes = client.limits.streamWindowBytes;
   }
 
   get finished(): boolean {
@@ -160,6 +163,13 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
 
   resumeReceiving(): void {
     this.resumeCredit();
+  }
+
+  /** Doubles with each round trip, as far as grpc-go's. A call that is soon paused keeps the small one. */
+  protected override growWindow(takenBytes: number): number {
+    const bytes = Math.max(0, Math.min(takenBytes, WINDOW_BYTES_MAX - this.#windowBytes));
+    this.#windowBytes += bytes;
+    return bytes;
   }
 
   protected writeEnd(): void {

@@ -161,7 +161,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     this.#receiveWindow -= frameBytes;
     if (this.#receiveWindow < 0) return this.connectionError(Http2ErrorCode.FlowControlError, "connection window");
     this.#uncreditedBytes += frameBytes;
-    if (this.#uncreditedBytes * 2 >= this.limits.connectionWindowBytes) this.creditConnection();
+    if (this.#uncreditedBytes * 4 >= this.limits.connectionWindowBytes) this.creditConnection();
     const last = (flags & FrameFlag.EndStream) !== 0;
     const stream = this.streams.get(streamId);
     if (stream === undefined || stream.remoteEnded) return this.#onDataWithoutStream(stream, streamId, frameBytes);

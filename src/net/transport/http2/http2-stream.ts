@@ -187,14 +187,20 @@ export abstract class Http2Stream {
     }
   }
 
-  /** Takes note that `bytes` of DATA have been dealt with, and gives them back as window once half of it is used up. */
+  /** Takes note that `bytes` of DATA have been dealt with, and gives them back as window once they are half of its initial size. */
   credit(bytes: number): void {
     this.uncreditedBytes += bytes;
     if (this.creditPaused || this.remoteEnded || this.closed) return;
     if (this.uncreditedBytes * 2 < this.http2.limits.streamWindowBytes) return;
-    this.receiveWindow += this.uncreditedBytes;
-    this.http2.writeWindowUpdate(this.id, this.uncreditedBytes);
+    const increment = this.uncreditedBytes + (bytes > 0 ? this.growWindow(this.uncreditedBytes) : 0);
+    this.receiveWindow += increment;
+    this.http2.writeWindowUpdate(this.id, increment);
     this.uncreditedBytes = 0;
+  }
+
+  /** So many bytes were taken as they came. Returns by how much the receive window grows. */
+  protected growWindow(_takenBytes: number): number {
+    return 0;
   }
 
   pauseCredit(): void {

@@ -7,6 +7,7 @@ import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { until } from "../../../../test/support/until.ts";
 import { FRAME_HEADER_BYTES, FrameFlag, FrameType, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
+import { requestLimits } from "../socket/limits.ts";
 import { ServerConnection } from "./server-connection.ts";
 
 let server: EchoTransport;
@@ -40,6 +41,23 @@ test("the server sends exactly what a stream's window allows, and goes on when i
   await expectExactly(raw, 1, 105);
   await raw.next((f) => f.streamId === 1 && f.type === FrameType.Headers && (f.flags & FrameFlag.EndStream) !== 0);
   raw.destroy();
+});
+
+test("the largest request fits into the window that a stream begins with, up to grpc-go's 16 MiB", async (t) => {
+  for (const [requestMiB, windowMiB] of [
+    [0.5, 1],
+    [2, 2],
+    [10, 10],
+    [100, 16],
+  ] as const) {
+    const own = await echoTransport({ limits: requestLimits(requestMiB * 2 ** 20) });
+    t.after(() => own.transport.destroy());
+    const raw = await RawHttp2.connect(own.port);
+    const { payload } = await raw.next((f) => f.type === FrameType.Settings && f.flags === 0);
+    const settings = new Map<number, number>();
+    for (let at = 0; at < payload.length; at += 6) settings.set(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
+    assert.equal(settings.get(SettingId.InitialWindowSize), windowMiB * 2 ** 20);
+  }
 });
 
 test("a smaller initial window makes windows negative; only what is opened beyond that is sent (section 6.9.2)", async () => {

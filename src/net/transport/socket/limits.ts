@@ -35,6 +35,15 @@ export interface TransportLimits {
   readonly http1IdleTimeoutMs: number;
 }
 
+/** The window up to which grpc-go grows its own. */
+export const WINDOW_BYTES_MAX: number = 16 * 1024 * 1024;
+
+/** For a server that takes requests of this size. Each is sent without waiting for a window, as to etcd on a connection in use. */
+export function requestLimits(messageBytesMax: number): Pick<TransportLimits, "messageBytesMax" | "streamWindowBytes"> {
+  const streamWindowBytes = Math.min(Math.max(messageBytesMax, DEFAULT_LIMITS.streamWindowBytes), WINDOW_BYTES_MAX);
+  return { messageBytesMax, streamWindowBytes };
+}
+
 export const DEFAULT_LIMITS: TransportLimits = {
   connectionsMax: Number.POSITIVE_INFINITY,
   messageBytesMax: 1.5 * 1024 * 1024 + 512 * 1024,
@@ -42,7 +51,7 @@ export const DEFAULT_LIMITS: TransportLimits = {
   headerListBytesMax: 1024 * 1024,
   headerBlockBytesMax: 4 * 1024 * 1024,
   streamWindowBytes: 1024 * 1024,
-  connectionWindowBytes: 16 * 1024 * 1024,
+  connectionWindowBytes: WINDOW_BYTES_MAX,
   gatheredBytesMax: 256 * 1024 * 1024,
   sendHighWaterBytes: 65536,
   stallTimeoutMs: 120_000,
