@@ -175,7 +175,11 @@ export class Member implements MemberHost {
     this.proposer = this.raft.proposer;
 
     // What is committed is applied, and what follows from that.
-    this.compactions = new CompactionRunner({ ...parts, makeRoom: () => this.snapshotFiles.makeRoom() });
+    this.compactions = new CompactionRunner({
+      ...parts,
+      watchers: this.hub,
+      makeRoom: () => this.snapshotFiles.makeRoom(),
+    });
     const snapshots = new SnapshotKeeper(this, storage);
     const versions = new VersionKeeper(this, network.requests, snapshots);
     const effects = new MemberEffects(this, { driver, log, snapshots, versions });

@@ -19,6 +19,10 @@ export class EventHistory implements EventSource {
   scans = 0;
   #kept: WatchEvent[] = [];
 
+  get retainedRevision(): number {
+    return this.compactRevision;
+  }
+
   /** One write transaction; deletes of missing keys are left out. Returns its events, none when nothing changed. */
   write(changes: readonly Change[]): WatchEvent[] {
     const events: WatchEvent[] = [];

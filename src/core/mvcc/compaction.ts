@@ -103,6 +103,11 @@ export class CompactionJob {
     return this.#plan.revision;
   }
 
+  /** Once its turn has come, the changes from this revision on are still stored. One that is resumed has deleted some. */
+  get retainedRevision(): number {
+    return this.#indexStarted || !this.#plan.previousDone ? this.#plan.revision : this.#plan.previous;
+  }
+
   /** Keys of the backend from here on are not looked at. */
   get end(): Uint8Array {
     return revisionKey(this.revision + 1, 0).subarray(0, 8);

@@ -140,10 +140,11 @@ export class Store {
 
   /**
    * Stored bytes of a key as of a revision (a view, valid in this turn); undefined when the key did not exist then, or the revision is
-   * compacted. What prev_kv of an event is read with: revision = mod revision of the event - 1.
+   * compacted. What prev_kv of an event is read with: revision = mod revision of the event - 1. `floor` may be as low as
+   * {@link retainedRevision}.
    */
-  valueAt(key: string, revision: number): Uint8Array | undefined {
-    return revision < this.#compactRevision ? undefined : this.get(key, revision);
+  valueAt(key: string, revision: number, floor: number = this.#compactRevision): Uint8Array | undefined {
+    return revision < floor ? undefined : this.get(key, revision);
   }
 
   /** Past changes for watchers that catch up; see {@link scanEvents}. */
@@ -286,6 +287,11 @@ export class Store {
     if (waiting === undefined) this.#compactions.push(new CompactionJob(this, this.#crc32c, plan));
     else waiting.raise(plan);
     return this.#compactions.at(-1)!;
+  }
+
+  /** As `compactRevision`, without the compactions that have yet to delete anything. */
+  get retainedRevision(): number {
+    return this.#compactions[0]?.retainedRevision ?? this.#compactRevision;
   }
 
   /** The oldest compaction that is not done: the one whose steps may run. */

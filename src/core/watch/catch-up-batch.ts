@@ -45,6 +45,8 @@ export class CatchUpBatch implements EventVisitor {
   readonly #leaving: Watcher[];
   readonly #groups: WatcherGroup[];
   #headerRevision: number;
+  /** Of previous values, in the present slice. */
+  #floor: number;
   #visitedRevision: number;
   #queuedEvents: number;
   /** Changes that the next slice looks at: follows the cost of the last one, and begins with the worst case. */
@@ -61,6 +63,7 @@ export class CatchUpBatch implements EventVisitor {
     this.#leaving = [];
     this.#groups = [];
     this.#headerRevision = 0;
+    this.#floor = 0;
     this.#visitedRevision = 0;
     this.#queuedEvents = 0;
     this.#changesLimit = Math.max(CHANGES_PER_SLICE_MIN, Math.floor(DELIVERIES_PER_SLICE / watchers.length));
@@ -95,8 +98,8 @@ export class CatchUpBatch implements EventVisitor {
     this.#gathering = this.#gathering.filter((other) => other !== watcher);
   }
 
-  /** Members for which `compactRevision` took away changes that they still need. */
-  compactedMembers(compactRevision: number): Watcher[] {
+  /** Members that still need changes below `compactRevision`. */
+  membersBelow(compactRevision: number): Watcher[] {
     if (compactRevision <= this.position.revision) return [];
     const lost: Watcher[] = [];
     for (const watcher of this.members) if (watcher.minRevision < compactRevision) lost.push(watcher);
@@ -105,17 +108,18 @@ export class CatchUpBatch implements EventVisitor {
 
   /**
    * One slice up to the current revision: queues what was gathered. Returns the watchers whose stream is full (they are no longer
-   * members). Finished when `position.revision` is beyond `revision`.
+   * members). Finished when `position.revision` is beyond `revision`. Nothing below `floor` is read.
    */
-  slice(revision: number, compactRevision: number, changesMax: number): readonly Watcher[] {
+  slice(revision: number, floor: number, changesMax: number): readonly Watcher[] {
     const { position } = this;
     // Those who needed the changes between may have left.
-    const needed = Math.max(compactRevision, this.#oldestNeeded());
+    const needed = Math.max(floor, this.#oldestNeeded());
     if (position.revision < needed) {
       position.revision = needed;
       position.subRevision = 0;
     }
     this.#headerRevision = revision;
+    this.#floor = floor;
     this.#queuedEvents = 0;
     this.#leaving.length = 0;
     this.#deliveries = 0;
@@ -210,7 +214,7 @@ export class CatchUpBatch implements EventVisitor {
     }
     this.#deliveries++;
     watcher.openLastRevision = revision;
-    const encoded = watcher.prevKv ? bytes.withPrev(this.#source) : bytes.plain();
+    const encoded = watcher.prevKv ? bytes.withPrev(this.#source, this.#floor) : bytes.plain();
     if (watcher.open === undefined) {
       watcher.open = stream.openResponse(watcher, this.#headerRevision, encoded);
       if (!watcher.gathering) this.#gathering.push(watcher);

@@ -64,17 +64,17 @@ export class EventBytes {
   }
 
   /** With prev_kv, read at modRevision - 1. The same as {@link plain} for create events and when that version is compacted. */
-  withPrev(source: EventSource): EncodedEvent {
+  withPrev(source: EventSource, floor?: number): EncodedEvent {
     if (this.#withPrev !== undefined) return this.#withPrev;
     const { event } = this;
-    const prev = previousOf(event, source);
+    const prev = previousOf(event, source, floor);
     this.#withPrev = prev === undefined ? this.plain() : encodeEvent(event, prev);
     return this.#withPrev;
   }
 }
 
-function previousOf(event: WatchEvent, source: EventSource): Uint8Array | undefined {
-  return event.isCreate ? undefined : source.valueAt(event.key, event.modRevision - 1);
+function previousOf(event: WatchEvent, source: EventSource, floor?: number): Uint8Array | undefined {
+  return event.isCreate ? undefined : source.valueAt(event.key, event.modRevision - 1, floor);
 }
 
 /**

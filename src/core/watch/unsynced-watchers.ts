@@ -49,8 +49,12 @@ export interface UnsyncedWatchersOwner {
 export class UnsyncedWatchers {
   /** Watchers that are behind. */
   count: number;
+  /** Slices so far. */
+  slices: number;
   readonly #source: EventSource;
   readonly #owner: UnsyncedWatchersOwner;
+  /** Those that were synced before. A compaction cancels them only once it deletes what they need. */
+  readonly #setBack: Set<Watcher>;
   /** Streams with waiting watchers and room for what they will read. */
   readonly #eligible: Set<WatchStream>;
   /** Those of them that have come since the last slice, or have a new watcher. */
@@ -66,8 +70,10 @@ export class UnsyncedWatchers {
 
   constructor(source: EventSource, owner: UnsyncedWatchersOwner) {
     this.count = 0;
+    this.slices = 0;
     this.#source = source;
     this.#owner = owner;
+    this.#setBack = new Set();
     this.#eligible = new Set();
     this.#offered = new Set();
     this.#batches = new Map();
@@ -102,8 +108,27 @@ export class UnsyncedWatchers {
     this.#wait(watcher);
   }
 
-  remove(watcher: Watcher): void {
+  /** The same for a synced watcher for which a change could not be queued. */
+  setBack(watcher: Watcher): void {
+    this.#setBack.add(watcher);
+    this.add(watcher);
+  }
+
+  /** Whether a watcher that was set back needs stored changes below this revision. */
+  needsHistoryBelow(revision: number): boolean {
+    const { retainedRevision } = this.#source;
+    for (const { minRevision } of this.#setBack)
+      if (minRevision < revision && minRevision >= retainedRevision) return true;
+    return false;
+  }
+
+  #leave(watcher: Watcher): void {
     this.count--;
+    this.#setBack.delete(watcher);
+  }
+
+  remove(watcher: Watcher): void {
+    this.#leave(watcher);
     const { batch, stream } = watcher;
     if (batch !== undefined) batch.remove(watcher);
     else {
@@ -178,21 +203,24 @@ export class UnsyncedWatchers {
   }
 
   #runSlice(batch: CatchUpBatch, revision: number, changesMax: number): number {
-    const { compactRevision } = this.#source;
-    for (const watcher of batch.compactedMembers(compactRevision)) {
+    this.slices++;
+    const { compactRevision, retainedRevision } = this.#source;
+    for (const watcher of batch.membersBelow(compactRevision)) {
+      if (this.#setBack.has(watcher) && watcher.minRevision >= retainedRevision) continue;
       batch.remove(watcher);
-      this.count--;
+      this.#leave(watcher);
       this.#owner.historyGone(watcher, compactRevision);
     }
     if (batch.members.size === 0) return 0;
-    for (const watcher of batch.slice(revision, compactRevision, changesMax)) {
+    const hasSetBack = retainedRevision < compactRevision && [...batch.members].some((w) => this.#setBack.has(w));
+    for (const watcher of batch.slice(revision, hasSetBack ? retainedRevision : compactRevision, changesMax)) {
       watcher.interrupted = true;
       this.#wait(watcher);
     }
     if (batch.position.revision > revision) {
       for (const watcher of batch.members) {
         batch.remove(watcher);
-        this.count--;
+        this.#leave(watcher);
         this.#owner.caughtUp(watcher);
       }
     }
@@ -243,6 +271,8 @@ export class UnsyncedWatchers {
       }
     }
     this.#batches.clear();
+    // The new store may be in the middle of a compaction.
+    this.#setBack.clear();
     this.#slicesLeft = 0;
   }
 }

@@ -403,6 +403,7 @@ test("a watcher that is 500,000 revisions behind catches up in one pass of slice
   const hub = new WatchHub({
     revision: total,
     compactRevision: 0,
+    retainedRevision: 0,
     scanEvents(position, to, max, visitor) {
       const first = position.revision + Math.min(1, position.subRevision);
       const end = Math.min(to, first + max - 1);

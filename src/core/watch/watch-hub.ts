@@ -97,7 +97,7 @@ export class WatchHub {
     };
     this.#streams = new TransientSet();
     const revisionBytesMax = options?.revisionBytesMax ?? (() => Number.POSITIVE_INFINITY);
-    this.#synced = new SyncedWatchers(source, (watcher) => this.#unsynced.add(watcher), {
+    this.#synced = new SyncedWatchers(source, (watcher) => this.#unsynced.setBack(watcher), {
       secret: options?.secret,
       looksMax: options?.looksMax ?? LOOKS_MAX,
       revisionBytesMax,
@@ -152,6 +152,16 @@ export class WatchHub {
   /** Whether {@link catchUp} has something to do now. */
   get hasCatchUpWork(): boolean {
     return this.#unsynced.hasWork || this.#leaving.length > 0;
+  }
+
+  /** Grows while any watcher catches up. */
+  get catchUpSlices(): number {
+    return this.#unsynced.slices;
+  }
+
+  /** Whether deleting the history below a revision would cancel a watcher that the hub itself made catch up. */
+  needsHistoryBelow(revision: number): boolean {
+    return this.#unsynced.needsHistoryBelow(revision);
   }
 
   openStream(signals: WatchSignals): WatchStream {

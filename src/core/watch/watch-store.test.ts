@@ -43,6 +43,8 @@ const step = fc.oneof(
     arbitrary: fc.record({ do: fc.constant("catch up" as const), changes: fc.integer({ min: 1, max: 4 }) }),
   },
   { weight: 1, arbitrary: fc.record({ do: fc.constant("compact" as const), back: fc.nat(6) }) },
+  { weight: 1, arbitrary: fc.record({ do: fc.constant("delete history" as const) }) },
+  { weight: 2, arbitrary: fc.record({ do: fc.constant("stall" as const) }) },
 );
 
 test("watchers of the store get what happened, with previous values unless compacted", () => {
@@ -50,7 +52,8 @@ test("watchers of the store get what happened, with previous values unless compa
     fc.property(fc.array(step, { minLength: 10, maxLength: 120 }), (steps) => {
       const backend = new MemoryBackend();
       const store = new Store({ backend, leases: new MapLeases(), crc32c });
-      const hub = new WatchHub(store);
+      const hub = new WatchHub(store, { queuedBytesMax: 400 });
+      let isStalled = false;
       const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
       const all: Happened[] = [];
       const values = new Map<string, string>();
@@ -114,16 +117,22 @@ test("watchers of the store get what happened, with previous values unless compa
           case "compact": {
             const to = store.revision - s.back;
             if (to <= Math.max(0, store.compactRevision)) break;
-            const job = store.scheduleCompaction(to);
+            store.scheduleCompaction(to);
             backend.endBatch();
-            while (compactionStep(store, 2, job) !== CompactionStep.Done);
             break;
           }
+          case "delete history": {
+            const job = store.compaction;
+            if (job !== undefined) while (compactionStep(store, 2, job) !== CompactionStep.Done);
+            break;
+          }
+          case "stall":
+            isStalled = !isStalled;
+            break;
         }
-        read();
+        if (!isStalled) read();
       }
-      while (hub.catchUp(2)) read();
-      read();
+      for (read(); hub.hasCatchUpWork; read()) hub.catchUp(2);
       for (const { from, key, prevKv, seen, ended } of watches.values()) {
         const expected = all
           .filter((h) => h.revision >= from && (key === undefined || h.key === key))

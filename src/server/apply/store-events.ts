@@ -32,12 +32,16 @@ export class StoreEvents implements EventSource {
     return this.#store.compactRevision;
   }
 
+  get retainedRevision(): number {
+    return this.#store.retainedRevision;
+  }
+
   scanEvents(position: EventPosition, toRevision: number, changesMax: number, visitor: EventVisitor): void {
     const endMs = this.#clock.now() + SCAN_MS_MAX;
     this.#store.scanEvents(position, toRevision, changesMax, visitor, () => this.#clock.now() > endMs);
   }
 
-  valueAt(key: string, revision: number): Uint8Array | undefined {
-    return this.#store.valueAt(key, revision);
+  valueAt(key: string, revision: number, floor?: number): Uint8Array | undefined {
+    return this.#store.valueAt(key, revision, floor);
   }
 }

@@ -217,7 +217,9 @@ export class MemberKvServer implements KvServer {
       while (!job.isDone && member.state === state) {
         if (member.isStopping) throw etcdError("Stopped");
         if (call?.cancelled) throw etcdError("Canceled");
+        member.compactions.awaiting++;
         await sleep(member.clock, COMPACTION_POLL_MS);
+        member.compactions.awaiting--;
       }
       // The deletions are done, but may not be durable: a crash now would bring the entries back until the compaction is resumed.
       await member.state.backend.commit();

@@ -17,6 +17,7 @@ import { Slices } from "../../io/slices.ts";
 import type { BoltBackend } from "../../storage/bolt/backend.ts";
 import { BackendOutOfSpaceError } from "../../storage/bolt/errors.ts";
 import type { MemberConfig } from "../member-config.ts";
+import { type LaggingWatchers, WatcherGrace } from "./watcher-grace.ts";
 
 /** Time to wait when it is not the job's turn. */
 const WAIT_MS = 10;
@@ -35,6 +36,7 @@ export class CompactionRunner {
   readonly #batchLimit: number;
   readonly #sleepMs: number;
   readonly #makeRoom: () => Promise<boolean>;
+  readonly #watchers: LaggingWatchers | undefined;
   /** etcd_debugging_mvcc_db_compaction_*. */
   readonly pauseMs: Histogram;
   readonly totalMs: Histogram;
@@ -44,6 +46,8 @@ export class CompactionRunner {
   lastUnixSeconds: number;
   /** Asked before each span, when all deletions so far are committed and no reader is pinned. */
   mustWait: () => boolean = () => false;
+  /** Clients that wait for the end of a compaction. Changed by them. */
+  awaiting: number = 0;
   #stopped: boolean;
   /** The database in use: jobs on another one end. */
   #backend: CompactedBackend | undefined;
@@ -58,12 +62,14 @@ export class CompactionRunner {
     config: Pick<MemberConfig, "compactionBatchLimit" | "compactionSleepIntervalMs">;
     /** The disk is full. True when something was removed from it. */
     makeRoom(): Promise<boolean>;
+    watchers?: LaggingWatchers;
   }) {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#batchLimit = options.config.compactionBatchLimit;
     this.#sleepMs = options.config.compactionSleepIntervalMs;
     this.#makeRoom = options.makeRoom;
+    this.#watchers = options.watchers;
     this.pauseMs = new Histogram(exponentialBounds(1, 2, 13));
     this.totalMs = new Histogram(exponentialBounds(100, 2, 14));
     this.indexPauseMs = new Histogram(exponentialBounds(0.5, 2, 14));
@@ -196,6 +202,10 @@ export class CompactionRunner {
   }
 
   async #steps(job: CompactionJob, backend: CompactedBackend): Promise<void> {
+    const grace = this.#watchers && new WatcherGrace(this.#watchers, this.#clock.now());
+    const waits = (): boolean =>
+      grace?.lasts({ revision: job.revision, isAwaited: this.awaiting > 0 }, this.#clock.now()) === true;
+    while (!this.#isOver(backend) && waits()) await this.#pause(backend, WAIT_MS);
     const startMs = this.#clock.now();
     const slices = new Slices(this.#clock);
     for (;;) {
