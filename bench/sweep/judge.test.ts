@@ -42,7 +42,7 @@ test("a failure of etcd-ts is reported even if it does not repeat, or if etcd fa
 
 test("a failure of etcd alone is not held against etcd-ts", () => {
   assert.deepEqual(state(round("killed", 5000)), ["fine", false]);
-  assert.equal(cellText(judge([round("killed", 5000)])[0]!), "duration: etcd failed, etcd-ts 5000 ms");
+  assert.equal(cellText(judge([round("killed", 5000)])[0]!), "duration: etcd-ts 5000 ms, etcd failed: killed");
 });
 
 test("a cell shows the medians, and whether it was confirmed", () => {

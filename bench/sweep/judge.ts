@@ -16,7 +16,8 @@ export interface Cell {
   readonly oursMs: number;
   /** "suspect" needs another round. "failed" is a failure of etcd-ts in any round, whatever etcd did. */
   readonly verdict: "fine" | "suspect" | "worse" | "failed";
-  readonly failure?: string;
+  /** Of etcd-ts with the verdict "failed". Otherwise of etcd, in the first round. */
+  readonly failure?: string | undefined;
 }
 
 const RATIO_MAX = 1.5;
@@ -58,6 +59,7 @@ function judgeFigure(figure: string, rounds: readonly Round[]): Cell {
     etcdMs: median(pairs.map(({ etcd }) => etcd)),
     oursMs: median(pairs.map(({ ours }) => ours)),
     verdict: worse >= 2 ? "worse" : isCleared ? "fine" : "suspect",
+    failure: rounds.map(({ etcd }) => ("failure" in etcd ? etcd.failure : undefined))[0],
   };
 }
 
@@ -69,9 +71,9 @@ function median(values: readonly number[]): number {
 
 /** One line of the output. */
 export function cellText({ figure, etcdMs, oursMs, verdict, failure }: Cell): string {
-  if (failure !== undefined) return failure;
+  if (verdict === "failed") return failure!;
   const ms = (value: number): string => `${value.toFixed(value < 100 ? 1 : 0)} ms`;
-  if (Number.isNaN(etcdMs)) return `${figure}: etcd failed, etcd-ts ${ms(oursMs)}`;
-  const note = { fine: "", suspect: ", WORSE but not confirmed", worse: ", WORSE", failed: "" }[verdict];
+  if (Number.isNaN(etcdMs)) return `${figure}: etcd-ts ${ms(oursMs)}, etcd failed: ${failure}`;
+  const note = { fine: "", suspect: ", WORSE but not confirmed", worse: ", WORSE" }[verdict];
   return `${figure}: etcd ${ms(etcdMs)}, etcd-ts ${ms(oursMs)} (${(oursMs / etcdMs).toFixed(2)})${note}`;
 }

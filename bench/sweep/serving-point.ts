@@ -28,6 +28,8 @@ export interface Setting {
 /** About what the keys hold, and what a work writes or reads. */
 const DATA_BYTES = 24e6;
 const WATCH_SECONDS = 2;
+/** These are so short that their first run would measure V8's compiler: it takes twice the CPU of the second. */
+const REHEARSED = ["list", "pages", "history"];
 
 /** Sized so that a work takes etcd about a second at most, at any distance and value size. */
 function flagsOf(setting: Setting, work: string): LoadFlags {
@@ -71,7 +73,9 @@ export async function measureServing(
       const run = async (): Promise<Figures> => {
         await restartKilled(cluster);
         if (work === "restart") return catchUp(cluster, setting);
-        return withCpu(cluster, () => runLoad(target, work, { ...flagsOf(setting, work), revision }));
+        const flags = { ...flagsOf(setting, work), revision };
+        if (REHEARSED.includes(work)) await runLoad(target, work, { ...flags, roundTripMs: 0 });
+        return withCpu(cluster, () => runLoad(target, work, flags));
       };
       outcomes.set(work, await outcomeOf(run()));
     }

@@ -71,7 +71,7 @@ func history(ctx context.Context) figures {
 // gets one event, and then puts that nobody watches.
 func crowd(ctx context.Context) figures {
 	each := *watchers / *connections
-	watchedKeys, rounds := min(each, 1000), max(1, min(200, 50_000 / *watchers))
+	watchedKeys, rounds := min(each, 1000), max(1, min(50, 20_000 / *watchers))
 	streams := make([]pb.Watch_WatchClient, *connections)
 	var round sync.WaitGroup
 	result := figures{}
