@@ -82,6 +82,7 @@ export const LONG = [
   "test/sim/repair/copies.test.ts",
   "test/sim/repair/damage.test.ts",
   "test/sim/repair/fault-pairs.test.ts",
+  "test/sim/repair/long-log.test.ts",
   "test/sim/repair/maintenance.test.ts",
   "test/sim/repair/membership.test.ts",
   "test/sim/repair/own-cluster.test.ts",

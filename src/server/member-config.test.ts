@@ -23,12 +23,6 @@ test("events and entries, whose objects are on the heap, follow a heap that is s
   assert.deepEqual(bounds(256, 320), [2 ** 15, 32]);
 });
 
-test("the log is cut before a start would have no heap for its entries, whatever --snapshot-count says", () => {
-  const count = (snapshotCount: number, heapBytes: number): number =>
-    memberConfig({ ...DEFAULT_SERVER_CONFIG, snapshotCount }, { memoryBytes: 2 ** 36, heapBytes }).snapshotCount;
-  assert.deepEqual([count(1e6, 2 ** 27), count(100_000, 2 ** 27), count(1e6, 2 ** 32)], [2 ** 17, 100_000, 1e6]);
-});
-
 test("watches are told of progress ten times a second at most, and every ten minutes without a setting", () => {
   const intervals = [-1, 0, 0.005, 100, 5000].map(
     (watchProgressNotifyIntervalMs) =>

@@ -69,7 +69,7 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
     initialCluster: initialCluster.members,
     electionTicks: electionTicks(config),
     autoCompaction: compaction.policy,
-    snapshotCount: Math.min(config.snapshotCount || 10_000, budget.snapshotCountMax),
+    snapshotCount: config.snapshotCount || 10_000,
     snapshotCatchupEntries: config.snapshotCatchupEntries || DEFAULT_CATCHUP_ENTRIES,
     quotaBackendBytes: config.quotaBackendBytes || DEFAULT_QUOTA_BYTES,
     backendCacheBytes: config.backendCacheBytes || budget.backendCacheBytes,

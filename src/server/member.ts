@@ -16,6 +16,7 @@ import { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
 import { LeaseClock } from "../core/lease/lease-clock.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";
 import { type ConfState, type Entry, NONE, type Snapshot } from "../core/raft/types.ts";
+import { outlineOf } from "../core/start/log-outline.ts";
 import { SERVER_VERSION_TEXT } from "../core/version/server-version.ts";
 import { WatchHub } from "../core/watch/watch-hub.ts";
 import type { Clock } from "../io/clock.ts";
@@ -181,6 +182,8 @@ export class Member implements MemberHost {
       makeRoom: () => this.snapshotFiles.makeRoom(),
     });
     const snapshots = new SnapshotKeeper(this, storage);
+    // It shortens the next start, and passes entries that etcd may not read and that this start has left on disk.
+    if (raft.hasSkippedEntries) snapshots.force();
     const versions = new VersionKeeper(this, network.requests, snapshots);
     const effects = new MemberEffects(this, { driver, log, snapshots, versions });
     const { index, term } = storage.snapshot().metadata!;
@@ -345,7 +348,11 @@ export class Member implements MemberHost {
     await installReceivedDatabase(fileSystem, dirs, path);
     const database = await openDatabase(this.#parts, false);
     try {
-      correctMembers(database, { snapshot: metadata, entries: [], commit: metadata.index }, NONE);
+      correctMembers(
+        database,
+        { snapshot: metadata, log: outlineOf(metadata.index, []), commit: metadata.index },
+        NONE,
+      );
       this.#state = this.#openState(database, undefined, this.#state.auth);
     } catch (error) {
       await closeAfterFailure(database.backend);

@@ -26,7 +26,7 @@ export interface MemoryBudget {
   readonly backendCacheBytes: number;
   /** Writes at which a commit begins at once. When as much gathers behind a slow commit, writers wait. */
   readonly backendBatchBytes: number;
-  /** Applied entries after which the log is cut, however few they are: a start holds all that is behind the cut. */
+  /** Applied entries after which the log is cut, however few they are. A start holds at most as many that are committed and not applied. */
   readonly snapshotBytes: number;
   /** What may wait for all clients that do not read their watches. */
   readonly watchTotalBytes: number;
@@ -58,8 +58,6 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
 export interface HeapBudget extends Pick<MemoryBudget, "catchupBytes"> {
   /** Beside `watchTotalBytes`. */
   readonly watchTotalEvents: number;
-  /** Beside `snapshotBytes`. */
-  readonly snapshotCountMax: number;
   /** Beside `backendBatchBytes`, for what gathers behind a slow commit. That commit may hold as many. */
   readonly backendWaitingWrites: number;
   /** Every member keeps the token of every login. */
@@ -71,7 +69,6 @@ export function heapBudget({ memoryBytes, heapBytes }: MemoryLimits): HeapBudget
   return {
     catchupBytes: Math.min(quarter, memoryBudget(memoryBytes).catchupBytes),
     watchTotalEvents: Math.floor(quarter / 2 / EVENT_OVERHEAD_BYTES),
-    snapshotCountMax: Math.floor(quarter / ENTRY_OVERHEAD_BYTES),
     backendWaitingWrites: Math.floor(quarter / 4 / WRITE_OVERHEAD_BYTES),
     simpleTokensMax: Math.floor(quarter / 2 / TOKEN_BYTES),
   };

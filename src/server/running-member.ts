@@ -92,7 +92,7 @@ export async function runMember(
   let backup: PreparedBackup | undefined;
   let audit: AuditLog | undefined;
   try {
-    if (isRestarted) await checkV2Keys(environment, database.backend, raft.storage);
+    if (options.stored !== undefined) await checkV2Keys(environment, database.backend, options.stored.log);
     if (config.auditLogPath !== "") {
       audit = new AuditLog(config, machine);
       await audit.open();

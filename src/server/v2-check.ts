@@ -1,31 +1,32 @@
 /** Keeps a member from dropping keys of etcd's v2 API unnoticed. `core/membership/v2-keys.ts` counts and decides. */
 import { decodeSnapshotFile, snapshotFileName } from "../codec/snap/snapshot-file.ts";
 import { loadClusterVersion } from "../core/membership/membership-store.ts";
-import { countV2Keys, v2KeysAction } from "../core/membership/v2-keys.ts";
+import { V2Keys, v2KeysAction } from "../core/membership/v2-keys.ts";
 import type { BackendReader } from "../core/mvcc/backend.ts";
-import type { MemoryStorage } from "../core/raft/memory-storage.ts";
 import { withClosing } from "../io/closing.ts";
 import type { FileSystem } from "../io/file-system.ts";
 import type { Logger } from "../io/logger.ts";
 import { BootstrapError } from "../storage/bootstrap-error.ts";
 import { crc32c } from "../storage/crc32c.ts";
+import { entryBatches } from "../storage/wal/outlined-entries.ts";
+import type { IntactLog } from "../storage/wal/wal-check.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
 
 /**
- * Call it before the member applies entries or takes a snapshot. `log` holds the entries that the start has read.
+ * Call it before the member applies entries or takes a snapshot.
  * Rejects with BootstrapError. For a cluster of 3.7 or newer it reads nothing.
  */
 export async function checkV2Keys(
   { config, dirs, fileSystem, logger }: Pick<MemberEnvironment, "config" | "dirs" | "fileSystem" | "logger">,
   backend: BackendReader,
-  log: MemoryStorage,
+  { start: { index, term }, contents }: Pick<IntactLog, "start" | "contents">,
 ): Promise<void> {
   const clusterVersion = loadClusterVersion(backend);
   if (clusterVersion !== undefined && clusterVersion.minor >= 7) return;
-  const { index, term } = log.snapshot().metadata!;
   const data = index > 0 ? await snapshotData(fileSystem, `${dirs.snap}/${snapshotFileName(term, index)}`) : undefined;
-  const entries = log.entries(index + 1, log.lastIndex() + 1, Number.POSITIVE_INFINITY);
-  const count = countV2Keys(data, Array.isArray(entries) ? entries : []);
+  const keys = new V2Keys(data);
+  for await (const entries of entryBatches(fileSystem, contents.log)) keys.apply(entries);
+  const { count } = keys;
   const action = v2KeysAction(count, config.v2Deprecation ?? [], clusterVersion);
   if (action === "warn") warnOfV2Keys(logger, count);
   if (action === "refuse")

@@ -2,6 +2,7 @@
  * Our log beside etcd's: theirs read and continued by us, ours read, continued and repaired by them, and locks seen. Needs Go (and the modules of the
  * reference programs in its cache) for etcd's own WAL package, and real etcd and etcd-dump-logs.
  */
+
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -14,7 +15,8 @@ import { repairWal } from "../../src/storage/wal/repair.ts";
 import { Wal } from "../../src/storage/wal/wal.ts";
 import type { WalOptions } from "../../src/storage/wal/wal-options.ts";
 import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
-import { readWal, validSnapshotEntries, type WalContents } from "../../src/storage/wal/wal-reader.ts";
+import { readWal, validSnapshotEntries, type WholeContents } from "../../src/storage/wal/wal-reader.ts";
+import { withEntries } from "../support/simulated-wal.ts";
 import { missing, mustRun, reference, repository, startMember, temporaryFolder } from "./reference.ts";
 
 const VOTE = 0x8899aabbccddeeffn;
@@ -69,7 +71,7 @@ interface TheirReading {
   readonly Snapshots: number[];
 }
 
-function asTheirs(contents: WalContents, snapshots: readonly number[]): TheirReading {
+function asTheirs(contents: WholeContents, snapshots: readonly number[]): TheirReading {
   return {
     Metadata: Buffer.from(contents.metadata).toString("hex"),
     Term: contents.hardState?.term ?? 0,
@@ -131,7 +133,8 @@ describe("etcd's WAL package", { skip: noGo }, () => {
       theirs("read", directory, "0", "0", "64000000");
       const opened = await Wal.open(optionsOf(directory, 2500), ALL);
       assert.ok(opened.ok);
-      const { wal, contents } = opened;
+      const { wal } = opened;
+      const contents = await withEntries(fileSystem, opened.contents);
       assert.equal(Buffer.from(contents.entries.at(-1)?.data ?? []).toString(), "appended by etcd");
       for (let i = 0; i < 12; i++) {
         const index = wal.lastIndex + 1;
@@ -219,7 +222,8 @@ describe("real etcd", { skip: missing("etcd", "etcdctl") }, () => {
 
     const opened = await Wal.open(optionsOf(directory, 64_000_000), ALL);
     assert.ok(opened.ok);
-    const { wal, contents } = opened;
+    const { wal } = opened;
+    const contents = await withEntries(fileSystem, opened.contents);
     const last = contents.entries.at(-1)!;
     const put = contents.entries.findLast((e) => Buffer.from(e.data).includes("value19"))!;
     const state = contents.hardState!;

@@ -1,12 +1,14 @@
 /** What tests of the WAL share: a simulated disk for it, on a simulated clock, and short ways to write and read entries. */
+
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { FileSystem } from "../../src/io/file-system.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import type { ConfState, Entry } from "../../src/proto/generated/raft.ts";
+import { readEntries } from "../../src/storage/wal/outlined-entries.ts";
 import { Wal } from "../../src/storage/wal/wal.ts";
 import type { WalOptions } from "../../src/storage/wal/wal-options.ts";
-import { readWal, type WalContents, type WalStart } from "../../src/storage/wal/wal-reader.ts";
+import { readWal, type WalContents, type WalStart, type WholeContents } from "../../src/storage/wal/wal-reader.ts";
 import { SimulatedClock } from "../sim/clock.ts";
 import { SimulatedDisk } from "../sim/disk.ts";
 import { SeededRandom } from "../sim/random.ts";
@@ -59,7 +61,7 @@ export function entries(from: number, count: number, term = 1, bytes = 30): Entr
   return Array.from({ length: count }, (_, i) => entry(from + i, term, bytes));
 }
 
-export async function contentsOf(fileSystem: FileSystem, start: WalStart = ALL): Promise<WalContents> {
+export async function contentsOf(fileSystem: FileSystem, start: WalStart = ALL): Promise<WholeContents> {
   const read = await readWal(fileSystem, DIRECTORY, start);
   assert.ok(read.ok, read.ok ? "" : JSON.stringify(read.problem));
   return read.contents;
@@ -68,10 +70,14 @@ export async function contentsOf(fileSystem: FileSystem, start: WalStart = ALL):
 export async function opened(
   options: WalOptions,
   start: WalStart = ALL,
-): Promise<{ readonly wal: Wal; readonly contents: WalContents }> {
+): Promise<{ readonly wal: Wal; readonly contents: WholeContents }> {
   const result = await Wal.open(options, start);
   assert.ok(result.ok, result.ok ? "" : JSON.stringify(result.problem));
-  return result;
+  return { wal: result.wal, contents: await withEntries(options.fileSystem, result.contents) };
+}
+
+export async function withEntries(fileSystem: FileSystem, contents: WalContents): Promise<WholeContents> {
+  return { ...contents, entries: await readEntries(fileSystem, contents.log) };
 }
 
 /** Entries in few words, to compare them and to show the difference. */

@@ -13,19 +13,22 @@ import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { DatabaseFacts } from "../../core/start/facts.ts";
 import { assess, DEFAULT_SETTINGS } from "../../core/start/findings.ts";
+import { loggedTerm } from "../../core/start/log-outline.ts";
 import { LOST } from "../../core/start/markers.ts";
-import { closeAfterFailure } from "../../io/closing.ts";
+import { allTried, closeAfterFailure } from "../../io/closing.ts";
 import { joinPath } from "../../io/join-path.ts";
 import type { Entry } from "../../proto/generated/raft.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 import { type DataDir, dataDir } from "../../storage/data-dir.ts";
-import { selectSegments, type WalContents, type WalStart } from "../../storage/wal/wal-reader.ts";
+import type { IntactLog } from "../../storage/wal/wal-check.ts";
+import { selectSegments } from "../../storage/wal/wal-reader.ts";
 import { historyOfOrigin, parseOrigin } from "../lineage/origin.ts";
 import type { EntryCheck } from "../salvage/damaged-database.ts";
 import { LogRuns } from "../salvage/log-runs.ts";
 import type { LossReport } from "../salvage/loss-report.ts";
 import { type Rebuilt, rebuildDatabase } from "../salvage/rebuilt-database.ts";
 import type { Scratch } from "../salvage/scratch.ts";
+import { SegmentFiles } from "../salvage/stored-entries.ts";
 import { surveyDatabase } from "../survey/database-survey.ts";
 import { ownerOf } from "../survey/log-survey.ts";
 import { type Survey, surveyDataDir } from "../survey/survey.ts";
@@ -58,13 +61,12 @@ export interface MemberFiles {
   readonly commitIndex: number;
   /** The last of `entries`, or `applied` if there are none. */
   readonly last: ConsistentIndex;
-  /** Consecutive, from `applied.index + 1`. */
+  /** Consecutive, from `applied.index + 1`. Their data is read from the files on each use. */
   readonly entries: readonly Entry[];
   /** Why the WAL cannot be used to its end. The last writes may be missing. */
   readonly logProblem: string | undefined;
   /** The backup history that the member last shipped to, or was restored from. */
   readonly history?: string | undefined;
-  /** If nothing is damaged, its entries have no data. */
   readonly log?: LogRuns;
   /** The files prove that the member had this entry. It is after `last` if entries are lost. */
   readonly knownIndex?: number;
@@ -79,13 +81,12 @@ export interface MemberFiles {
 }
 
 export interface StoppedMember extends MemberFiles {
-  /** Releases the shared lock that keeps a member from starting in the directory. */
+  /** Releases the shared lock that keeps a member from starting in the directory. Entries have no data after that. */
   close(): Promise<void>;
 }
 
 type Environment = Pick<ToolEnvironment, "fileSystem" | "clock" | "logger">;
 type Database = Pick<MemberFiles, "databasePath" | "applied" | "members" | "corruptIds">;
-type Log = WalContents & { readonly start: WalStart };
 
 const NOTHING_LEFT = "nothing in it can be salvaged: leave it out. If its member had a --wal-dir, give that too.";
 
@@ -107,14 +108,16 @@ export async function openStoppedMember(
   if (lockPath === undefined)
     throw new ToolError(`${goQuote(directory)} is not a data directory: it has no member/snap/db`);
   const file = await fileSystem.open(lockPath, "read");
+  const segmentFiles = new SegmentFiles(fileSystem);
+  const close = (): Promise<void> => allTried([() => segmentFiles.close(), () => file.close()]);
   try {
     if (!(await file.lock({ shared: true })))
       throw new ToolError(`data directory ${goQuote(directory)} is in use: stop its member first`);
     const survey = await surveyDataDir({ ...environment, dirs }, { ...options, isThorough: true });
     const history = historyOfOrigin(parseOrigin(survey.markers.origin.value));
-    return { ...(await readFiles(environment, survey, options)), history, close: () => file.close() };
+    return { ...(await readFiles(environment, survey, segmentFiles, options)), history, close };
   } catch (error) {
-    await closeAfterFailure(file);
+    await closeAfterFailure({ close });
     const failure = storageFailure(error);
     if (failure === undefined) throw error;
     const refusal = new ToolError(`cannot read ${goQuote(directory)}: ${failure.message}`);
@@ -125,9 +128,9 @@ export async function openStoppedMember(
 async function readFiles(
   environment: Environment,
   survey: Survey,
+  segmentFiles: SegmentFiles,
   options: StoppedMemberOptions,
 ): Promise<MemberFiles> {
-  const { fileSystem } = environment;
   const { dirs, readLog, log, database: facts, markers } = survey;
   const logProblem = log.state === "absent" ? `wal: ${dirs.wal}: no segment file` : log.problem;
   const missing = facts.state === "absent" ? `${dirs.db}: the file is missing` : undefined;
@@ -142,17 +145,16 @@ async function readFiles(
   const doubt = readLog === undefined || isExplained || found.log === "misplaced" ? undefined : found.logProblem;
   let database: Database = databaseOf(facts);
   if (readLog !== undefined && damage === undefined && facts.index >= log.snapshot.index) {
-    const { applied, tail } = splitLog({ ...readLog.contents, start: readLog.start }, database.applied);
+    const { applied, tail } = await splitLog(segmentFiles, readLog, database.applied);
     const files = filesOf(dirs, { ...database, applied }, { entries: tail, commitIndex: log.commit });
-    const runs = await LogRuns.read(fileSystem, dirs.wal, {
+    const runs = await LogRuns.read(segmentFiles, dirs.wal, {
       fromIndex: options.keepsLog ? 0 : files.last.index,
-      dropsData: true,
     });
     // Otherwise the log only seemed to end: zeros in its middle look like a torn write.
     if (Math.max(runs.commitIndex, markedIndex) <= files.last.index)
       return { ...files, storedApplied: database.applied, identity: log.owner, log: runs, logProblem: doubt };
   }
-  const runs = await LogRuns.read(fileSystem, dirs.wal);
+  const runs = await LogRuns.read(segmentFiles, dirs.wal);
   const logEnd = readLog === undefined ? runs.lastIndex : log.lastIndex;
   if (readLog !== undefined) runs.endAt(logEnd);
   let rebuilt: Rebuilt | undefined;
@@ -201,13 +203,16 @@ function filesOf(
   };
 }
 
-function splitLog(log: Log, stored: ConsistentIndex): { applied: ConsistentIndex; tail: Entry[] } {
-  const count = stored.index - log.start.index;
-  const loggedTerm = count === 0 ? log.start.term : (log.entries[count - 1]?.term ?? 0);
+async function splitLog(
+  files: SegmentFiles,
+  { start, contents: { log } }: IntactLog,
+  stored: ConsistentIndex,
+): Promise<{ applied: ConsistentIndex; tail: Entry[] }> {
+  const term = stored.index === start.index ? start.term : (loggedTerm(log, stored.index) ?? 0);
   // etcd before 3.5 stores no term in the database.
-  const applied = { index: stored.index, term: Math.max(stored.term, loggedTerm) };
+  const applied = { index: stored.index, term: Math.max(stored.term, term) };
   // A follower can apply entries before its WAL has them. A deposed leader's entries may then still be in their place.
-  return { applied, tail: loggedTerm < stored.term ? [] : log.entries.slice(count) };
+  return { applied, tail: term < stored.term ? [] : await files.entriesAfter(log, stored.index) };
 }
 
 /** Throws BoltDamagedError. */

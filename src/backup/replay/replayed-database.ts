@@ -21,7 +21,7 @@ import { readLeaseRecords } from "../../core/lease/lease-record.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
 import { RaftCluster } from "../../core/membership/cluster.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
-import { Bucket } from "../../core/mvcc/backend.ts";
+import { type Backend, Bucket } from "../../core/mvcc/backend.ts";
 import { type CompactionJob, CompactionStep } from "../../core/mvcc/compaction.ts";
 import { readCompactionMarks, writeScheduledCompact } from "../../core/mvcc/compaction-marks.ts";
 import { revisionKey } from "../../core/mvcc/revision-key.ts";
@@ -48,6 +48,9 @@ export interface ReplayOptions {
   readonly skipCompactions?: boolean | undefined;
   /** Applies membership changes too, under this --max-learners. The database must have the members of its index. */
   readonly learnersMax?: number | undefined;
+  readonly cacheBytes?: number | undefined;
+  /** May change the opened database before anything is loaded from it, except its keys. */
+  readonly prepare?: ((backend: Backend) => void) | undefined;
 }
 
 export interface LeaseCount {
@@ -117,15 +120,17 @@ export class ReplayedDatabase {
     options: ReplayOptions = {},
   ): Promise<ReplayedDatabase> {
     const tokens = await offlineTokens();
+    const cacheBytes = Math.min(options.cacheBytes ?? CACHE_BYTES, CACHE_BYTES);
     // The key index is built while the file opens, before the other parts exist.
     const parts = { crc32c } as StoreParts;
     const restore = new StoreRestore(parts);
     const backend = await withOpenErrors(
-      BoltBackend.open({ fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES }, (bucket, entry) => {
+      BoltBackend.open({ fileSystem, clock, logger, path, cacheBytes }, (bucket, entry) => {
         if (bucket === Bucket.Key && !restore.add(entry)) throw new ToolError(`${path}: a stored revision is damaged`);
       }),
     );
     try {
+      options.prepare?.(backend);
       const lessor = new ReplayLessor({ backend, minTtlSeconds: 0, checkpointIntervalMs: Number.POSITIVE_INFINITY });
       await inTurns(clock, lessor.load(KEYS_PER_STEP));
       Object.assign(parts, { backend, leases: lessor });
@@ -137,6 +142,24 @@ export class ReplayedDatabase {
       await closeAfterFailure(backend);
       throw error;
     }
+  }
+
+  /** Opens the database, and closes it after `use`. If that rejects, nothing more is written: an entry may be half applied. */
+  static async with(
+    environment: Pick<ToolEnvironment, "fileSystem" | "clock" | "logger">,
+    path: string,
+    options: ReplayOptions,
+    use: (database: ReplayedDatabase) => Promise<void>,
+  ): Promise<void> {
+    const database = await ReplayedDatabase.open(environment, path, options);
+    try {
+      await use(database);
+    } catch (error) {
+      database.backend.fail(error);
+      await closeAfterFailure(database.backend);
+      throw error;
+    }
+    await database.close();
   }
 
   /** The index of the last applied entry. */
@@ -167,6 +190,8 @@ export class ReplayedDatabase {
       const compaction = this.#applyEntry(entry);
       this.#index = entry.index;
       this.#term = entry.term;
+      // A member's own database must be valid after each commit.
+      if (this.#isSameCluster) saveConsistentIndex(this.backend, entry.index, entry.term);
       this.backend.endBatch();
       // A skipped compaction is still scheduled, so transactions that read below it fail as they did in the cluster.
       if (compaction !== undefined && !this.#skipCompactions) await this.#compact(compaction);

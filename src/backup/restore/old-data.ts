@@ -8,6 +8,7 @@
  * `restore.unfinished` names the folder while files move, so no member starts on half of them, and the next attempt
  * completes the move.
  */
+
 import { resolve, sep } from "node:path";
 import { utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -27,6 +28,7 @@ import { BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { databasePath, dataDir as layoutOf, makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
 import { LogRuns } from "../salvage/log-runs.ts";
+import { SegmentFiles } from "../salvage/stored-entries.ts";
 import { surveyDatabase } from "../survey/database-survey.ts";
 import { ownerOf, surveyLog } from "../survey/log-survey.ts";
 import { storageFailure, type ToolEnvironment } from "../tool-environment.ts";
@@ -100,15 +102,18 @@ export async function readOldData(
   const hasLog = (await segmentsIn(fileSystem, logDir(dirs))).length > 0;
   if (!hasLog && (await fileSystem.stat(path)) === undefined) return undefined;
   const database = await orUnreadable(surveyDatabase(environment, path, { isThorough: false }));
-  const log = await orUnreadable(LogRuns.read(fileSystem, logDir(dirs), { fromIndex: restoredIndex }));
-  const entries = log?.runs.flatMap((run) => run.entries) ?? [];
-  return {
-    owner: log?.metadata && ownerOf(log.metadata),
-    members: database?.members ?? [],
-    revision: database?.state === "intact" ? await orUnreadable(revisionOf(environment, path)) : undefined,
-    hasRun: Math.max(database?.term ?? 0, entries.at(-1)?.term ?? 0) > RESTORE_TERM,
-    laterWriteIndex: lastUnshippedWrite({ appliedIndex: database?.index ?? 0, entries }, restoredIndex),
-  };
+  const files = new SegmentFiles(fileSystem);
+  return await withClosing(files, async () => {
+    const log = await orUnreadable(LogRuns.read(files, logDir(dirs), { fromIndex: restoredIndex }));
+    const entries = log?.runs.flatMap((run) => run.entries) ?? [];
+    return {
+      owner: log?.metadata && ownerOf(log.metadata),
+      members: database?.members ?? [],
+      revision: database?.state === "intact" ? await orUnreadable(revisionOf(environment, path)) : undefined,
+      hasRun: Math.max(database?.term ?? 0, entries.at(-1)?.term ?? 0) > RESTORE_TERM,
+      laterWriteIndex: lastUnshippedWrite({ appliedIndex: database?.index ?? 0, entries }, restoredIndex),
+    };
+  });
 }
 
 /**

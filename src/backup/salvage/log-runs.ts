@@ -5,36 +5,31 @@
  * Each record stores the running CRC (`codec/wal/record.ts`). After damage, the next well-formed record is not used,
  * but gives the CRC with which those after it are verified.
  */
-import { EMPTY_BYTES } from "../../base/bytes.ts";
+
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { FRAME_LENGTH_BYTES, RecordType } from "../../codec/wal/record.ts";
 import { decodeEntry, decodeHardState, decodeSnapshot } from "../../codec/wal/record-data.ts";
 import { continuesCrc, type Frame, frameAt } from "../../codec/wal/stray-frame.ts";
 import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";
-import { withClosing } from "../../io/closing.ts";
-import type { FileSystem } from "../../io/file-system.ts";
+import type { File } from "../../io/file-system.ts";
 import { isUnreadable } from "../../io/uncached.ts";
 import { type Entry, EntryType } from "../../proto/generated/raft.ts";
 import { crc32c } from "../../storage/crc32c.ts";
+import { type SegmentFiles, StoredEntry } from "./stored-entries.ts";
 
 const BLOCK_BYTES = 4096;
-
-export interface LoggedEntry extends Entry {
-  /** Of its data. */
-  readonly crc: number;
-}
+/** Segments differ in size by their last write. Memory that is not used costs nothing. */
+const SEGMENT_EXCESS_BYTES = 16 << 20;
 
 export interface ReadOptions {
   /** Segments that end before it are skipped. */
   readonly fromIndex?: number;
-  /** Leaves the data of the entries empty, which is enough to compare logs. */
-  readonly dropsData?: boolean;
 }
 
 export interface LogRun {
   /** The index before its first entry. */
   readonly after: number;
-  readonly entries: LoggedEntry[];
+  readonly entries: StoredEntry[];
   /** As recorded while the run was written. */
   commitIndex: number;
 }
@@ -54,16 +49,11 @@ export class LogRuns {
   /** The log was created by a restore, so its first entry does not apply to an empty database. */
   isRestored = false;
   #open: LogRun | undefined;
-  #dropsData = false;
 
-  /** Rejects with FileError. */
-  static async read(
-    fileSystem: FileSystem,
-    directory: string,
-    { fromIndex = 0, dropsData = false }: ReadOptions = {},
-  ): Promise<LogRuns> {
+  /** The entries have their data until `files` is closed. Rejects with FileError. */
+  static async read(files: SegmentFiles, directory: string, { fromIndex = 0 }: ReadOptions = {}): Promise<LogRuns> {
     const log = new LogRuns();
-    log.#dropsData = dropsData;
+    const { fileSystem } = files;
     const names = (await fileSystem.stat(directory))?.isDirectory ? await fileSystem.list(directory) : [];
     const segments = names.flatMap((name) => {
       const parsed = parseSegmentFileName(name);
@@ -71,8 +61,14 @@ export class LogRuns {
     });
     const first = segments.findLastIndex(({ index }) => index <= fromIndex);
     let crc: number | undefined;
-    for (const { name } of segments.slice(Math.max(0, first)))
-      crc = log.#addSegment(await readSegment(fileSystem, `${directory}/${name}`), crc);
+    // One buffer for all: the garbage collector would let several of this size gather.
+    let memory = Buffer.alloc(0);
+    for (const { name } of segments.slice(Math.max(0, first))) {
+      const file = await files.open(`${directory}/${name}`);
+      const size = await file.size();
+      if (size > memory.length) memory = Buffer.alloc(size + SEGMENT_EXCESS_BYTES);
+      crc = log.#addSegment(file, await readSegment(file, memory.subarray(0, size)), crc);
+    }
     return log;
   }
 
@@ -104,7 +100,8 @@ export class LogRuns {
     return { entries, commitIndex: Math.min(end, run.commitIndex), endsLog: run === this.#open };
   }
 
-  #addSegment(bytes: Buffer, previousCrc: number | undefined): number | undefined {
+  /** `bytes` begins at the start of its memory. */
+  #addSegment(file: File, bytes: Buffer, previousCrc: number | undefined): number | undefined {
     let crc = previousCrc;
     let isAfterZeros = false;
     for (let at = 0; at + FRAME_LENGTH_BYTES <= bytes.length; ) {
@@ -117,7 +114,7 @@ export class LogRuns {
       }
       const isVerified = continuesCrc(frame, crc, crc32c);
       if (isAfterZeros || !isVerified) this.#open = undefined;
-      if (isVerified && frame.type !== RecordType.Crc && !this.#add(frame)) this.#open = undefined;
+      if (isVerified && frame.type !== RecordType.Crc && !this.#add(file, frame)) this.#open = undefined;
       isAfterZeros = false;
       crc = frame.crc;
       at = frame.end;
@@ -126,10 +123,10 @@ export class LogRuns {
   }
 
   /** False for a malformed record. */
-  #add({ type, data }: Frame): boolean {
+  #add(file: File, { type, data }: Frame): boolean {
     if (type === RecordType.Entry) {
       const entry = decodeEntry(data, 0, data.length);
-      if (entry !== undefined) this.#addEntry(entry);
+      if (entry !== undefined) this.#addEntry(new StoredEntry(entry, file, entry.data.byteOffset));
       return entry !== undefined;
     }
     if (type === RecordType.State) {
@@ -143,11 +140,11 @@ export class LogRuns {
       if (snapshot !== undefined) this.#addSnapshot(snapshot);
       return snapshot !== undefined;
     }
-    if (type === RecordType.Metadata) this.metadata ??= data.slice();
+    if (type === RecordType.Metadata) this.metadata ??= new Uint8Array(data);
     return type === RecordType.Metadata;
   }
 
-  #addEntry(entry: Entry): void {
+  #addEntry(entry: StoredEntry): void {
     const last = this.runs.at(-1);
     // Two neighbours of one term are from one leader's log, whatever was between their records.
     if (last !== undefined && endOf(last) === entry.index - 1 && last.entries.at(-1)?.term === entry.term)
@@ -156,7 +153,7 @@ export class LogRuns {
     if (run === undefined || entry.index <= run.after || entry.index > endOf(run) + 1)
       run = this.#begin(entry.index - 1);
     run.entries.length = entry.index - run.after - 1;
-    run.entries.push({ ...entry, data: this.#dropsData ? EMPTY_BYTES : entry.data, crc: crc32c(entry.data, 0) });
+    run.entries.push(entry);
   }
 
   #addSnapshot({ index, term }: ConsistentIndex): void {
@@ -179,17 +176,14 @@ function endOf({ after, entries }: LogRun): number {
 }
 
 /** Blocks that the disk cannot read become zeros. */
-async function readSegment(fileSystem: FileSystem, path: string): Promise<Buffer> {
-  const file = await fileSystem.open(path, "read");
-  return await withClosing(file, async () => {
-    const bytes = Buffer.alloc(await file.size());
-    const read = (from: number, to: number): Promise<boolean> =>
-      file.read(bytes.subarray(from, to), from).then(
-        () => true,
-        (error: unknown) => (isUnreadable(error) ? false : Promise.reject(error)),
-      );
-    if (!(await read(0, bytes.length)))
-      for (let at = 0; at < bytes.length; at += BLOCK_BYTES) await read(at, at + BLOCK_BYTES);
-    return bytes;
-  });
+async function readSegment(file: File, bytes: Buffer): Promise<Buffer> {
+  bytes.fill(0);
+  const read = (from: number, to: number): Promise<boolean> =>
+    file.read(bytes.subarray(from, to), from).then(
+      () => true,
+      (error: unknown) => (isUnreadable(error) ? false : Promise.reject(error)),
+    );
+  if (!(await read(0, bytes.length)))
+    for (let at = 0; at < bytes.length; at += BLOCK_BYTES) await read(at, at + BLOCK_BYTES);
+  return bytes;
 }

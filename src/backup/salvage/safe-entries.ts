@@ -38,7 +38,7 @@ export function safeEntries(entries: readonly Entry[], currentKeys: ReadonlySet<
     hasSkippedRange ||= txns.some(({ success, failure }) =>
       [...success, ...failure].some(({ requestDeleteRange }) => requestDeleteRange?.rangeEnd.length),
     );
-    return { ...entry, data: EMPTY_BYTES };
+    return { type: entry.type, term: entry.term, index: entry.index, data: EMPTY_BYTES };
   });
   return { entries: safe, skipped, skippedKeys };
 }

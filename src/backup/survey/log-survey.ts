@@ -45,21 +45,22 @@ export async function surveyLog(
     const hasHole = log.problem.isHole === true;
     return { ...NO_LOG, owner, state: "damaged", problem: problemText(log.problem), hasHole };
   }
-  const { entries, hardState, metadata } = log.contents;
+  const { hardState, metadata } = log.contents;
+  const { changes, lastIndex } = log.contents.log;
   const { index, term } = log.start;
   const confState = await confStateOfSnapshot(fileSystem, dirs.snap, log.start);
   const owner = ownerOf(metadata);
   const first = rolesOf(confState);
-  const joining = changesIn(entries).find(({ nodeId }) => nodeId === owner.memberId);
+  const joining = changesIn(changes).find(({ nodeId }) => nodeId === owner.memberId);
   return {
     state: "intact",
     problem: undefined,
     owner,
     snapshot: { index, term },
-    lastIndex: index + entries.length,
+    lastIndex,
     commit: hardState?.commit ?? 0,
     end: `${log.end.path} at byte ${log.end.offset}`,
-    roles: rolesAfter(first, entries),
+    roles: rolesAfter(first, changes),
     joinedIndex: first.has(owner.memberId) ? index : (joining?.index ?? Number.POSITIVE_INFINITY),
     isRestored: index > 0 && term === RESTORE_TERM && hardState?.term === RESTORE_TERM,
     isTermMarked: log.isTermMarked,

@@ -20,7 +20,7 @@ export interface Location {
 }
 
 export interface Survey extends Facts {
-  /** Undefined unless the log is intact. It holds the entries, so do not keep a survey for long. */
+  /** Undefined unless the log is intact. */
   readonly readLog: IntactLog | undefined;
 }
 

@@ -24,8 +24,9 @@ import { V3_5, V3_6 } from "../../core/version/server-version.ts";
 import { detectStorageVersion, migrateStorage, saveStorageVersion } from "../../core/version/storage-version.ts";
 import { joinPath } from "../../io/join-path.ts";
 import type { BoltBackend } from "../../storage/bolt/backend.ts";
+import { entryBatches } from "../../storage/wal/outlined-entries.ts";
 import { problemText } from "../../storage/wal/wal-problem.ts";
-import { readWal, validSnapshotEntries } from "../../storage/wal/wal-reader.ts";
+import { outlineWal, validSnapshotEntries } from "../../storage/wal/wal-reader.ts";
 import { ExitCode } from "../cobra/program.ts";
 
 /** Reads `X.Y`. Throws ToolError. */
@@ -124,9 +125,12 @@ async function walMinimumVersion(environment: ToolEnvironment, dataDir: string):
   const snapshots = await validSnapshotEntries(fileSystem, walDir);
   if (!snapshots.ok) throw failed(`failed to get the lastest snapshot: ${problemText(snapshots.problem)}`);
   const newest = snapshots.snapshots.at(-1) ?? { index: 0, term: 0 };
-  const read = await readWal(fileSystem, walDir, { index: newest.index, term: newest.term });
+  const read = await outlineWal(fileSystem, walDir, { index: newest.index, term: newest.term });
   if (!read.ok) throw failed(`failed to read wal: ${problemText(read.problem)}`);
-  return entriesMinimumVersion(read.contents.entries);
+  let minimum: Version | undefined;
+  for await (const entries of entryBatches(fileSystem, read.contents.log))
+    minimum = entriesMinimumVersion(entries, minimum);
+  return minimum;
 }
 
 /** The versions that a migration passes through: one minor version at a time. */

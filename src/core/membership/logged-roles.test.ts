@@ -1,8 +1,10 @@
 /** Roles by the log. What becomes of a database by them: server/bootstrap/correct-members.test.ts. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfChange } from "../../proto/generated/raft.ts";
 import { type Entry, EntryType } from "../raft/types.ts";
+import { outlineOf } from "../start/log-outline.ts";
 import { addChange, type MemberChange, promoteChange, removeChange, updateChange } from "./conf-change-context.ts";
 import { coversDatabase, loggedRoles, type MembersLog } from "./logged-roles.ts";
 import { createMember, type Member } from "./member.ts";
@@ -16,13 +18,13 @@ function logOf(changes: readonly MemberChange[]): MembersLog {
     return { type: EntryType.EntryConfChange, term: 1, index: i + 1, data: ConfChange.encode({ id: 0n, ...change }) };
   });
   entries.push({ type: EntryType.EntryNormal, term: 2, index: entries.length + 1, data: Uint8Array.of(0xff) });
-  return { snapshot: { index: 0, confState: undefined }, entries, commit: 0 };
+  return { snapshot: { index: 0, confState: undefined }, log: outlineOf(0, entries), commit: 0 };
 }
 
 /** Of member 2, which the database has as `stored`. */
 function roleAfter(changes: readonly MemberChange[], stored: Member, removed: readonly bigint[] = []): string {
   const log = logOf(changes);
-  const roles = loggedRoles(log, log.entries.length, { members: new Map([[2n, stored]]), removed: new Set(removed) });
+  const roles = loggedRoles(log, log.log.lastIndex, { members: new Map([[2n, stored]]), removed: new Set(removed) });
   return roles.has(2n) ? (roles.get(2n) ? "learner" : "voter") : "none";
 }
 

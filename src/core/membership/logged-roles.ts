@@ -1,13 +1,15 @@
 /** Who is a voter and who a learner by the log, where that can be held against the members of a database. */
+
 import { ConfChange, ConfChangeType, type ConfState } from "../../proto/generated/raft.ts";
 import { type Entry, EntryType } from "../raft/types.ts";
+import { isNormalEntry, type LogOutline, loggedTerm } from "../start/log-outline.ts";
 import { parseConfChangeContext } from "./conf-change-context.ts";
 import type { Member } from "./member.ts";
 
 export interface MembersLog {
   /** Where it begins; index 0 without a snapshot. */
   readonly snapshot: { readonly index: number; readonly confState: ConfState | undefined };
-  readonly entries: readonly Entry[];
+  readonly log: LogOutline;
   /** Up to here it is known to be committed. */
   readonly commit: number;
 }
@@ -24,14 +26,13 @@ export interface StoredMembers {
 }
 
 /** Whether the log has every change of the members that the database has applied. */
-export function coversDatabase({ snapshot, entries, commit }: MembersLog, applied: LastApplied): boolean {
+export function coversDatabase({ snapshot, log, commit }: MembersLog, applied: LastApplied): boolean {
   // A crash in etcd's first start may leave the first members in the database alone.
-  const hasBeginning =
-    snapshot.index > 0 ? snapshot.confState !== undefined : entries[0]?.type !== EntryType.EntryNormal;
-  const hasEnd = applied.index <= (entries.at(-1)?.index ?? snapshot.index);
+  const hasBeginning = snapshot.index > 0 ? snapshot.confState !== undefined : !isNormalEntry(log, 1);
+  const hasEnd = applied.index <= log.lastIndex;
   // etcd applies entries while it writes them: those of a lost leader may still be in their place.
   const { index, term = 0 } = applied;
-  const isReplaced = term > 0 && index > commit && entries.some((at) => at.index === index && at.term !== term);
+  const isReplaced = term > 0 && index > commit && (loggedTerm(log, index) ?? term) !== term;
   return hasBeginning && hasEnd && !isReplaced;
 }
 
@@ -69,11 +70,11 @@ export function rolesAfter(first: Roles, entries: readonly Entry[], stored?: Sto
 
 /** The members at the entry `index`. */
 export function loggedRoles(
-  { snapshot, entries }: Omit<MembersLog, "commit">,
+  { snapshot, log }: Omit<MembersLog, "commit">,
   index: number,
   stored: StoredMembers,
 ): Roles {
-  const applied = entries.filter((entry) => entry.index <= index);
+  const applied = log.changes.filter((entry) => entry.index <= index);
   return rolesAfter(rolesOf(snapshot.confState), applied, stored);
 }
 

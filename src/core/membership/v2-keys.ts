@@ -18,20 +18,38 @@ const WRAPPED_TAG = 0x12;
  * are not evaluated, so the count can be too high, but not too low.
  */
 export function countV2Keys(snapshotData: Uint8Array | undefined, entries: readonly Entry[]): number {
-  const paths = new Set(leavesOf(rootOf(snapshotData)));
-  for (const entry of entries) {
-    const request = requestOf(entry);
-    if (request === undefined) continue;
-    const { method, path, dir, recursive, prevValue, prevIndex } = request;
-    if (method === "PUT" && !dir) paths.add(path);
-    else if (method === "POST" && !dir) paths.add(`${path}/entry ${entry.index}`);
-    else if (method === "DELETE" && prevValue === "" && prevIndex === 0) {
-      if (paths.delete(path) || !recursive) continue;
-      for (const each of paths) if (each.startsWith(`${path}/`)) paths.delete(each);
+  const keys = new V2Keys(snapshotData);
+  keys.apply(entries);
+  return keys.count;
+}
+
+/** {@link countV2Keys} for entries that come in batches. */
+export class V2Keys {
+  readonly #paths: Set<string>;
+
+  constructor(snapshotData: Uint8Array | undefined) {
+    this.#paths = new Set(leavesOf(rootOf(snapshotData)));
+  }
+
+  apply(entries: readonly Entry[]): void {
+    const paths = this.#paths;
+    for (const entry of entries) {
+      const request = requestOf(entry);
+      if (request === undefined) continue;
+      const { method, path, dir, recursive, prevValue, prevIndex } = request;
+      if (method === "PUT" && !dir) paths.add(path);
+      else if (method === "POST" && !dir) paths.add(`${path}/entry ${entry.index}`);
+      else if (method === "DELETE" && prevValue === "" && prevIndex === 0) {
+        if (paths.delete(path) || !recursive) continue;
+        for (const each of paths) if (each.startsWith(`${path}/`)) paths.delete(each);
+      }
     }
   }
-  // /0 is the membership, /1 has the keys, and /2 the users and roles beside the switch for authentication.
-  return [...paths].filter((path) => /^\/(1|2\/users|2\/roles)\//.test(path)).length;
+
+  get count(): number {
+    // /0 is the membership, /1 has the keys, and /2 the users and roles beside the switch for authentication.
+    return [...this.#paths].filter((path) => /^\/(1|2\/users|2\/roles)\//.test(path)).length;
+  }
 }
 
 /** Whether the values of --v2-deprecation allow a start that drops v2 keys. */

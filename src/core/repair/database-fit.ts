@@ -5,9 +5,9 @@
 import type { ConfState } from "../../proto/generated/raft.ts";
 import { rolesAfter, rolesOf } from "../membership/logged-roles.ts";
 import { isStarted, type Member } from "../membership/member.ts";
-import { type Entry, EntryType } from "../raft/types.ts";
 import type { DatabaseContents, LogPosition } from "../start/facts.ts";
 import { RESTORE_TERM } from "../start/findings.ts";
+import { isNormalEntry, type LogOutline, loggedTerm } from "../start/log-outline.ts";
 import type { DatabaseSource } from "./repair-plan.ts";
 
 /** A member's WAL from one of its snapshot records on. */
@@ -17,23 +17,22 @@ export interface OwnLog {
   readonly start: LogPosition & { readonly confState: ConfState | undefined };
   /** The committed snapshot records after `start`. */
   readonly snapshots: readonly LogPosition[];
-  readonly entries: readonly Entry[];
+  readonly outline: LogOutline;
   readonly commit: number;
 }
 
 /** Undefined if the database fits. `log.start` must not be after the database's index. */
 export function databaseRefusal(log: OwnLog, database: DatabaseContents, source: DatabaseSource): string | undefined {
-  const { start, entries, memberId } = log;
+  const { start, outline, memberId } = log;
   const { index, term } = database;
-  const termAt = (at: number): number | undefined =>
-    at === start.index ? start.term : entries[at - start.index - 1]?.term;
+  const termAt = (at: number): number | undefined => (at === start.index ? start.term : loggedTerm(outline, at));
   for (const snapshot of log.snapshots) {
     // A snapshot from the leader stands for entries that this log never had.
     if (termAt(snapshot.index) !== snapshot.term) return `the WAL lacks entries before index ${snapshot.index}`;
     if (snapshot.term === RESTORE_TERM && snapshot.index > index)
       return "the cluster was restored, so the WAL does not hold its first keys";
   }
-  if (index === 0 && entries[0]?.type === EntryType.EntryNormal) return "the WAL does not begin with the first members";
+  if (index === 0 && isNormalEntry(outline, 1)) return "the WAL does not begin with the first members";
   if (source === "peer") {
     const isKnown = database.members.some(({ id }) => id === memberId) || database.removedIds.has(memberId);
     if (!isKnown) return "it does not know this member";
@@ -41,10 +40,10 @@ export function databaseRefusal(log: OwnLog, database: DatabaseContents, source:
     if (index > log.commit) return undefined;
   }
   const ownTerm = termAt(index);
-  if (ownTerm === undefined) return `it is at index ${index}, but the WAL ends at ${start.index + entries.length}`;
+  if (ownTerm === undefined) return `it is at index ${index}, but the WAL ends at ${outline.lastIndex}`;
   if (term !== 0 && term !== ownTerm) return `its entry ${index} has term ${term}, but the WAL's has term ${ownTerm}`;
   const { members } = database;
-  const applied = entries.filter((entry) => entry.index <= index);
+  const applied = outline.changes.filter((entry) => entry.index <= index);
   const roles = rolesAfter(rolesOf(start.confState), applied);
   if (roles.size > 0 && !members.some(({ id }) => roles.has(id))) return "it is of another cluster";
   // The replay of an archive follows the members only as far as a restore needs them.

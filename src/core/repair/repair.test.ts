@@ -4,6 +4,7 @@ import { ConfChange, ConfChangeType, ConfState } from "../../proto/generated/raf
 import { hashStanding } from "../corruption/voter-hashes.ts";
 import { createMember } from "../membership/member.ts";
 import { EntryType } from "../raft/types.ts";
+import { outlineOf } from "../start/log-outline.ts";
 import { databaseRefusal, type OwnLog } from "./database-fit.ts";
 import { type DatabaseSource, repeatRefusal, type StopRequest, stopRefusal } from "./repair-plan.ts";
 
@@ -16,10 +17,10 @@ const LOG: OwnLog = {
   clusterId: 9n,
   start: { index: 0, term: 0, confState: ConfState.create() },
   snapshots: [{ index: 4, term: 2 }],
-  entries: [
+  outline: outlineOf(0, [
     { index: 1, term: 1, type: EntryType.EntryConfChange, data: added(1n) },
     ...[2, 3, 4, 5, 6].map((index) => ({ index, term: 2, type: EntryType.EntryNormal, data: new Uint8Array(0) })),
-  ],
+  ]),
   commit: 5,
 };
 

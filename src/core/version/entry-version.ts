@@ -13,8 +13,9 @@ import { V3_6 } from "./server-version.ts";
 /** Highest version above 3.5 that one of the entries since the last snapshot needs; undefined when 3.5 can read them all. */
 export function entriesMinimumVersion(
   entries: Iterable<{ readonly type: EntryType; readonly data: Uint8Array }>,
+  ofEarlierEntries?: Version,
 ): Version | undefined {
-  let highest: Version | undefined;
+  let highest = ofEarlierEntries;
   const request = new RaftRequestReader();
   for (const { type, data } of entries) {
     if (type !== EntryType.EntryNormal || data.length === 0) continue;

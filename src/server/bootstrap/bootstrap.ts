@@ -4,6 +4,7 @@
  * - No log yet: the member of a new cluster starts from --initial-cluster; one that joins learns members and cluster ID from its peers.
  * - A log: its metadata says who we are; the survey says from where to read; the members come from the database.
  */
+
 import { idHex, utf8 } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import type { WalSnapshot } from "../../codec/wal/record-data.ts";
@@ -14,12 +15,15 @@ import { memberText } from "../../core/membership/member.ts";
 import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
 import type { DoubtOptions } from "../../core/raft/doubt.ts";
 import { MemoryStorage } from "../../core/raft/memory-storage.ts";
-import { type Entry, EntryType, type HardState, NONE, type Peer } from "../../core/raft/types.ts";
+import { type Entry, type HardState, NONE, type Peer } from "../../core/raft/types.ts";
+import type { LogPosition } from "../../core/start/facts.ts";
+import { loggedTerm } from "../../core/start/log-outline.ts";
 import type { WalMark } from "../../core/start/markers.ts";
 import { closeAfterFailure, withClosing } from "../../io/closing.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { AppliedEntry } from "../../storage/wal/opened-log.ts";
+import { readEntries, type WalOutline } from "../../storage/wal/outlined-entries.ts";
 import { repairWal } from "../../storage/wal/repair.ts";
 import { Wal } from "../../storage/wal/wal.ts";
 import type { IntactLog } from "../../storage/wal/wal-check.ts";
@@ -31,10 +35,13 @@ import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { correctMembers } from "./correct-members.ts";
 import { forcedChanges, forceRefusal } from "./force-new-cluster.ts";
+import { memoryStart } from "./long-log.ts";
 
 /** What a member goes on from. A first start has none. */
 export interface StoredData {
-  readonly log: Pick<IntactLog, "start" | "tail">;
+  readonly log: Pick<IntactLog, "start" | "tail" | "contents">;
+  /** The last entry that the database had applied when it was surveyed. */
+  readonly applied: LogPosition;
   /** The database that came with the log's snapshot, if it has yet to replace the present one. */
   readonly receivedPath: string | undefined;
   /** The log held this entry when it was surveyed, and the database has it. */
@@ -44,11 +51,15 @@ export interface StoredData {
   readonly doubt?: DoubtOptions | undefined;
 }
 
+type RestartData = Pick<StoredData, "requiredIndex" | "mark"> & { readonly log: Pick<IntactLog, "start" | "tail"> };
+
 export interface BootstrappedRaft {
   readonly wal: Wal;
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly storage: MemoryStorage;
+  /** `storage` begins after the newest snapshot on disk. */
+  readonly hasSkippedEntries: boolean;
   readonly hardState: HardState;
   /** Members to start the log with; empty on a restart and for a member that joins. */
   readonly peers: readonly Peer[];
@@ -109,6 +120,7 @@ function firstStart(
     memberId: localId,
     clusterId,
     storage: new MemoryStorage(),
+    hasSkippedEntries: false,
     hardState: NO_HARD_STATE,
     peers: isNewCluster ? members.map((member) => ({ id: member.id, context: utf8(memberText(member)) })) : [],
     seed: members,
@@ -126,7 +138,7 @@ function plannedCluster(config: MemberConfig): InitialCluster {
 
 export async function bootstrapRestart(
   environment: MemberEnvironment,
-  stored: StoredData,
+  stored: RestartData,
   database: OpenDatabase,
 ): Promise<BootstrappedRaft> {
   // The survey read the log before it was locked.
@@ -142,19 +154,20 @@ export async function bootstrapRestart(
 
 async function restartFromLog(
   environment: MemberEnvironment,
-  { log: { start }, mark }: StoredData,
+  { log: { start }, mark }: RestartData,
   { wal, contents }: OpenLog,
   database: OpenDatabase,
 ): Promise<BootstrappedRaft> {
-  const { config, logger } = environment;
+  const { config, fileSystem, logger } = environment;
+  const { log } = contents;
   const { nodeID: memberId, clusterID: clusterId } = Metadata.decode(contents.metadata);
-  let hardState: HardState = knownCommitted(contents.hardState, contents.entries);
+  let hardState: HardState = knownCommitted(contents.hardState, log.changes);
   const stored = { members: loadMembers(database.backend), removedIds: loadRemovedIds(database.backend) };
   const refusal = config.forceNewCluster
-    ? forceRefusal({ ...stored, memberId, entries: committedEntries(contents.entries, hardState, database) })
+    ? forceRefusal({ ...stored, memberId, entries: committedEntries(log.changes, hardState, database) })
     : undefined;
   if (refusal !== undefined) throw new BootstrapError(refusal);
-  correctMembers(database, { snapshot: start, entries: contents.entries, commit: hardState.commit }, memberId);
+  correctMembers(database, { snapshot: start, log, commit: hardState.commit }, memberId);
   const tooMany = learnersRefusal([...loadMembers(database.backend).values()], config.maxLearners);
   if (tooMany !== undefined) throw new BootstrapError(tooMany);
   // etcd applies the first entry of a new cluster while it writes it, so a crash may leave the log empty.
@@ -170,11 +183,15 @@ async function restartFromLog(
     const planned = plannedCluster(config);
     if (planned.localId === memberId && planned.clusterId === clusterId) return firstStart(wal, planned, true);
   }
-  if (!hasBegun && isFirstMember && contents.entries.length === 0)
+  if (!hasBegun && isFirstMember && log.lastIndex === start.index)
     throw new BootstrapError("the first start was cut short, and the other members are not known: repeat its flags");
-  let entries: readonly Entry[] = contents.entries;
-  if (config.forceNewCluster)
-    ({ hardState, entries } = await forceNewCluster(environment, wal, { hardState, entries, memberId, database }));
+  const first = memoryStart({ start, log }, Math.min(database.consistent.index, hardState.commit), config);
+  let entries = await readEntries(fileSystem, log, { afterIndex: first.index });
+  if (config.forceNewCluster) {
+    const forced = await forceNewCluster(environment, wal, { hardState, log, memberId, database });
+    hardState = forced.hardState;
+    entries = [...entries.filter(({ index }) => index <= forced.keptIndex), ...forced.entries];
+  }
   // A snapshot of these entries counts at the next start only with this commit index before it.
   if (hardState.commit > (contents.hardState?.commit ?? 0)) await wal.save(hardState, []);
   logger.info(config.forceNewCluster ? "forcing restart member" : "restarting local member", {
@@ -188,10 +205,11 @@ async function restartFromLog(
   const storage = new MemoryStorage();
   // The configuration of raft is that of the database: entries it has seen are not applied to raft again.
   const confState = confStateOf([...loadMembers(database.backend).values()]);
-  storage.applySnapshot({ data: new Uint8Array(0), metadata: { confState, index: start.index, term: start.term } });
+  storage.applySnapshot({ data: new Uint8Array(0), metadata: { confState, index: first.index, term: first.term } });
   storage.setHardState(hardState);
-  if (entries.length > 0) storage.append(entries.slice());
-  return { wal, memberId, clusterId, storage, hardState, peers: [], seed: undefined };
+  if (entries.length > 0) storage.append(entries);
+  const hasSkippedEntries = first.index > start.index;
+  return { wal, memberId, clusterId, storage, hasSkippedEntries, hardState, peers: [], seed: undefined };
 }
 
 /** Makes the log begin after `snapshot`, which is ahead of it, as when a leader has sent that. */
@@ -223,7 +241,7 @@ interface OpenLog {
 
 async function openWal(
   options: WalOptions,
-  { start, tail }: StoredData["log"],
+  { start, tail }: Pick<IntactLog, "start" | "tail">,
   applied: AppliedEntry | undefined,
 ): Promise<OpenLog> {
   let opened = await Wal.open(options, start, applied, tail);
@@ -242,9 +260,9 @@ async function openWal(
  * A leader takes a change of the configuration when it has applied the last one: all but the newest are committed, also where a torn write has left the entries
  * and not the state behind them. DIVERGES: in etcd such a member may lead with a majority of the old configuration, beside one of the newest.
  */
-function knownCommitted(hardState: HardState | undefined, entries: readonly Entry[]): HardState {
+function knownCommitted(hardState: HardState | undefined, changes: readonly Entry[]): HardState {
   if (hardState === undefined) return NO_HARD_STATE;
-  const last = entries.filter(({ type }) => type !== EntryType.EntryNormal).at(-2);
+  const last = changes.at(-2);
   return { ...hardState, commit: Math.max(hardState.commit, last?.index ?? 0) };
 }
 
@@ -262,30 +280,30 @@ function committedEntries(entries: readonly Entry[], { commit }: HardState, { co
 async function forceNewCluster(
   environment: MemberEnvironment,
   wal: Wal,
-  input: { hardState: HardState; entries: readonly Entry[]; memberId: bigint; database: OpenDatabase },
-): Promise<{ hardState: HardState; entries: readonly Entry[] }> {
+  input: { hardState: HardState; log: WalOutline; memberId: bigint; database: OpenDatabase },
+): Promise<{ hardState: HardState; keptIndex: number; entries: readonly Entry[] }> {
+  const { log } = input;
   // A commit index alone is not synced, so the database may know of more.
   const known = Math.max(input.hardState.commit, input.database.consistent.index);
-  const end = input.entries.findIndex(({ index, type }) => index > known && type !== EntryType.EntryNormal);
-  const kept = end < 0 ? input.entries : input.entries.slice(0, end);
-  const commit = Math.max(known, kept.at(-1)?.index ?? 0);
-  if (kept.length < input.entries.length) {
+  const keptIndex = (log.changes.find(({ index }) => index > known)?.index ?? log.lastIndex + 1) - 1;
+  const commit = Math.max(known, keptIndex);
+  if (keptIndex < log.lastIndex) {
     environment.logger.info("discarding uncommitted WAL entries", {
       "commit-index-from-wal": commit,
-      "number-of-discarded-entries": input.entries.length - kept.length,
+      "number-of-discarded-entries": log.lastIndex - keptIndex,
     });
   }
   // A torn write may have left the first entries of a term without its hard state. Terms must not fall within a log.
-  const term = Math.max(input.hardState.term, input.entries.at(-1)?.term ?? 0);
+  const term = Math.max(input.hardState.term, loggedTerm(log, log.lastIndex) ?? 0);
   const vote = term === input.hardState.term ? input.hardState.vote : NONE;
   const forced = forcedChanges({
     members: loadMembers(input.database.backend),
-    entries: kept.filter((entry) => entry.index > input.database.consistent.index),
+    entries: log.changes.filter(({ index }) => index > input.database.consistent.index && index <= keptIndex),
     memberId: input.memberId,
     term,
     commit,
     peerUrls: urlTexts(environment.config.advertisePeerUrls),
   });
   await wal.save(undefined, forced);
-  return { hardState: { term, vote, commit: forced.at(-1)?.index ?? commit }, entries: [...kept, ...forced] };
+  return { hardState: { term, vote, commit: forced.at(-1)?.index ?? commit }, keptIndex, entries: forced };
 }

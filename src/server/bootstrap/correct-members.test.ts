@@ -11,6 +11,7 @@ import type { MembersLog } from "../../core/membership/logged-roles.ts";
 import { createMember, sortedIds } from "../../core/membership/member.ts";
 import { loadMembers, loadRemovedIds, saveMember, saveMemberRemoval } from "../../core/membership/membership-store.ts";
 import { type Entry, EntryType, NONE } from "../../core/raft/types.ts";
+import { outlineOf } from "../../core/start/log-outline.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { ConfChange, ConfState } from "../../proto/generated/raft.ts";
 import { Snapshotter } from "../../storage/snap/snapshotter.ts";
@@ -27,7 +28,11 @@ function left(index: number, snapshot: MembersLog["snapshot"], entries: Entry[])
   const backend = new MemoryBackend();
   for (const id of [1n, 2n, 8n]) saveMemberRemoval(backend, id);
   for (const id of [1n, 2n, 3n, 9n]) saveMember(backend, createMember({ id }));
-  correctMembers({ backend, consistent: { index } }, { snapshot, entries, commit: snapshot.index }, NONE);
+  correctMembers(
+    { backend, consistent: { index } },
+    { snapshot, log: outlineOf(snapshot.index, entries), commit: snapshot.index },
+    NONE,
+  );
   return [loadMembers(backend).keys(), loadRemovedIds(backend)].map((ids) => sortedIds(ids).join()).join(" ");
 }
 
@@ -53,7 +58,11 @@ test("nobody is dropped by entries that a later leader has replaced: etcd applie
   const isKept = (term: number, commit: number): boolean => {
     const backend = new MemoryBackend();
     for (const id of [1n, 9n]) saveMember(backend, createMember({ id }));
-    correctMembers({ backend, consistent: { index: 13, term } }, { snapshot, entries, commit }, NONE);
+    correctMembers(
+      { backend, consistent: { index: 13, term } },
+      { snapshot, log: outlineOf(snapshot.index, entries), commit },
+      NONE,
+    );
     return loadMembers(backend).has(9n);
   };
   assert.equal(isKept(2, 10), true);
@@ -69,7 +78,11 @@ test("a correction is left out where it would leave no voter, or drop this membe
     for (const id of ids) saveMember(backend, createMember({ id }));
     saveMemberRemoval(backend, 2n);
     const start = { index: 11, confState: ConfState.create(confState) };
-    correctMembers({ backend, consistent: { index: 12 } }, { snapshot: start, entries: [entries[1]!], commit: 12 }, 1n);
+    correctMembers(
+      { backend, consistent: { index: 12 } },
+      { snapshot: start, log: outlineOf(11, [entries[1]!]), commit: 12 },
+      1n,
+    );
     return confStateOf([...loadMembers(backend).values()]).voters;
   };
   // etcd 3.7 takes a learner for a voter whose peer URLs 3.6.11 has changed, and lets the others be removed.

@@ -1,4 +1,5 @@
 /** Opens the database and the WAL for a start that has been decided (etcd server/etcdserver/bootstrap.go). */
+
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { closeAfterFailure, withClosing } from "../../io/closing.ts";
 import type { FileSystem } from "../../io/file-system.ts";
@@ -9,6 +10,7 @@ import type { MemberEnvironment } from "../member-environment.ts";
 import type { MemberNetwork } from "../member-parts.ts";
 import { type OpenDatabase, openDatabase } from "../member-state.ts";
 import { type BootstrappedRaft, bootstrapNew, bootstrapRestart, type StoredData, syncLog } from "./bootstrap.ts";
+import { isFarBehind, replayAhead } from "./long-log.ts";
 
 /** Rejects with BootstrapError, or with the typed errors of the storage. */
 export async function openDataDir(
@@ -20,6 +22,11 @@ export async function openDataDir(
   await prepareDataDir(fileSystem, dirs, logger, stored !== undefined);
   const initialCluster = stored === undefined ? await network.verifyFirstStart(config) : config.initialCluster;
   if (stored?.receivedPath !== undefined) await adoptReceivedDatabase(environment, stored.receivedPath, stored.log);
+  if (stored !== undefined && isFarBehind(stored.log, stored.applied, config)) {
+    // Otherwise a power failure could leave the database ahead of its log.
+    await syncLog(environment, stored.log);
+    await replayAhead(environment, stored.log);
+  }
   const database = await openDatabase(environment, true);
   try {
     await removeUnfinished(fileSystem, dirs);

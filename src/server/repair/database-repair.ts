@@ -7,11 +7,11 @@ import { surveyDatabase } from "../../backup/survey/database-survey.ts";
 import type { Survey } from "../../backup/survey/survey.ts";
 import { unreachable } from "../../base/assert.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { databaseRefusal, type OwnLog } from "../../core/repair/database-fit.ts";
+import { databaseRefusal } from "../../core/repair/database-fit.ts";
 import { type DatabaseSource, databaseSources } from "../../core/repair/repair-plan.ts";
 import { type DatabaseContents, isFaulty, type Owner } from "../../core/start/facts.ts";
 import { sleep } from "../../io/clock.ts";
-import { withClosing } from "../../io/closing.ts";
+import { entryBatches, type WalOutline } from "../../storage/wal/outlined-entries.ts";
 import { entryCheck } from "../entry-check.ts";
 import { otherPeerUrls } from "../join/join-environment.ts";
 import { waitLog } from "../join/wait-log.ts";
@@ -130,22 +130,23 @@ async function finish(
   const refusal = facts.unsupported ?? databaseRefusal(log, facts, source);
   if (refusal !== undefined) throw new RepairRefusal(refusal);
   // It would replace the database that shows the loss, also to etcd and to `etcdutl recover`.
-  if (Math.max(facts.index, log.start.index + log.entries.length) < requiredIndex)
+  if (Math.max(facts.index, log.outline.lastIndex) < requiredIndex)
     throw new RepairRefusal(`neither it nor the WAL has entry ${requiredIndex}, which this member had applied`);
-  const entries = log.entries.filter(({ index }) => index > facts.index && index <= log.commit);
-  if (replays && entries.length > 0) await replay(environment, entries);
+  const lastIndex = Math.min(log.commit, log.outline.lastIndex);
+  if (replays && lastIndex > facts.index) await replay(environment, log.outline, lastIndex);
   return { source, facts };
 }
 
-async function replay(environment: RepairEnvironment, entries: OwnLog["entries"]): Promise<void> {
-  const { config, dirs } = environment;
-  const database = await ReplayedDatabase.open(environment, stagedPath(dirs), { learnersMax: config.maxLearners });
-  await withClosing(database, async () => {
+async function replay(environment: RepairEnvironment, log: WalOutline, lastIndex: number): Promise<void> {
+  const { config, dirs, fileSystem } = environment;
+  const options = { learnersMax: config.maxLearners, cacheBytes: config.backendCacheBytes };
+  await ReplayedDatabase.with(environment, stagedPath(dirs), options, async (database) => {
     const { backend } = database;
     database.setMinLeaseTtl(minLeaseTtlSeconds(config));
-    await database.apply(entries);
+    const range = { afterIndex: database.index, lastIndex };
+    for await (const entries of entryBatches(fileSystem, log, range)) await database.apply(entries);
     await backend.commit();
-    // The file has the largest size of its history, which may exceed the quota.
+    // The file has the largest size of its history, which may be far above the quota.
     if (backend.sizeInUseBytes < 0.9 * backend.sizeBytes) await backend.defragment();
   });
 }

@@ -13,6 +13,7 @@ import { Bucket } from "../../core/mvcc/backend.ts";
 import type { Owner } from "../../core/start/facts.ts";
 import { sleep } from "../../io/clock.ts";
 import { DEFAULT_PAGE_BYTES, emptyDatabase } from "../../storage/bolt/empty-database.ts";
+import { entryBatches } from "../../storage/wal/outlined-entries.ts";
 import { entryCheck } from "../entry-check.ts";
 import { makeRoom, stagedPath, writeStaged } from "./database-files.ts";
 import { readOwnLog } from "./own-log.ts";
@@ -105,10 +106,12 @@ export async function stageFromBackup(environment: RepairEnvironment, { clusterI
   const history = origin?.kind === "history" ? origin.history : undefined;
   await makeRoomLikeOwn(environment);
   const built = await backup.build({ clusterId: idHex(clusterId), history }, stagedPath(dirs));
-  const { entries, start } = await readOwnLog(environment, built.index);
+  const { outline } = await readOwnLog(environment, built.index);
   // An archive that goes beyond the log is refused by its index.
-  if (built.index > start.index + entries.length) return;
-  const anchor = anchorAfter(UNKNOWN_ANCHOR, entries.slice(0, built.index - start.index));
+  if (built.index > outline.lastIndex) return;
+  let anchor = UNKNOWN_ANCHOR;
+  for await (const entries of entryBatches(fileSystem, outline, { lastIndex: built.index }))
+    anchor = anchorAfter(anchor, entries);
   const isProven = anchor !== UNKNOWN_ANCHOR && anchor === built.anchor;
   if (anchorsDiffer(anchor, built.anchor) || (!isProven && built.history !== history))
     throw new RepairRefusal(`history ${built.history} does not hold this member's log at index ${built.index}`);

@@ -81,8 +81,8 @@ export class SnapshotKeeper {
   /** To be called after these entries were applied. */
   snapshotIfNeeded(entries: readonly Entry[]): void {
     const { appliedIndex: applied, config, confState, logger, memberId, state } = this.#member;
-    // DIVERGES: etcd counts entries only. A start reads the log behind the last snapshot into memory: ten thousand entries of a megabyte would be ten
-    // gigabytes, for a member that has run with a few hundred megabytes. It would not come back.
+    // DIVERGES: etcd counts entries only. A start verifies the log after the last snapshot, and only a snapshot releases its segments: ten
+    // thousand entries of a megabyte would be ten gigabytes.
     // Counted here, not where the log is written: a slow database may be far behind the log.
     for (const { data } of entries) {
       this.#bytesBehind += data.length;

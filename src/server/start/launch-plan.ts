@@ -118,7 +118,8 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
   if (mark.doubtIndex > 0 || launch === "force") await writeMarker(environment, "walMark", mark).catch(passFileError);
   const isReceived = database.path !== dirs.db && database.path !== dirs.db + DISPLACED_SUFFIX;
   return {
-    log: { start: readLog.start, tail: readLog.tail },
+    log: { start: readLog.start, tail: readLog.tail, contents: readLog.contents },
+    applied: { index: database.index, term: database.term },
     receivedPath: isReceived ? database.path : undefined,
     requiredIndex: Math.min(database.index, log.lastIndex),
     mark,

@@ -1,4 +1,5 @@
 /** Zeros in the last segment are damage when a later write proves that they were synced, and only then. */
+
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { SimulatedDisk } from "../../../test/sim/disk.ts";
@@ -14,6 +15,7 @@ import {
   VOTE,
 } from "../../../test/support/simulated-wal.ts";
 import { LogRuns } from "../../backup/salvage/log-runs.ts";
+import { SegmentFiles } from "../../backup/salvage/stored-entries.ts";
 import { RecordEncoder } from "../../codec/wal/record-encoder.ts";
 import { encodeSyncMark } from "../../codec/wal/sync-mark.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
@@ -96,7 +98,7 @@ simulated("zeros from the start of a frame on are damage, though they look like 
 simulated("every reader reports the same damage, and none changes the file", async (s) => {
   const options = optionsOf(s, SEGMENT);
   const { path } = await written(options);
-  const { runs } = await LogRuns.read(s.disk, DIRECTORY);
+  const { runs } = await LogRuns.read(new SegmentFiles(s.disk), DIRECTORY);
   assert.deepEqual([runs.length, runs[0]!.entries.length, runs[0]!.commitIndex], [1, 40, 40]);
   await zero(s.disk, path, 26 * PAGE);
   const before = await lastSegment(s.disk);
@@ -106,7 +108,7 @@ simulated("every reader reports the same damage, and none changes the file", asy
   assert.deepEqual(problemOf(await checkStoppedLog(s.disk, DIRECTORY)), problem);
   assert.deepEqual(problemOf(await repairWal(s.disk, DIRECTORY, SILENT_LOGGER)), problem);
   assert.deepEqual(await lastSegment(s.disk), before);
-  const salvaged = await LogRuns.read(s.disk, DIRECTORY);
+  const salvaged = await LogRuns.read(new SegmentFiles(s.disk), DIRECTORY);
   assert.deepEqual([salvaged.tailAfter(ALL)?.endsLog, salvaged.lastIndex], [false, 40]);
 });
 
@@ -159,7 +161,7 @@ simulated("records that a running member appends during the read are no damage",
 
 it("power losses during writes of many saves never leave damage, and lose no acknowledged entry", async () => {
   let holes = 0;
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= 60; seed++) {
     const s = await simulation(seed);
     const { clock, random } = s;
     let { disk } = s;

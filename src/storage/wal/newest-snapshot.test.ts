@@ -14,6 +14,7 @@ import {
 import { sleep } from "../../io/clock.ts";
 import type { Entry } from "../../proto/generated/raft.ts";
 import { newestSnapshotEntry } from "./newest-snapshot.ts";
+import { readEntries } from "./outlined-entries.ts";
 import { Wal } from "./wal.ts";
 import type { WalOptions } from "./wal-options.ts";
 
@@ -83,21 +84,27 @@ test("a log that is opened with what the look for its snapshot has read is as it
       const withTail = await Wal.open(options, start, undefined, tail);
       assert.equal(withTail.ok, plain.ok, `round ${round}`);
       if (!withTail.ok || !plain.ok) return;
-      assert.deepEqual(withTail.contents, plain.contents, `round ${round}`);
+      const whole = async ({ log, ...rest }: typeof plain.contents) => [
+        rest,
+        log.lastIndex,
+        log.changes,
+        await readEntries(options.fileSystem, log),
+      ];
+      assert.deepEqual(await whole(withTail.contents), await whole(plain.contents), `round ${round}`);
       assert.equal(withTail.wal.lastIndex, plain.wal.lastIndex);
-      if (tail !== undefined && withTail.contents.entries === tail.collector.contents().entries) {
+      if (tail !== undefined && withTail.contents.log.changes === tail.collector.contents().log.changes) {
         reused++;
         if (tail.paths.length > 1) ofSeveralSegments++;
       }
       // It can be written to, and what was read is out of date then.
       // Not behind the entry that was saved last: a later leader's snapshot may have voided that (seed 208422).
-      const index = start.index + withTail.contents.entries.length + 1;
+      const index = withTail.contents.log.lastIndex + 1;
       const next: Entry = { type: 0, term: 99, index, data: new Uint8Array(3) };
       await withTail.wal.save({ term: 99, vote: 1n, commit: 0 }, [next]);
       await withTail.wal.close();
       const later = await Wal.open(options, start, undefined, tail);
       assert.ok(later.ok);
-      assert.deepEqual(later.contents.entries.at(-1), next);
+      assert.deepEqual((await readEntries(options.fileSystem, later.contents.log)).at(-1), next);
       await later.wal.close();
     };
     await s.clock.runUntil(check());

@@ -1,13 +1,15 @@
 /**
  * Finds where a member goes on from: the newest committed snapshot in the log. Reading begins at the segment that should have it, and the entries behind the
- * snapshot are kept for {@link Wal.open}, so that a start reads the log once. If that fails, segments are read from the newest back until one has a snapshot.
+ * snapshot are outlined for {@link Wal.open}, so that a start reads the log once. If that fails, segments are read from the newest back until one has a snapshot.
  *
  * DIVERGES: etcd reads the whole log, and does not start when a part is damaged that nobody needs any more (ADR 0002).
  */
+
 import { RecordType } from "../../codec/wal/record.ts";
 import type { WalSnapshot } from "../../codec/wal/record-data.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { crc32c } from "../crc32c.ts";
+import type { RecordPlace } from "./log-index.ts";
 import { type ReadEnd, type RecordProblem, readSegments, type SegmentFile } from "./segment-reader.ts";
 import type { WalProblem } from "./wal-problem.ts";
 import { ContentsCollector, reading, SnapshotCollector, selectSegments, type WalStart } from "./wal-reader.ts";
@@ -96,16 +98,22 @@ class TailCollector extends SnapshotCollector {
   /** Undefined once the segment turned out not to hold everything. */
   #contents: ContentsCollector | undefined;
 
-  /** Entries up to `expected` are not kept: they can be most of a segment. */
+  /** Entries up to `expected` are left out. */
   constructor(expected: WalStart) {
     super();
     this.#contents = new ContentsCollector(expected);
   }
 
-  override record(type: number, bytes: Uint8Array, start: number, end: number): RecordProblem | undefined {
+  override record(
+    type: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    place: RecordPlace,
+  ): RecordProblem | undefined {
     const contents = this.#contents;
-    if (contents === undefined) return super.record(type, bytes, start, end);
-    const problem = contents.record(type, bytes, start, end);
+    if (contents === undefined) return super.record(type, bytes, start, end, place);
+    const problem = contents.record(type, bytes, start, end, place);
     if (type === RecordType.State) {
       this.commit = contents.hardState?.commit;
       // The record of a snapshot from the leader comes before the commit index that makes it count, and the next entries follow that.
@@ -118,8 +126,7 @@ class TailCollector extends SnapshotCollector {
       this.entryFollows(contents.lastIndex);
       return undefined;
     }
-    const own = super.record(type, bytes, start, end);
-    // What is before a committed snapshot need not be kept until the end.
+    const own = super.record(type, bytes, start, end, place);
     if (type === RecordType.Snapshot && own === undefined) this.#moveStart();
     return own;
   }

@@ -1,4 +1,5 @@
 /** What a log begins with when a server starts: a new first segment, or the segments that are there, read, locked and made durable. */
+
 import { assert } from "../../base/assert.ts";
 import { baseNameOf, parentOf } from "../../base/text/parent-path.ts";
 import { parseSegmentFileName, segmentFileName } from "../../codec/wal/file-name.ts";
@@ -13,6 +14,7 @@ import type { HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
 import { warnOfDroppedRecords } from "./after-hole.ts";
 import { holdsAll, type ReadTail } from "./newest-snapshot.ts";
+import { spansOf } from "./outlined-entries.ts";
 import { type ReadEnd, readSegments, type SegmentFile } from "./segment-reader.ts";
 import type { Segment } from "./segment-writer.ts";
 import { SEGMENT_BYTES, type WalOptions } from "./wal-options.ts";
@@ -121,7 +123,10 @@ export async function openLog(
     if (problem !== undefined) return { ok: false, problem };
     warnOfDroppedRecords(options.log, end);
     const segments = await allEnded(files.map(segmentOf));
-    const unsure = { start: Math.max(0, end.offset - unsureBytes(collector, applied)), end: end.offset };
+    const unsure = {
+      start: unsureOffset({ contents, replacedBytes: collector.replacedBytes, end }, applied),
+      end: end.offset,
+    };
     const [last] = await allEnded([reserveTail(segments.pop()!, options), makeDurable(options, files, unsure)]);
     segments.push(last);
     const { metadata, hardState } = contents;
@@ -159,12 +164,24 @@ async function reserveTail(tail: Segment, { segmentBytes = SEGMENT_BYTES, log }:
   }
 }
 
-/** How much of the log's end may be of a write that the disk refused. The log stops at the first such write, and so does the application of its entries. */
-function unsureBytes(log: ContentsCollector, applied: AppliedEntry | undefined): number {
-  if (applied === undefined) return Number.POSITIVE_INFINITY;
-  const durableIndex = log.indexBeforeBatch(applied.index, APPLIED_EARLY_BYTES_MAX);
-  // A hard state, which is smaller, may stand behind each entry.
-  return 2 * log.bytesAfter(durableIndex) + UNSURE_MARGIN_BYTES;
+/**
+ * From where the last segment may be of a write that the disk refused. The log stops at the first such write, and so does the application of its entries.
+ */
+function unsureOffset(
+  { contents: { log }, replacedBytes, end }: { contents: WalContents; replacedBytes: number; end: ReadEnd },
+  applied: AppliedEntry | undefined,
+): number {
+  if (applied === undefined) return 0;
+  // Back from the applied entry's span, past a batch. The records of short entries are twice as large as those.
+  let first = log.spans[0];
+  let batchBytes = 0;
+  for (const [at, span] of spansOf(log, { lastIndex: applied.index }).reverse().entries()) {
+    first = span;
+    if (at > 0) batchBytes += span.end - span.offset;
+    if (batchBytes > 2 * APPLIED_EARLY_BYTES_MAX) break;
+  }
+  if (first !== undefined && first.path !== end.path) return 0;
+  return Math.max(0, (first?.offset ?? end.offset) - 2 * replacedBytes - UNSURE_MARGIN_BYTES);
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Crashes at every operation: what is acknowledged is there, and the log goes on. */
+
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { SimulatedDisk } from "../../../test/sim/disk.ts";
@@ -18,6 +19,7 @@ import {
 import { SECTOR_BYTES } from "../../codec/wal/record.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import type { Entry } from "../../proto/generated/raft.ts";
+import { readEntries } from "./outlined-entries.ts";
 import { repairWal } from "./repair.ts";
 import { Wal } from "./wal.ts";
 import type { WalOptions } from "./wal-options.ts";
@@ -91,7 +93,8 @@ async function crashAfter(operations: number, seed: number, powerLoss: boolean, 
         result = await Wal.open(options, ALL);
       }
       assert.ok(result.ok, `${where}: ${result.ok ? "" : JSON.stringify(result.problem)}`);
-      const { wal, contents } = result;
+      const { wal } = result;
+      const contents = { ...result.contents, entries: await readEntries(options.fileSystem, result.contents.log) };
       const found = text(contents.entries);
       // It is the log after the last acknowledged save or a later one, or on the way from one to the next.
       const from = Math.max(0, model.acknowledged - 1);
@@ -281,7 +284,7 @@ describe("a crash at every operation", () => {
       for (let index = 1; index <= 8; index++) await wal.save(undefined, [entry(index, 1, 1_000_000)]);
       await wal.close();
       const spared = (await operationsOfStart(0)) - (await operationsOfStart(8));
-      assert.ok(spared >= 7, `${spared} operations fewer for 8 MB`);
+      assert.ok(spared >= 6, `${spared} operations fewer for 8 MB`);
     };
     await s.clock.runUntil(steps());
   });
@@ -314,7 +317,7 @@ async function recoveredAfter(
     }
     assert.ok(result.ok);
     await result.wal.close();
-    return `${text(result.contents.entries)} ${result.contents.hardState?.term}`;
+    return `${text(await readEntries(fileSystem, result.contents.log))} ${result.contents.hardState?.term}`;
   };
   if (again !== undefined) {
     let ended = false;

@@ -1,4 +1,5 @@
 /** Damage at every byte: what is broken is named, and nothing is read as something else. */
+
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
@@ -17,6 +18,7 @@ import { RecordEncoder } from "../../codec/wal/record-encoder.ts";
 import type { File } from "../../io/file-system.ts";
 import { crc32c } from "../crc32c.ts";
 import { readSegments } from "./segment-reader.ts";
+import { readSpan } from "./span-reader.ts";
 import { Wal } from "./wal.ts";
 import { ContentsCollector, SnapshotCollector } from "./wal-reader.ts";
 
@@ -52,7 +54,10 @@ async function readFiles(files: readonly Uint8Array[]): Promise<Reading> {
   const collector = new ContentsCollector(ALL);
   const segments = files.map((bytes, i) => ({ file: memoryFile(bytes), path: String(i) }));
   const end = await readSegments(segments, crc32c, collector);
-  const { entries, hardState } = collector.contents();
+  const { log, hardState } = collector.contents();
+  const entries = (
+    await Promise.all(log.spans.map((span) => readSpan(segments[Number(span.path)]!.file, span)))
+  ).flat();
   return {
     kind: end.problem?.kind ?? "ok",
     contents: `${plain(entries).join()} ${hardState?.term} ${hardState?.commit}`,

@@ -2,16 +2,18 @@
  * Reading a log without writing to it: what `etcdutl`, checks and the start of a member need, and the part that opening for writing shares.
  * Behaviour: etcd server/storage/wal/wal.go (ReadAll, ValidSnapshotEntries, Verify).
  */
+
 import { equalBytes } from "../../base/bytes.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { decodeEntry, decodeHardState, decodeSnapshot, type WalSnapshot } from "../../codec/wal/record-data.ts";
-import { entryRecordBytesMax } from "../../codec/wal/record-encoder.ts";
 import { closeAll } from "../../io/closing.ts";
 import { passFileError } from "../../io/discard.ts";
 import type { FileSystem } from "../../io/file-system.ts";
-import type { Entry, HardState } from "../../proto/generated/raft.ts";
+import { type Entry, EntryType, type HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
+import { LogIndex, type RecordPlace } from "./log-index.ts";
+import { readEntries, type WalOutline } from "./outlined-entries.ts";
 import { type RecordProblem, type RecordVisitor, readSegments, type SegmentFile } from "./segment-reader.ts";
 import type { WalProblem } from "./wal-problem.ts";
 
@@ -26,14 +28,18 @@ export interface WalContents {
   readonly metadata: Uint8Array;
   /** The last one; undefined when there is none. */
   readonly hardState: HardState | undefined;
-  /** Consecutive, from start.index + 1. Those after hardState.commit may still be replaced by others. */
+  /** The entries from start.index + 1. Those after hardState.commit may still be replaced by others. */
+  readonly log: WalOutline;
+}
+
+export interface WholeContents extends WalContents {
   readonly entries: Entry[];
 }
 
-export type WalReadResult =
+export type WalReadResult<Contents = WalContents> =
   | {
       readonly ok: true;
-      readonly contents: WalContents;
+      readonly contents: Contents;
       /** The log ends with a torn write, which was passed over. */
       readonly torn: WalProblem | undefined;
     }
@@ -49,8 +55,19 @@ export async function walExists(fileSystem: FileSystem, directory: string): Prom
   return (await fileSystem.list(directory)).some((name) => name.endsWith(".wal"));
 }
 
-/** Reads the log from a snapshot on, writing nothing and taking no lock. Rejects with FileError. */
-export async function readWal(fileSystem: FileSystem, directory: string, start: WalStart): Promise<WalReadResult> {
+/** As {@link outlineWal}, with all entries in memory: only for a log that is known to be short. */
+export async function readWal(
+  fileSystem: FileSystem,
+  directory: string,
+  start: WalStart,
+): Promise<WalReadResult<WholeContents>> {
+  const read = await outlineWal(fileSystem, directory, start);
+  if (!read.ok) return read;
+  return { ...read, contents: { ...read.contents, entries: await readEntries(fileSystem, read.contents.log) } };
+}
+
+/** Verifies and outlines the log from a snapshot on, writing nothing and taking no lock. Rejects with FileError. */
+export async function outlineWal(fileSystem: FileSystem, directory: string, start: WalStart): Promise<WalReadResult> {
   const selected = await selectSegments(fileSystem, directory, start.index);
   if (!selected.ok) return selected;
   return reading(fileSystem, selected.paths, async (segments) => {
@@ -128,12 +145,15 @@ export async function selectSegments(
   return { ok: true, paths };
 }
 
-/** Gathers what {@link WalContents} holds. */
+/** Gathers what {@link WalContents} holds. Of the entries' data it keeps only that of configuration changes. */
 export class ContentsCollector implements RecordVisitor {
   #start: WalStart;
   /** Of the entry at the start, if it stood in what was read. */
   #startTerm: number | undefined;
-  readonly #entries: Entry[];
+  /** Only its entries after the start and up to `#endIndex` count. */
+  readonly #index: LogIndex;
+  #endIndex: number;
+  #changes: Entry[];
   #metadata: Uint8Array | undefined;
   #hardState: HardState | undefined;
   #lastIndex: number;
@@ -145,7 +165,9 @@ export class ContentsCollector implements RecordVisitor {
   constructor(start: WalStart) {
     this.#start = start;
     this.#startTerm = undefined;
-    this.#entries = [];
+    this.#index = new LogIndex();
+    this.#endIndex = start.index;
+    this.#changes = [];
     this.#metadata = undefined;
     this.#hardState = undefined;
     this.#lastIndex = 0;
@@ -172,35 +194,26 @@ export class ContentsCollector implements RecordVisitor {
     return this.#start;
   }
 
-  /** No fewer bytes than the records of the entries after `index` take, with all that a later leader has replaced. */
-  bytesAfter(index: number): number {
-    return this.#replacedBytes + entryRecordBytesMax(this.#entries.slice(Math.max(0, index - this.#start.index)));
-  }
-
-  /** The last index before a batch of entries that ends with `index`: as many as have `bytes` of data together, but at least one. */
-  indexBeforeBatch(index: number, bytes: number): number {
-    let before = Math.min(index - this.#start.index, this.#entries.length);
-    for (let left = bytes, isFirst = true; before > 0; before--, isFirst = false) {
-      left -= this.#entries[before - 1]!.data.length;
-      if (left < 0 && !isFirst) break;
-    }
-    return this.#start.index + before;
+  /** No fewer bytes than the records of the entries that a later leader has replaced. */
+  get replacedBytes(): number {
+    return this.#replacedBytes;
   }
 
   /** Goes on as if it had started from this snapshot, whose record was seen: it is not before the present start. */
   moveStart(snapshot: WalStart): void {
-    this.#entries.splice(0, snapshot.index - this.#start.index);
+    this.#changes = this.#changes.filter(({ index }) => index > snapshot.index);
+    this.#endIndex = Math.max(this.#endIndex, snapshot.index);
     this.#start = snapshot;
     this.#startTerm = snapshot.term;
     this.#matched = true;
   }
 
-  record(type: number, bytes: Uint8Array, start: number, end: number): RecordProblem | undefined {
+  record(type: number, bytes: Uint8Array, start: number, end: number, place: RecordPlace): RecordProblem | undefined {
     switch (type) {
       case RecordType.Entry: {
         const entry = decodeEntry(bytes, start, end);
         if (entry === undefined) return { kind: "damaged", reason: "malformed entry" };
-        return this.#entry(entry);
+        return this.#entry(entry, place);
       }
       case RecordType.State: {
         const state = decodeHardState(bytes, start, end);
@@ -230,19 +243,20 @@ export class ContentsCollector implements RecordVisitor {
     }
   }
 
-  #entry(entry: Entry): RecordProblem | undefined {
+  #entry(entry: Entry, place: RecordPlace): RecordProblem | undefined {
     this.#lastIndex = entry.index;
-    const offset = entry.index - this.#start.index - 1;
-    if (offset > this.#entries.length) {
-      const expected = this.#start.index + this.#entries.length + 1;
-      return { kind: "entryGap", reason: `entry ${entry.index} where ${expected} is next` };
-    }
+    if (entry.index > this.#endIndex + 1)
+      return { kind: "entryGap", reason: `entry ${entry.index} where ${this.#endIndex + 1} is next` };
     // An entry of a later term replaces that of a leader which lost, and all after it (Raft paper, figure 7).
     // DIVERGES: also when it is at or before the start. In etcd an entry of the lost leader would stand behind a snapshot of a later term, and the
     // member would vote for others that have it and lack what the snapshot holds.
-    this.#keep(Math.max(0, offset));
-    if (offset >= 0) this.#entries.push(entry);
-    else if (offset === -1) this.#startTerm = entry.term;
+    this.#endAt(Math.max(this.#start.index, entry.index - 1));
+    this.#index.noteEntry(entry, place);
+    if (entry.index === this.#start.index) this.#startTerm = entry.term;
+    if (entry.index <= this.#start.index) return undefined;
+    this.#endIndex = entry.index;
+    // A copy, since a view would keep all that was read with it.
+    if (entry.type !== EntryType.EntryNormal) this.#changes.push({ ...entry, data: new Uint8Array(entry.data) });
     return undefined;
   }
 
@@ -250,8 +264,9 @@ export class ContentsCollector implements RecordVisitor {
     if (snapshot.index > this.#lastIndex) this.#lastIndex = snapshot.index;
     // What a lost leader had added behind the place of a later one's snapshot. Raft dropped it, and --force-new-cluster would commit it.
     const offset = snapshot.index - this.#start.index;
-    const term = offset === 0 ? this.#startTerm : this.#entries[offset - 1]?.term;
-    if (term !== undefined && term !== snapshot.term) this.#keep(offset);
+    const span = offset > 0 && snapshot.index <= this.#endIndex ? this.#index.spanOf(snapshot.index) : undefined;
+    const term = offset === 0 ? this.#startTerm : span?.term;
+    if (term !== undefined && term !== snapshot.term) this.#endAt(snapshot.index);
     if (offset !== 0) return undefined;
     if (snapshot.term !== this.#start.term) {
       const reason = `snapshot ${snapshot.index} has term ${snapshot.term}, not ${this.#start.term}`;
@@ -261,8 +276,11 @@ export class ContentsCollector implements RecordVisitor {
     return undefined;
   }
 
-  #keep(count: number): void {
-    if (count < this.#entries.length) this.#replacedBytes += entryRecordBytesMax(this.#entries.splice(count));
+  #endAt(lastIndex: number): void {
+    if (lastIndex >= this.#endIndex) return;
+    this.#replacedBytes += this.#index.bytesFrom(lastIndex + 1)!;
+    this.#changes = this.#changes.filter(({ index }) => index <= lastIndex);
+    this.#endIndex = lastIndex;
   }
 
   /** After all records: the snapshot that should have been among them. */
@@ -273,7 +291,13 @@ export class ContentsCollector implements RecordVisitor {
   }
 
   contents(): WalContents {
-    return { metadata: this.#metadata ?? new Uint8Array(0), hardState: this.#hardState, entries: this.#entries };
+    const afterIndex = this.#start.index;
+    const lastIndex = this.#endIndex;
+    const spans = this.#index.spans
+      .map((span) => ({ ...span, lastIndex: Math.min(span.lastIndex, lastIndex) }))
+      .filter((span) => span.lastIndex > afterIndex && span.firstIndex <= lastIndex);
+    const log = { afterIndex, lastIndex, spans, changes: this.#changes };
+    return { metadata: this.#metadata ?? new Uint8Array(0), hardState: this.#hardState, log };
   }
 }
 
@@ -299,7 +323,7 @@ export class SnapshotCollector implements RecordVisitor {
     this.#snapshotIndexMax = 0;
   }
 
-  record(type: number, bytes: Uint8Array, start: number, end: number): RecordProblem | undefined {
+  record(type: number, bytes: Uint8Array, start: number, end: number, _: RecordPlace): RecordProblem | undefined {
     if (type === RecordType.Entry) {
       const entry = decodeEntry(bytes, start, end);
       if (entry !== undefined) this.entryFollows(entry.index);

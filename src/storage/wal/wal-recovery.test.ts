@@ -109,7 +109,7 @@ describe("a log that is opened again", () => {
     await rotate(s, wal);
     await wal.close();
     const again = await Wal.open(optionsOf(s), ALL, undefined, newest.tail);
-    assert.equal(again.ok && again.contents.entries.length, 4);
+    assert.equal(again.ok && again.contents.log.lastIndex, 4);
   });
 
   simulated("takes nothing of an old temporary file into its next segment, whenever the power fails", async (s) => {

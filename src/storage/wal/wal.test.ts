@@ -27,6 +27,7 @@ import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
 import type { Entry } from "../../proto/generated/raft.ts";
 import { newestSnapshotEntry } from "./newest-snapshot.ts";
+import { readEntries } from "./outlined-entries.ts";
 import { repairWal } from "./repair.ts";
 import { Wal } from "./wal.ts";
 import { readWal, validSnapshotEntries } from "./wal-reader.ts";
@@ -242,7 +243,7 @@ describe("Wal", () => {
         readsAhead ? newest.tail : undefined,
       );
       assert.ok(again.ok);
-      assert.deepEqual(plain(again.contents.entries), []);
+      assert.deepEqual(await readEntries(s.disk, again.contents.log), []);
       await again.wal.close();
       const whole = await contentsOf(s.disk, { index: 2, term: 1 });
       assert.deepEqual(plain(whole.entries), plain(entries(3, 4)), "the snapshot of our own took nothing away");
@@ -429,7 +430,7 @@ describe("Wal on the real file system", () => {
         assert.deepEqual(await fileSystem.list(directory), segments);
         const again = await Wal.open(options, ALL);
         assert.ok(again.ok);
-        assert.deepEqual(plain(again.contents.entries), plain(entries(1, 60, 1, 1000)));
+        assert.deepEqual(plain(await readEntries(fileSystem, again.contents.log)), plain(entries(1, 60, 1, 1000)));
         await again.wal.releaseTo(1000);
         assert.equal((await again.wal.purge(2)).length, segments.length - 2);
         await again.wal.close();
