@@ -10,6 +10,7 @@ test("from 2 GiB on, a member keeps the same, but for the entries around a snaps
       backendCacheBytes: 256 * MIB,
       backendBatchBytes: 16 * MIB,
       snapshotBytes: 256 * MIB,
+      startReplayBytes: 256 * MIB,
       watchTotalBytes: 256 * MIB,
       catchupBytes: 256 * MIB,
       proposalWindowBytes: 2 * MIB,

@@ -26,8 +26,10 @@ export interface MemoryBudget {
   readonly backendCacheBytes: number;
   /** Writes at which a commit begins at once. When as much gathers behind a slow commit, writers wait. */
   readonly backendBatchBytes: number;
-  /** Applied entries after which the log is cut, however few they are. A start holds at most as many that are committed and not applied. */
+  /** Applied entries after which the log is cut, however few they are. */
   readonly snapshotBytes: number;
+  /** Committed entries that the database lacks, beyond which a start replays them before it loads the log. */
+  readonly startReplayBytes: number;
   /** What may wait for all clients that do not read their watches. */
   readonly watchTotalBytes: number;
   /** Entries that a member holds and has not applied, or has on their way to one follower. It holds half as much of others' proposals. */
@@ -46,6 +48,7 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
     backendCacheBytes: share(8, CACHE_BYTES_MAX),
     backendBatchBytes: share(64, 16 << 20),
     snapshotBytes: share(8, 256 << 20),
+    startReplayBytes: share(8, 256 << 20),
     watchTotalBytes: share(8, 256 << 20),
     catchupBytes: share(8, 256 << 20),
     proposalWindowBytes: share(256, 2 << 20),

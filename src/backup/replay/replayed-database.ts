@@ -31,6 +31,7 @@ import { type Entry, EntryType } from "../../core/raft/types.ts";
 import { detectStorageVersion, migrateStorage, storageVersionToSet } from "../../core/version/storage-version.ts";
 import { inTurns } from "../../io/clock.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
+import { packageRequire } from "../../io/package-files.ts";
 import { ConfChange } from "../../proto/generated/raft.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
@@ -119,7 +120,7 @@ export class ReplayedDatabase {
     path: string,
     options: ReplayOptions = {},
   ): Promise<ReplayedDatabase> {
-    const tokens = await offlineTokens();
+    const tokens = offlineTokens();
     const cacheBytes = Math.min(options.cacheBytes ?? CACHE_BYTES, CACHE_BYTES);
     // The key index is built while the file opens, before the other parts exist.
     const parts = { crc32c } as StoreParts;
@@ -299,13 +300,13 @@ export class ReplayedDatabase {
 }
 
 /** Login tokens are not stored in the database, so replay drops them. */
-async function offlineTokens(): Promise<TokenKeeper> {
-  const { hashSync } = await import("bcryptjs");
+function offlineTokens(): TokenKeeper {
+  const bcrypt = () => packageRequire(import.meta.url)("bcryptjs") as typeof import("bcryptjs").default;
   return {
     enable: () => undefined,
     disable: () => undefined,
     invalidateUser: () => undefined,
     assign: () => "",
-    hashLegacyPassword: (password) => utf8(hashSync(password)),
+    hashLegacyPassword: (password) => utf8(bcrypt().hashSync(password)),
   };
 }

@@ -48,14 +48,14 @@ export function memoryStart(
 export function isFarBehind(
   { start, contents: { log, hardState } }: Pick<IntactLog, "start" | "contents">,
   applied: LogPosition,
-  config: Pick<MemberConfig, "snapshotBytes">,
+  config: Pick<MemberConfig, "startReplayBytes">,
 ): boolean {
   const term = applied.index === start.index ? start.term : loggedTerm(log, applied.index);
   // etcd 3.4 stores no term.
   if (term === undefined || (applied.term !== 0 && applied.term !== term)) return false;
   const spans = spansOf(log, { afterIndex: applied.index, lastIndex: hardState?.commit ?? 0 });
   // The first and the last span may hold mostly other entries.
-  return spans.slice(1, -1).reduce((sum, span) => sum + memoryBytes(span), 0) > config.snapshotBytes;
+  return spans.slice(1, -1).reduce((sum, span) => sum + memoryBytes(span), 0) > config.startReplayBytes;
 }
 
 /**

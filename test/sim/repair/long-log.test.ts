@@ -12,7 +12,7 @@ import { RepairCluster } from "./repair-cluster.ts";
 const PUTS = 60;
 /** Six fill a WAL segment of the simulation. */
 const VALUE = "x".repeat(40_000);
-const LITTLE_MEMORY = { catchupBytes: 100_000, snapshotBytes: 100_000 };
+const LITTLE_MEMORY = { catchupBytes: 100_000, startReplayBytes: 100_000 };
 /** The database is never committed. */
 const LAGGING = {
   backendBatchIntervalMs: 3_600_000,
