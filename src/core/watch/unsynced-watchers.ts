@@ -49,8 +49,8 @@ export interface UnsyncedWatchersOwner {
 export class UnsyncedWatchers {
   /** Watchers that are behind. */
   count: number;
-  /** Slices so far. */
-  slices: number;
+  /** Slices so far, and responses that left streams whose watchers wait. */
+  steps: number;
   readonly #source: EventSource;
   readonly #owner: UnsyncedWatchersOwner;
   /** Those that were synced before. A compaction cancels them only once it deletes what they need. */
@@ -70,7 +70,7 @@ export class UnsyncedWatchers {
 
   constructor(source: EventSource, owner: UnsyncedWatchersOwner) {
     this.count = 0;
-    this.slices = 0;
+    this.steps = 0;
     this.#source = source;
     this.#owner = owner;
     this.#setBack = new Set();
@@ -139,7 +139,9 @@ export class UnsyncedWatchers {
 
   /** The stream has sent something. */
   shrunk(stream: WatchStream): void {
-    if (stream.waiting.size > 0 && stream.hasRoom && !this.#eligible.has(stream)) this.#offer(stream);
+    if (stream.waiting.size === 0) return;
+    this.steps++;
+    if (stream.hasRoom && !this.#eligible.has(stream)) this.#offer(stream);
   }
 
   forget(stream: WatchStream): void {
@@ -203,7 +205,7 @@ export class UnsyncedWatchers {
   }
 
   #runSlice(batch: CatchUpBatch, revision: number, changesMax: number): number {
-    this.slices++;
+    this.steps++;
     const { compactRevision, retainedRevision } = this.#source;
     for (const watcher of batch.membersBelow(compactRevision)) {
       if (this.#setBack.has(watcher) && watcher.minRevision >= retainedRevision) continue;

@@ -154,9 +154,9 @@ export class WatchHub {
     return this.#unsynced.hasWork || this.#leaving.length > 0;
   }
 
-  /** Grows while any watcher catches up. */
-  get catchUpSlices(): number {
-    return this.#unsynced.slices;
+  /** Grows while any watcher catches up, or its client reads. */
+  get catchUpSteps(): number {
+    return this.#unsynced.steps;
   }
 
   /** Whether deleting the history below a revision would cancel a watcher that the hub itself made catch up. */

@@ -12,26 +12,26 @@ const WAIT_MS_MAX = 15_000;
 /** While a client waits for the deletions: etcdctl gives up after 5 s. */
 const AWAITED_MS_MAX = 2000;
 
-export type LaggingWatchers = Pick<WatchHub, "needsHistoryBelow" | "catchUpSlices">;
+export type LaggingWatchers = Pick<WatchHub, "needsHistoryBelow" | "catchUpSteps">;
 
 /** For one compaction. */
 export class WatcherGrace {
   readonly #hub: LaggingWatchers;
   readonly #startMs: number;
-  #slices: number;
+  #steps: number;
   #movedMs: number;
 
   constructor(hub: LaggingWatchers, nowMs: number) {
     this.#hub = hub;
     this.#startMs = nowMs;
-    this.#slices = hub.catchUpSlices;
+    this.#steps = hub.catchUpSteps;
     this.#movedMs = nowMs;
   }
 
   lasts({ revision, isAwaited }: { readonly revision: number; readonly isAwaited: boolean }, nowMs: number): boolean {
-    const { catchUpSlices } = this.#hub;
-    if (catchUpSlices !== this.#slices) this.#movedMs = nowMs;
-    this.#slices = catchUpSlices;
+    const { catchUpSteps } = this.#hub;
+    if (catchUpSteps !== this.#steps) this.#movedMs = nowMs;
+    this.#steps = catchUpSteps;
     if (nowMs - this.#movedMs >= IDLE_MS_MAX) return false;
     if (nowMs - this.#startMs >= (isAwaited ? AWAITED_MS_MAX : WAIT_MS_MAX)) return false;
     return this.#hub.needsHistoryBelow(revision);
