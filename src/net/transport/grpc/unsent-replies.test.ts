@@ -5,7 +5,7 @@ import { HandClock } from "../../../../test/support/fake-call.ts";
 import { RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { SettingId } from "../../../codec/http2/settings.ts";
 import { TurnBudget } from "../../../io/turn-budget.ts";
-import type { GrpcMethod } from "./server-call.ts";
+import type { GrpcMethod, ServerCall } from "./server-call.ts";
 import { type RepliedCall, UnsentReplies } from "./unsent-replies.ts";
 
 test("calls go on in order and one at a time as replies leave; one that ends goes on at once", () => {
@@ -67,4 +67,27 @@ test("unread replies of unary calls congest their connection, and streams that n
   for (const id of [3, 5]) raw.send(raw.callHeaders(id, "/t/Unary"), raw.message(id, new Uint8Array(0)));
   await raw.settle();
   assert.deepEqual(seen, [false, true]);
+});
+
+test("more replies are under way at once where only their streams' windows are small", async (t) => {
+  const large = new Uint8Array(1 << 20);
+  let served = 0;
+  const handle = (call: ServerCall): void => {
+    if (call.isCongested) return;
+    served++;
+    call.reply(large);
+  };
+  const { port, transport } = await echoTransport({ router: new Map([["/t/Unary", { kind: "unary", handle }]]) });
+  t.after(() => transport.destroy());
+  const servedWith = async (windows: { stream: number; connection: number }): Promise<number> => {
+    served = 0;
+    const raw = await RawHttp2.connect(port, [[SettingId.InitialWindowSize, windows.stream]]);
+    raw.openWindow(0, windows.connection - 65_535);
+    const ids = Array.from({ length: 50 }, (_, i) => 2 * i + 1);
+    raw.send(...ids.flatMap((id) => [raw.callHeaders(id, "/t/Unary"), raw.message(id, new Uint8Array(0))]));
+    await raw.settle();
+    return served;
+  };
+  assert.equal(await servedWith({ stream: 65_536, connection: 65_536 }), 2);
+  assert.equal(await servedWith({ stream: 65_536, connection: 2 ** 30 }), 32);
 });

@@ -5,12 +5,26 @@
  * a proxy of HTTP/2, the other calls are those of other clients.
  */
 import { TransientMap } from "../../../base/collections/transient-map.ts";
+import { DEFAULT_WINDOW_BYTES } from "../../../codec/http2/frame.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 
 /** Between two looks for replies that stand still. */
 const STALL_MS = 1000;
+
+/** The least share of its bytes for which a reply counts. */
+const WEIGHT_MIN = 1 / 16;
+
+/**
+ * Behind small stream windows and a large connection window, as HAProxy's, each reply moves by one window per round
+ * trip. Only many at once fill the path, so each counts for less. Go's two windows are equal.
+ */
+export function replyWeight({ queuedBytes, http2 }: Pick<Http2Stream, "queuedBytes" | "http2">): number {
+  const streamWindow = Math.max(http2.peer.initialWindowBytes, DEFAULT_WINDOW_BYTES);
+  if (http2.sendWindow <= streamWindow) return 1;
+  return Math.min(1, Math.max(WEIGHT_MIN, streamWindow / http2.sendWindow, streamWindow / queuedBytes));
+}
 
 export type RepliedCall = Readonly<Pick<Http2Stream, "queuedBytes" | "sendWindow">>;
 
@@ -51,9 +65,10 @@ export class UnsentReplies {
   }
 
   /** The reply of this call is made, and some of it is queued. */
-  add(call: RepliedCall): void {
-    this.#replies.set(call, { bytes: call.queuedBytes, seenBytes: undefined });
-    this.#bytes += call.queuedBytes;
+  add(call: RepliedCall, weight: number = 1): void {
+    const bytes = Math.ceil(call.queuedBytes * weight);
+    this.#replies.set(call, { bytes, seenBytes: undefined });
+    this.#bytes += bytes;
   }
 
   /** Calls back in a later turn: when there is room and earlier calls have had theirs, or when this one has ended. */

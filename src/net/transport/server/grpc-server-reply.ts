@@ -12,6 +12,7 @@ import type { Span } from "../../tracing/span.ts";
 import { endCallSpan } from "../../tracing/tracer.ts";
 import { LentMemory } from "../grpc/lent-memory.ts";
 import { queueMessage, writeMessage, writeRun } from "../grpc/message-writer.ts";
+import { replyWeight } from "../grpc/unsent-replies.ts";
 import { Http2Stream } from "../http2/http2-stream.ts";
 import type { Charge } from "../socket/charge.ts";
 import type { RequestHead } from "./request-head.ts";
@@ -237,7 +238,7 @@ export abstract class GrpcServerReply extends Http2Stream {
       this.writeEnd();
       return;
     }
-    if (this.head.route?.kind === "unary") this.server.held.replies.add(this);
+    if (this.head.route?.kind === "unary") this.server.held.replies.add(this, replyWeight(this));
     this.queueEnd();
     this.http2.schedule(this);
   }
