@@ -16,7 +16,7 @@ import { decoded } from "./received-message.ts";
 
 /** Requests that wait before the stream stops receiving. */
 const WAITING_MAX = 256;
-/** Of each. The window of a stream that has stopped lets in 200,000 more. */
+/** Of each. The window of a stream that has stopped lets in 400,000 more. */
 const WAITING_BYTES = 32;
 /** A request takes two. A client that did not read for a while has left tens of thousands of requests. */
 const STEPS_PER_TURN = 512;

@@ -90,6 +90,11 @@ export abstract class Http2Sender {
     this.#flushes = options.flushes;
   }
 
+  /** Streams have DATA for the next flush, as far as their own windows tell. */
+  get hasQueuedData(): boolean {
+    return !this.round.empty;
+  }
+
   /** Sees to it that what was written leaves at the end of this turn. */
   queueFlush(): void {
     if (this.reading || this.#flushQueued) return;

@@ -5,7 +5,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { type EchoTransport, echoTransport } from "../../../../test/support/echo-transport.ts";
 import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { until } from "../../../../test/support/until.ts";
-import { FRAME_HEADER_BYTES, FrameFlag, FrameType, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
+import {
+  FRAME_HEADER_BYTES,
+  FrameFlag,
+  FrameType,
+  Http2ErrorCode,
+  pingFrame,
+  windowUpdateFrame,
+} from "../../../codec/http2/frame.ts";
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
 import { requestLimits } from "../socket/limits.ts";
 import { ServerConnection } from "./server-connection.ts";
@@ -220,6 +227,27 @@ test("a held ping is acknowledged with the next reply once much was sent: the cl
   await smallCall(raw, 7);
   assert.equal(raw.frames.filter(isAck).length, 1);
   raw.destroy();
+});
+
+test("a ping that measures a small window is acknowledged after the data that the same read releases, and no later", async () => {
+  for (const [windowBytes, dataBefore] of [
+    [65_535, 65_535],
+    [300_000, 0],
+  ] as const) {
+    const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, windowBytes]]);
+    raw.send(raw.callHeaders(1, "/test.Echo/Unary"), raw.message(1, Buffer.alloc(10)));
+    await raw.next(isEnd(1));
+    raw.send(raw.callHeaders(3, "/test.Echo/Big"), raw.message(3, Buffer.from("1000000 1000000")));
+    await until(() => dataBytes(raw, 3) === 65_535 - 15, "the first window");
+    raw.frames.length = 0;
+    raw.send(windowUpdateFrame(0, 65_535), windowUpdateFrame(3, 65_535), pingFrame(PINGS.go, false));
+    await expectExactly(raw, 3, 65_535);
+    const ack = raw.frames.findIndex((f) => isAck(f) && f.payload.equals(PINGS.go));
+    assert.ok(ack >= 0);
+    raw.frames.length = ack;
+    assert.equal(dataBytes(raw, 3), dataBefore);
+    raw.destroy();
+  }
 });
 
 test("a deadline in the middle of a message resets the stream: trailers would pass for the end of its bytes", async () => {

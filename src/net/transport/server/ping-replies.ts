@@ -9,6 +9,8 @@ import { type KeepaliveOptions, PingPolice } from "../http2/keepalive.ts";
 
 /** From so many bytes between two acknowledgements on the client is answered at once: it may need larger windows. */
 const PATH_BYTES = 16384;
+/** Beyond this, an acknowledgement that follows DATA would let the windows outgrow a narrow link. */
+const SMALL_WINDOW_BYTES = 256 * 1024;
 
 export class PingReplies {
   readonly #connection: Http2Connection;
@@ -33,15 +35,26 @@ export class PingReplies {
     connection.wroteFrames = false;
     const isHolding = this.#held.isHolding;
     this.#held.send();
-    if (excused && !isHolding && !this.#sentMuch && measuresPath(opaque)) this.#held.hold(opaque.slice());
+    const followsData = connection.hasQueuedData && connection.peer.initialWindowBytes < SMALL_WINDOW_BYTES;
+    if (excused && !isHolding && (!this.#sentMuch || followsData) && measuresPath(opaque))
+      this.#held.hold(opaque.slice());
     else this.#acknowledge(opaque);
     return this.#police?.allows(connection.clock.now(), connection.streams.size, excused) ?? true;
   }
 
   /** Something is about to leave: takes along the acknowledgement that has waited for it. */
   beforeFlush(): void {
-    if (this.#held.isHolding && (this.#held.mayGo || this.#sentMuch) && !this.#connection.output.empty)
-      this.#held.send();
+    if (this.#held.mayGo && !this.#connection.output.empty) this.#held.send();
+  }
+
+  /**
+   * A client that may need larger windows sizes them by the bytes that arrive before the acknowledgement, so that
+   * follows all DATA that could leave. True if it was written.
+   */
+  afterFlush(): boolean {
+    if (!this.#held.isHolding || !this.#sentMuch) return false;
+    this.#held.send();
+    return true;
   }
 
   get #sentMuch(): boolean {

@@ -247,6 +247,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   override flush(): void {
     this.#pings.beforeFlush();
     super.flush();
+    if (this.#pings.afterFlush()) this.output.flush();
     this.#countBuffered();
   }
 
