@@ -134,6 +134,8 @@ test("only the culprit and events are refused, with no loop of maintenance; with
     runaway.cancel();
     await deleteWidgets(cluster, clients);
     await requireAdmitted(cluster, clients);
+    // The history of the last deletions may leave so little room that the renewals reach the quota once more.
+    await cluster.run(MINUTE_MS);
     const restrictions = logged(cluster, "the quota is reached").length;
     await cluster.run(2 * MINUTE_MS);
     assert.equal(logged(cluster, "the quota is reached").length, restrictions);
