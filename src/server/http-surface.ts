@@ -74,8 +74,17 @@ export function httpSurface(
   const commandLine = redactArguments(process.argv);
   installDebugVars(client, {
     client_memory: () => {
-      const { bytes, bytesMax, evictions } = outside.clientMemory;
-      return { bytes, limit_bytes: bytesMax, closed_connections: evictions };
+      const { transitBytes, transitBytesMax, lasting, lastingBytes, lastingBytesMax, evictions, refusals } =
+        outside.clientMemory;
+      return {
+        bytes: transitBytes + lasting.watches + lasting.streams,
+        limit_bytes: transitBytesMax + lastingBytes,
+        closed_connections: evictions,
+        refusals,
+        transit_bytes: transitBytes,
+        lasting_bytes: lastingBytes,
+        lasting_limit_bytes: lastingBytesMax,
+      };
     },
     cmdline: () => commandLine,
     file_descriptor_limit: descriptorLimit,

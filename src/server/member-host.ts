@@ -6,6 +6,7 @@ import type { ResponseHeaderEncoder } from "../core/kv/response-header.ts";
 import type { LeaseClock } from "../core/lease/lease-clock.ts";
 import type { RawNode } from "../core/raft/raw-node.ts";
 import type { ConfState } from "../core/raft/types.ts";
+import type { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import type { WatchHub } from "../core/watch/watch-hub.ts";
 import type { Clock } from "../io/clock.ts";
 import type { Logger } from "../io/logger.ts";
@@ -37,6 +38,7 @@ export interface MemberHost {
   readonly slowRequests: SlowRequests;
   readonly header: ResponseHeaderEncoder;
   readonly hub: WatchHub;
+  readonly clientMemory: ClientMemory;
   readonly snapshotFiles: SnapshotFiles;
   readonly reads: LinearizableReads;
   readonly proposer: Proposer;

@@ -33,6 +33,7 @@ import { createAdmission, prefixLimits } from "./admission-setup.ts";
 import { entryCheck } from "./entry-check.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "./member-config.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
+import type { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import { MemoryGauge } from "./memory-gauge.ts";
 import { IndexLoader } from "./saved-index/load-index.ts";
 
@@ -171,6 +172,7 @@ export class MemberState {
       seed: readonly Member[] | undefined;
       header: ResponseHeaderEncoder;
       auth: AuthStore | undefined;
+      clientMemory: ClientMemory;
     },
   ) {
     const { config, memberId, clusterId } = options;
@@ -199,7 +201,7 @@ export class MemberState {
     this.admission = createAdmission(config, this.store, this.trend);
     this.quota = new BackendQuota(config.quotaBackendBytes, this.admission?.guard);
     this.header = options.header;
-    this.memory = new MemoryGauge(config, database);
+    this.memory = new MemoryGauge(config, database, options.clientMemory);
     this.applier = new Applier({
       store: this.store,
       lessor: this.lessor,

@@ -18,6 +18,7 @@ import type { RawNode } from "../core/raft/raw-node.ts";
 import { type ConfState, type Entry, NONE, type Snapshot } from "../core/raft/types.ts";
 import { outlineOf } from "../core/start/log-outline.ts";
 import { SERVER_VERSION_TEXT } from "../core/version/server-version.ts";
+import { ClientMemory, UNLIMITED } from "../net/transport/socket/client-memory.ts";
 import { WatchHub } from "../core/watch/watch-hub.ts";
 import type { Clock } from "../io/clock.ts";
 import { allTried, closeAfterFailure } from "../io/closing.ts";
@@ -80,6 +81,7 @@ export class Member implements MemberHost {
   readonly slowRequests: SlowRequests;
   readonly header: ResponseHeaderEncoder;
   readonly hub: WatchHub;
+  readonly clientMemory: ClientMemory;
   readonly raft: MemberRaft;
   readonly snapshotFiles: SnapshotFiles;
   readonly leadership: Leadership;
@@ -152,7 +154,9 @@ export class Member implements MemberHost {
     this.#hasEnded = false;
 
     // What is replicated, and who watches it.
+    this.clientMemory = new ClientMemory(UNLIMITED, this);
     this.#state = this.#openState(database, raft.seed);
+    this.clientMemory.resize(this.#state.memory.clientLimits);
     this.#events = new StoreEvents(this.#state.store, this.clock);
     this.hub = new WatchHub(this.#events, {
       secret: random.integer(2 ** 32),
@@ -231,7 +235,8 @@ export class Member implements MemberHost {
   #openState(database: OpenDatabase, seed: BootstrappedRaft["seed"], auth?: AuthStore): MemberState {
     const { config, memberId, clusterId, header } = this;
     const { tokens } = this.#parts;
-    return new MemberState(database, { config, memberId, clusterId, tokens, seed, header, auth });
+    const { clientMemory } = this;
+    return new MemberState(database, { config, memberId, clusterId, tokens, seed, header, auth, clientMemory });
   }
 
   // --- What services read ------------------------------------------------------------------------------------------------------

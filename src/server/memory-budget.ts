@@ -17,6 +17,9 @@ const EVENT_OVERHEAD_BYTES = 512;
 /** What the key and the value of a write take on the heap while they wait for a commit. */
 const WRITE_OVERHEAD_BYTES = 256;
 
+/** gRPC messages may be this much larger than requests: envelopes and headers. */
+export const MESSAGE_OVERHEAD_BYTES: number = 512 * 1024;
+
 /** What a simple token takes there. */
 const TOKEN_BYTES = 256;
 
@@ -36,7 +39,7 @@ export interface MemoryBudget {
   readonly catchupBytes: number;
   /** Own writes of one class of sizes that are proposed and not applied, from which on further ones may wait (ADR 0052). */
   readonly proposalWindowBytes: number;
-  /** Those that wait, from which on further ones are refused. */
+  /** Those that wait, from which on further ones are refused. Those of gRPC clients reach the bound for clients first. */
   readonly waitingProposalBytes: number;
   /** The limit itself. What the data leaves of it is for responses (`memory-gauge.ts`). */
   readonly memoryBytes: number;
@@ -52,7 +55,7 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
     watchTotalBytes: share(8, 256 << 20),
     catchupBytes: share(8, 256 << 20),
     proposalWindowBytes: share(256, 2 << 20),
-    waitingProposalBytes: share(6, 320 << 20),
+    waitingProposalBytes: share(3, Number.POSITIVE_INFINITY),
     memoryBytes,
   };
 }
@@ -65,6 +68,8 @@ export interface HeapBudget extends Pick<MemoryBudget, "catchupBytes"> {
   readonly backendWaitingWrites: number;
   /** Every member keeps the token of every login. */
   readonly simpleTokensMax: number;
+  /** The limit itself. */
+  readonly heapBytes: number;
 }
 
 export function heapBudget({ memoryBytes, heapBytes }: MemoryLimits): HeapBudget {
@@ -74,6 +79,7 @@ export function heapBudget({ memoryBytes, heapBytes }: MemoryLimits): HeapBudget
     watchTotalEvents: Math.floor(quarter / 2 / EVENT_OVERHEAD_BYTES),
     backendWaitingWrites: Math.floor(quarter / 4 / WRITE_OVERHEAD_BYTES),
     simpleTokensMax: Math.floor(quarter / 2 / TOKEN_BYTES),
+    heapBytes,
   };
 }
 
@@ -99,16 +105,53 @@ export function semiSpaceBytesMax(heapBytes: number): number {
   return Math.max(16 << 20, heapBytes / 3);
 }
 
+/** Node, the program, V8's young generation and buffers on their way. */
+const PROCESS_BYTES = 64 << 20;
+
+/** What a process takes whatever it holds, with the garbage that V8 may leave when memory is short. */
+export function processBytes(memoryBytes: number): number {
+  return Math.min(PROCESS_BYTES, Math.floor(memoryBytes * 0.375)) + Math.floor(memoryBytes / 16);
+}
+
+/** The process grows by so many times the bytes in transit: V8 and `malloc` return buffers late. */
+const TRANSIT_COST = 3;
+/** Of the free memory. The rest is left for requests and responses. */
+const LASTING_SHARE = 7 / 8;
+/** Of the heap. Above that, V8 does little but collect. */
+const HEAP_SHARE = 13 / 16;
+
+export interface ClientRoom extends MemoryLimits {
+  /** What the process, its caches and its data leave of `memoryBytes`. */
+  readonly freeBytes: number;
+  /** What the data takes of `heapBytes`. */
+  readonly dataHeapBytes: number;
+  /** Of one request. */
+  readonly messageBytesMax: number;
+}
+
 /**
- * What may be held for all clients together (ADR 0053). Calls and watches are on V8's heap, which has a limit of its own. The largest request that the
- * operator allows must fit, also as JSON.
+ * What may be held for all clients together (ADR 0053). A member that its data fills still serves some, and the
+ * largest request that the operator allows must fit, also as JSON.
  */
-export function clientMemoryLimits(given: {
-  memoryBytes: number;
-  heapBytes: number;
-  messageBytesMax: number;
-}): ClientMemoryLimits {
-  const quarter = Math.floor(given.memoryBytes / 4);
-  const bytesMax = Math.max(Math.min(quarter, Math.floor(given.heapBytes / 2)), 8 * given.messageBytesMax);
-  return { bytesMax, answerBytesMax: quarter };
+export function clientMemoryLimits(room: ClientRoom): ClientMemoryLimits {
+  const { memoryBytes, heapBytes, dataHeapBytes, messageBytesMax } = room;
+  const freeBytes = Math.max(room.freeBytes, memoryBytes / 8);
+  const freeHeapBytes = Math.max(HEAP_SHARE * heapBytes - dataHeapBytes, heapBytes / 16);
+  return {
+    lastingBytesMax: Math.floor(Math.min(LASTING_SHARE * freeBytes, freeHeapBytes)),
+    transitBytesMax: (lastingBytes) => {
+      const bytes = Math.min((freeBytes - lastingBytes) / TRANSIT_COST, (heapBytes - dataHeapBytes - lastingBytes) / 2);
+      return Math.max(Math.floor(bytes), 8 * messageBytesMax);
+    },
+    answerBytesMax: Math.floor(Math.max(memoryBytes / 4, freeBytes / 2)),
+  };
+}
+
+/** The same with the bound that an embedding program has chosen for both kinds together. */
+export function chosenClientLimits(bytesMax: number, { answerBytesMax }: ClientMemoryLimits): ClientMemoryLimits {
+  return {
+    lastingBytesMax: Math.floor(0.75 * bytesMax),
+    transitBytesMax: (lastingBytes) => bytesMax - lastingBytes,
+    answerBytesMax,
+  };
 }

@@ -1,17 +1,13 @@
 /** What answers on each kind of listener: to clients, to those who read metrics, and to peers. */
-import { memoryLimits } from "../io/node/memory-usage.ts";
 import type { PeerNetwork } from "../net/peer/peer-network.ts";
 import { SNAPSHOT_PATH } from "../net/peer/snapshot-body.ts";
 import { Transport } from "../net/transport/server/transport.ts";
 import { TransportMetrics } from "../net/transport/server/transport-metrics.ts";
-import { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import { DEFAULT_LIMITS, requestLimits } from "../net/transport/socket/limits.ts";
 import { httpSurface } from "./http-surface.ts";
-import { clientMemoryLimits } from "./memory-budget.ts";
+import { MESSAGE_OVERHEAD_BYTES } from "./memory-budget.ts";
 import type { RunningMember } from "./running-member.ts";
 
-/** gRPC messages may be this much larger than requests: envelopes and headers. */
-const MESSAGE_OVERHEAD_BYTES = 512 * 1024;
 /** None: the body of a watch through the gateway stays open as long as its client likes. The gateway limits those of other calls. */
 const CLIENT_REQUEST_TIMEOUT_MS = 0;
 /** None, as in etcd: a client or proxy that sends a POST on a connection that was just closed does not send it again. */
@@ -38,7 +34,7 @@ interface ClientConnections {
 /** Nothing listens yet. */
 export function createTransports(running: RunningMember, peers: PeerNetwork, clients: ClientConnections): Transports {
   const { connectionsMax, onAccepted } = clients;
-  const { clock, config, logger, tracer } = running.member;
+  const { clientMemory, clock, config, logger, tracer } = running.member;
   const messageBytesMax = config.maxRequestBytes + MESSAGE_OVERHEAD_BYTES;
   const keepalive = {
     intervalMs: config.grpcKeepaliveIntervalMs,
@@ -51,11 +47,6 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
   const gatheredBytesMax = Math.max(DEFAULT_LIMITS.gatheredBytesMax, 2 * messageBytesMax);
   const limits = { ...requestLimits(messageBytesMax), concurrentStreamsMax, gatheredBytesMax };
   const metrics = new TransportMetrics(config.metrics === "extensive");
-  const { bytesMax, answerBytesMax } = clientMemoryLimits({ ...memoryLimits(), messageBytesMax });
-  const clientMemory = new ClientMemory(
-    { bytesMax: config.clientMemoryBytes || bytesMax, answerBytesMax },
-    { clock, logger },
-  );
   const http = httpSurface(running, { metrics, clientMemory, messageBytesMax, peers: peers.metrics });
   const forClients = {
     clock,
@@ -67,6 +58,8 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
     limits: {
       ...limits,
       connectionsMax,
+      // The memory of all clients bounds these.
+      gatheredBytesMax: Number.POSITIVE_INFINITY,
       http1RequestTimeoutMs: CLIENT_REQUEST_TIMEOUT_MS,
       http1IdleTimeoutMs: CLIENT_IDLE_TIMEOUT_MS,
     },
@@ -88,6 +81,7 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
       keepalive,
       limits,
       clientMemory,
+      isForMonitoring: true,
       http: http.metrics,
       allowsTlsPings: true,
     }),

@@ -18,7 +18,7 @@ import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 import { LimitDrill, OPERATIONS } from "./limit-drill.ts";
 
 const KEYS = 100_000;
-const CONFIG = { memoryBytes: 2 ** 30, backendCacheBytes: 0, maxRequestBytes: 1 };
+const CONFIG = { memoryBytes: 2 ** 30, backendCacheBytes: 0, maxRequestBytes: 1, heapBytes: 2 ** 29, clientMemoryBytes: 0 };
 
 /** Keeps only what is appended, as a commit finds it. */
 class AppendingBackend extends MemoryBackend {
@@ -37,7 +37,7 @@ for (const lease of [0n, 1n])
     const hub = new WatchHub(store);
     lessor.grant(1n, 60, 0);
     const emptyBytes = liveBytes();
-    const emptyGauge = new MemoryGauge(CONFIG, { store, lessor });
+    const emptyGauge = new MemoryGauge(CONFIG, { store, lessor, backend: { sizeBytes: 0 } }, { lastingBytes: 0 });
     const { neededBytes: fixedBytes } = emptyGauge;
     for (let i = 0; i < KEYS; i++) {
       const key = utf8("/k/".padEnd(48, (Math.imul(i, 0x9e3779b1) >>> 0).toString(16)));
@@ -45,7 +45,7 @@ for (const lease of [0n, 1n])
       store.put(latin1(key), key, key, lease);
       store.endWrite();
     }
-    const { dataBytes, neededBytes } = new MemoryGauge(CONFIG, { store, lessor });
+    const { dataBytes, neededBytes } = new MemoryGauge(CONFIG, { store, lessor, backend: { sizeBytes: 0 } }, { lastingBytes: 0 });
     const ratio = dataBytes / (liveBytes() - emptyBytes);
     assert.ok(ratio > 0.85 && ratio < 1.25, `the estimate is ${ratio} of the measured memory`);
 

@@ -5,6 +5,7 @@
 import { equalBytes, prefixRangeEnd } from "../../base/bytes.ts";
 import { type EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { NO_MEMORY } from "../../base/errors/memory-refusal.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
@@ -182,9 +183,9 @@ function openObserve(gate: CallGate, kv: LocalKv, call: ServerCall): void {
       const request = decoded(call, LeaderRequest.decode, copied(message), malformedMessage);
       if (request === undefined) return;
       gate.identify(call, (identity, error) => {
-        if (error === undefined)
-          void observe(new CallerKv(kv, identity, call), request.name, new ObserveSink(call, request.name));
-        else call.fail(localError(error));
+        if (error !== undefined) call.fail(localError(error));
+        else if (!call.charge.admits()) call.fail(NO_MEMORY);
+        else void observe(new CallerKv(kv, identity, call), request.name, new ObserveSink(call, request.name));
       });
     },
   });

@@ -6,7 +6,8 @@
  * end before the wait (`test/memory/counted-memory.test.ts`).
  */
 import { concatBytes, EMPTY_BYTES, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
-import { etcdError } from "../../base/errors/etcd-error.ts";
+import { etcdError, textError } from "../../base/errors/etcd-error.ts";
+import { NO_MEMORY } from "../../base/errors/memory-refusal.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";
@@ -32,8 +33,9 @@ export class WaitScope {
   readonly #nameBytes: number;
   #watch: LocalWatch | undefined;
 
-  /** `name`: of the lock or election. */
+  /** `name`: of the lock or election. Throws when there is no memory for another wait. */
   constructor(call: ServerCall, name: Uint8Array) {
+    if (!call.charge.admits()) throw textError(NO_MEMORY.code, NO_MEMORY.message);
     this.#call = call;
     this.#nameBytes = name.length;
     this.#watch = undefined;

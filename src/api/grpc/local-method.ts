@@ -1,6 +1,7 @@
 /** Methods of the lock and election services, which etcd builds on its client library: it has a say in how they fail. */
 import { EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { NO_MEMORY } from "../../base/errors/memory-refusal.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
 import type { CallGate } from "./call-gate.ts";
@@ -13,7 +14,8 @@ import { unaryMethod } from "./unary-method.ts";
  * clients see as Unavailable too, and ask another member.
  */
 export function localError<E>(error: E): E | EtcdError {
-  return error instanceof EtcdError && !isStopped(error) ? textError(GrpcCode.Unknown, error.message) : error;
+  if (!(error instanceof EtcdError) || isStopped(error) || error.message === NO_MEMORY.message) return error;
+  return textError(GrpcCode.Unknown, error.message);
 }
 
 /** A method over the keys of its caller: whatever it fails with is passed on as {@link localError} says. */

@@ -2,6 +2,7 @@
 import { endOfRange, latin1 } from "../../base/bytes.ts";
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { NO_MEMORY } from "../../base/errors/memory-refusal.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import { needsFragments, responseMessages, responseSize } from "../../core/watch/response-bytes.ts";
 import type { WatchHub } from "../../core/watch/watch-hub.ts";
@@ -27,6 +28,8 @@ import type { WatchServer } from "./watch-server.ts";
 const COST_BYTES = 2048;
 /** Of those that have waited. */
 const REQUESTS_PER_TURN = 256;
+/** Between two attempts to create a watch for which there was no memory. */
+const MEMORY_RETRY_MS = 250;
 const KNOWN_FILTERS: readonly FilterType[] = [FilterType.NOPUT, FilterType.NODELETE];
 /** Sent as Unavailable, after which clients open a new stream, log in if they can, and resume their watches. */
 const AUTH_ENABLED = "etcdserver: authentication was enabled; log in and resume the watch";
@@ -63,9 +66,11 @@ export class WatchCall implements WatchSignals {
   #receivingPaused: boolean;
   #ended: boolean;
   #progressTimer: Timer | undefined;
-  /** Requests that came while the caller of the one before them is being verified; undefined when none waits. */
+  /** Requests that came while the one before them waits for its caller's verification or for memory; undefined when none waits. */
   #backlog: MessageBacklog | undefined;
   #isVerifying: boolean;
+  /** Runs while a request for a watch waits for memory. Later ones wait in the backlog. */
+  #memoryWait: Timer | undefined;
   /** The memory that the last request lies in: it is kept while its caller is being verified. */
   #requestBytes: number;
   /** Of watches that run, when the call is traced. */
@@ -87,6 +92,7 @@ export class WatchCall implements WatchSignals {
     this.#progressTimer = undefined;
     this.#backlog = undefined;
     this.#isVerifying = false;
+    this.#memoryWait = undefined;
     this.#requestBytes = 0;
     this.#spans = undefined;
     setCallbacks(call, {
@@ -191,7 +197,8 @@ export class WatchCall implements WatchSignals {
 
   /** Replies to requests are queued too: a client that sends requests and reads no replies is not read from. What its requests hold counts as its memory. */
   #regulateReceiving(): void {
-    this.#charge.set("watches", this.#stream.watcherBytes + this.#stream.replyBytes);
+    this.#charge.set("watches", this.#stream.watcherBytes);
+    this.#charge.set("replies", this.#stream.replyBytes);
     this.#charge.set("request", (this.#backlog?.heldBytes ?? 0) + (this.#isVerifying ? this.#requestBytes : 0));
     const pause = this.#stream.full || this.#backlog !== undefined;
     if (this.#ended || pause === this.#receivingPaused) return;
@@ -206,10 +213,18 @@ export class WatchCall implements WatchSignals {
 
   #receive(message: Uint8Array): void {
     if (this.#ended) return;
-    if (this.#isVerifying || this.#backlog !== undefined) (this.#backlog ??= new MessageBacklog()).push(message);
+    if (this.#memoryWait !== undefined && this.#overtakes(message)) this.#handle(message.slice());
+    else if (this.#isVerifying || this.#backlog !== undefined) (this.#backlog ??= new MessageBacklog()).push(message);
     // A copy: the request may wait until its caller is known.
     else this.#handle(message.slice());
     this.#regulateReceiving();
+  }
+
+  /** The watches that run are served on: their cancellation, which frees memory, and their progress do not wait. */
+  #overtakes(message: Uint8Array): boolean {
+    const request = decoded(this, WatchRequest.decode, message, malformedMessage);
+    if (request === undefined || request.createRequest !== undefined) return false;
+    return request.cancelRequest === undefined || this.#stream.watchers.has(request.cancelRequest.watchId);
   }
 
   #handleBacklog(): void {
@@ -221,6 +236,7 @@ export class WatchCall implements WatchSignals {
       const message = this.#backlog.shift();
       if (this.#backlog.isEmpty) this.#backlog = undefined;
       this.#handle(message);
+      this.#charge.set("watches", this.#stream.watcherBytes);
     }
     this.#regulateReceiving();
   }
@@ -228,7 +244,7 @@ export class WatchCall implements WatchSignals {
   #handle(message: Uint8Array): void {
     const request = decoded(this, WatchRequest.decode, message, malformedMessage);
     if (request === undefined) return;
-    this.#requestBytes = message.buffer.byteLength;
+    if (!this.#isVerifying) this.#requestBytes = message.buffer.byteLength;
     // A message with none of them is passed over, as etcd does: newer clients may know more.
     if (request.createRequest !== undefined) this.#create(request.createRequest);
     else if (request.cancelRequest !== undefined) {
@@ -247,6 +263,21 @@ export class WatchCall implements WatchSignals {
     // There may be millions.
     request.filters = KNOWN_FILTERS.filter((filter) => request.filters.includes(filter));
     this.#isVerifying = true;
+    if (this.#charge.admits()) this.#verify(request);
+    else if (this.#stream.watchers.size === 0) this.fail(textError(NO_MEMORY.code, NO_MEMORY.message));
+    else this.#awaitMemory(request);
+  }
+
+  /** Clients take a refused watch as final, and ending the stream would interrupt its other watches (ADR 0053). */
+  #awaitMemory(request: WatchCreateRequest): void {
+    this.#memoryWait = this.#service.server.clock.setTimer(MEMORY_RETRY_MS, () => {
+      this.#memoryWait = undefined;
+      this.#create(request);
+      this.#handleBacklog();
+    });
+  }
+
+  #verify(request: WatchCreateRequest): void {
     let isLater = false;
     this.#service.gate.identify(this.#call, (identity, error) => {
       if (this.#ended) return;
@@ -308,6 +339,7 @@ export class WatchCall implements WatchSignals {
     if (this.#ended) return;
     this.#ended = true;
     this.#progressTimer?.cancel();
+    this.#memoryWait?.cancel();
     this.#caller.release();
     this.#forget();
     this.#backlog = undefined;

@@ -58,7 +58,7 @@ const EXPIRED: RenewResult = { kind: "expired" };
 const CHECKPOINTED: RenewResult = { kind: "checkpointed" };
 
 /** What the objects of a lease with a few keys take on the heap. */
-const LEASE_BYTES = 500;
+export const LEASE_BYTES = 500;
 
 export class Lessor implements LeaseHooks {
   /** etcd_debugging_lease_ttl_total. */

@@ -164,6 +164,11 @@ export class WatchHub {
     return this.#unsynced.needsHistoryBelow(revision);
   }
 
+  /** Changes {@link WatchHubOptions.totalBytesMax}. */
+  limitQueues(totalBytesMax: number): void {
+    this.#streamOptions.totalBytesMax = totalBytesMax;
+  }
+
   openStream(signals: WatchSignals): WatchStream {
     const stream = new WatchStream(this.#nextSerial++, signals, this.#streamOptions);
     this.#streams.add(stream);
@@ -205,11 +210,12 @@ export class WatchHub {
     const next = this.#revision + 1;
     const watcher = new Watcher(stream, id, spec, spec.startRevision === 0 ? next : spec.startRevision);
     stream.watchers.set(id, watcher);
-    stream.watcherBytes += watcher.heldBytes;
     this.#watcherCount++;
     stream.enqueueControl(controlResponse(id, this.#revision, { created: true }));
     if (watcher.minRevision >= next) this.#caughtUp(watcher);
     else this.#unsynced.add(watcher);
+    watcher.shareKey();
+    stream.watcherBytes += watcher.heldBytes;
     return watcher;
   }
 

@@ -46,7 +46,7 @@ export interface WatchStreamOptions {
   /** Bound in bytes of what is queued. */
   readonly queuedBytesMax: number;
   /** When all streams together have so much queued, none takes more than its share: two thousand that nobody reads could fill any heap. */
-  readonly totalBytesMax: number;
+  totalBytesMax: number;
   /** The same for the number of events. */
   readonly totalEventsMax: number;
   /** Messages waiting from which on changes of further revisions join those queued. */

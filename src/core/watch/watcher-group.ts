@@ -86,7 +86,8 @@ export class WatcherBundle {
   add(watcher: Watcher): void {
     this.#own();
     watcher.bundle = this;
-    watcher.slot = this.#watchers.push(watcher) - 1;
+    watcher.slot = this.#watchers.length;
+    this.#watchers = appended(this.#watchers, watcher);
   }
 
   remove(watcher: Watcher): void {
@@ -113,7 +114,7 @@ export class WatcherBundle {
 export class WatcherGroup {
   readonly key: string;
   readonly end: string | undefined;
-  readonly bundles: WatcherBundle[];
+  bundles: WatcherBundle[];
   #byKey: Map<number, WatcherBundle> | undefined;
 
   constructor(key: string, end: string | undefined) {
@@ -130,7 +131,8 @@ export class WatcherGroup {
     let bundle = alone ? undefined : this.#find(key);
     if (bundle === undefined) {
       bundle = new WatcherBundle(this, watcher, key, alone ? watcher.minRevision : 0);
-      bundle.slot = this.bundles.push(bundle) - 1;
+      bundle.slot = this.bundles.length;
+      this.bundles = appended(this.bundles, bundle);
       if (!alone) this.#byKey?.set(key, bundle);
     }
     bundle.add(watcher);
@@ -158,6 +160,13 @@ export class WatcherGroup {
     for (let i = 0; i < bundles.length; i++) if (bundles[i]!.key === key) return bundles[i];
     return undefined;
   }
+}
+
+/** Most of these lists keep one item, and V8 makes space for 17 at the first push. */
+function appended<T>(items: T[], item: T): T[] {
+  if (items.length === 0) return [item];
+  items.push(item);
+  return items;
 }
 
 function bundleKey({ stream, noPut, noDelete, prevKv, fragment }: Watcher): number {

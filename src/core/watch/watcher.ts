@@ -63,22 +63,32 @@ export function watchSpec(given: Pick<WatchSpec, "key"> & Partial<WatchSpec>): W
   };
 }
 
-/** A watcher of a key that nobody else watches, with its places in the indexes and without that key (`test/memory/client-memory.test.ts`). */
-const WATCHER_BYTES = 768;
+/** A watcher with its bundle and its places in the maps (`test/memory/client-memory.test.ts`). */
+const WATCHER_BYTES = 384;
+/** The group of a key that nobody else watches, without that key; and that of a range, with its node in the tree. */
+const KEY_GROUP_BYTES = 160;
+const RANGE_GROUP_BYTES = 240;
+
+/** One field for all: a member may have millions of watchers, and each field takes 8 bytes. */
+const Flag = {
+  NoPut: 1,
+  NoDelete: 2,
+  PrevKv: 4,
+  Fragment: 8,
+  ProgressNotify: 16,
+  ProgressDue: 32,
+  OpenCarried: 64,
+  Gathering: 128,
+  Interrupted: 256,
+  SharesKey: 512,
+} as const;
 
 export class Watcher {
   readonly stream: WatchStream;
   readonly id: number;
-  readonly key: string;
-  readonly end: string | undefined;
+  key: string;
+  end: string | undefined;
   readonly startRevision: number;
-  readonly noPut: boolean;
-  readonly noDelete: boolean;
-  readonly prevKv: boolean;
-  readonly fragment: boolean;
-  readonly progressNotify: boolean;
-  /** Nothing was sent since the last progress tick. */
-  progressDue: boolean;
   state: WatcherState;
   /** Changes below this revision are delivered (or not wanted). Kept exact except while synced, where it only bounds a future start. */
   minRevision: number;
@@ -88,13 +98,8 @@ export class Watcher {
   /** Response that grows while catching up. */
   open: WatchResponse | undefined;
   openLastRevision: number;
-  /** The open response comes from the slice before. */
-  openCarried: boolean;
-  /** Listed by its batch as having an open response. */
-  gathering: boolean;
   batch: CatchUpBatch | undefined;
-  /** Since it fell behind, it has left a batch because its stream was full. */
-  interrupted: boolean;
+  #flags: number;
 
   constructor(stream: WatchStream, id: number, spec: WatchSpec, minRevision: number) {
     this.stream = stream;
@@ -102,27 +107,86 @@ export class Watcher {
     this.key = spec.key;
     this.end = spec.end;
     this.startRevision = spec.startRevision;
-    this.noPut = spec.noPut;
-    this.noDelete = spec.noDelete;
-    this.prevKv = spec.prevKv;
-    this.fragment = spec.fragment;
-    this.progressNotify = spec.progressNotify;
-    this.progressDue = true;
     this.state = WatcherState.Waiting;
     this.minRevision = minRevision;
     this.bundle = undefined;
     this.slot = -1;
     this.open = undefined;
     this.openLastRevision = 0;
-    this.openCarried = false;
-    this.gathering = false;
     this.batch = undefined;
-    this.interrupted = false;
+    this.#flags =
+      Flag.ProgressDue |
+      (spec.noPut ? Flag.NoPut : 0) |
+      (spec.noDelete ? Flag.NoDelete : 0) |
+      (spec.prevKv ? Flag.PrevKv : 0) |
+      (spec.fragment ? Flag.Fragment : 0) |
+      (spec.progressNotify ? Flag.ProgressNotify : 0);
+  }
+
+  get noPut(): boolean {
+    return (this.#flags & Flag.NoPut) !== 0;
+  }
+  get noDelete(): boolean {
+    return (this.#flags & Flag.NoDelete) !== 0;
+  }
+  get prevKv(): boolean {
+    return (this.#flags & Flag.PrevKv) !== 0;
+  }
+  get fragment(): boolean {
+    return (this.#flags & Flag.Fragment) !== 0;
+  }
+  get progressNotify(): boolean {
+    return (this.#flags & Flag.ProgressNotify) !== 0;
+  }
+  /** Nothing was sent since the last progress tick. */
+  get progressDue(): boolean {
+    return (this.#flags & Flag.ProgressDue) !== 0;
+  }
+  set progressDue(isSet: boolean) {
+    this.#set(Flag.ProgressDue, isSet);
+  }
+  /** The open response comes from the slice before. */
+  get openCarried(): boolean {
+    return (this.#flags & Flag.OpenCarried) !== 0;
+  }
+  set openCarried(isSet: boolean) {
+    this.#set(Flag.OpenCarried, isSet);
+  }
+  /** Listed by its batch as having an open response. */
+  get gathering(): boolean {
+    return (this.#flags & Flag.Gathering) !== 0;
+  }
+  set gathering(isSet: boolean) {
+    this.#set(Flag.Gathering, isSet);
+  }
+  /** Since it fell behind, it has left a batch because its stream was full. */
+  get interrupted(): boolean {
+    return (this.#flags & Flag.Interrupted) !== 0;
+  }
+  set interrupted(isSet: boolean) {
+    this.#set(Flag.Interrupted, isSet);
+  }
+
+  #set(flag: number, isSet: boolean): void {
+    this.#flags = isSet ? this.#flags | flag : this.#flags & ~flag;
+  }
+
+  /** Once, before {@link heldBytes} is counted. If others watch the same, it keeps their strings, not its own. */
+  shareKey(): void {
+    const { bundle } = this;
+    if (bundle === undefined || bundle.group.bundles.length + bundle.watchers.length === 2) return;
+    // A long one counts for each watcher: the first, which paid for it, may leave.
+    if (this.key.length + (this.end?.length ?? 0) > KEY_GROUP_BYTES) return;
+    this.key = bundle.group.key;
+    this.end = bundle.group.end;
+    this.#set(Flag.SharesKey, true);
   }
 
   /** Its memory, about. The index makes a range of a single key that is very long. */
   get heldBytes(): number {
     const { key, end } = this;
-    return WATCHER_BYTES + key.length + (end?.length ?? (isLongKey(key) ? key.length : 0));
+    if ((this.#flags & Flag.SharesKey) !== 0) return WATCHER_BYTES;
+    const endBytes = end?.length ?? (isLongKey(key) ? key.length : 0);
+    return WATCHER_BYTES + (endBytes > 0 ? RANGE_GROUP_BYTES : KEY_GROUP_BYTES) + key.length + endBytes;
   }
 }

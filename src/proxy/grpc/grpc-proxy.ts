@@ -27,7 +27,7 @@ import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import { ElectionService } from "../../proto/generated/election.ts";
 import { LockService } from "../../proto/generated/lock.ts";
 import { AuthService, MaintenanceService } from "../../proto/generated/rpc.ts";
-import { clientMemoryLimits } from "../../server/memory-budget.ts";
+import { clientMemoryLimits, processBytes } from "../../server/memory-budget.ts";
 import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import { KeyNamespace } from "../kv/key-namespace.ts";
 import { ClusterKv, type KvLayer } from "../kv/kv-layer.ts";
@@ -131,8 +131,10 @@ export class GrpcProxy {
       enablePprof: options.enablePprof,
       ...own,
     });
+    const limits = memoryLimits();
+    const freeBytes = limits.memoryBytes - processBytes(limits.memoryBytes);
     const clientMemory = new ClientMemory(
-      clientMemoryLimits({ ...memoryLimits(), messageBytesMax: REQUEST_BYTES_MAX }),
+      clientMemoryLimits({ ...limits, freeBytes, dataHeapBytes: 0, messageBytesMax: REQUEST_BYTES_MAX }),
       outside,
     );
     const transport = new Transport({
@@ -146,7 +148,7 @@ export class GrpcProxy {
       keepalive: options.keepalive,
     });
     const metricsTransport =
-      options.metrics === undefined ? undefined : new Transport({ clock, logger, clientMemory, http: http.metrics });
+      options.metrics === undefined ? undefined : new Transport({ clock, logger, clientMemory, isForMonitoring: true, http: http.metrics });
     const close = async (): Promise<void> => {
       upstream.close();
       await Promise.all([own.cluster.close(), own.self?.close()]);

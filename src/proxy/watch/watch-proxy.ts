@@ -7,6 +7,7 @@ import { decoded } from "../../api/grpc/received-message.ts";
 import { utf8Text } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { GRPC_CODE_NAMES, GrpcCode } from "../../base/errors/grpc-code.ts";
+import { NO_MEMORY } from "../../base/errors/memory-refusal.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import { type Settlement, settlement } from "../../base/settlement.ts";
 import { type Clock, sleep } from "../../io/clock.ts";
@@ -88,6 +89,8 @@ class WatchProxyStream implements ClientStream {
   /** Of the watches. */
   #heldBytes: number;
   #nextId: number;
+  /** A request for a watch waits for memory. */
+  #awaitsMemory: boolean;
   #closed: boolean;
 
   constructor(call: ServerCall, ranges: WatchRanges, { kv, clock, logger }: WatchProxyOptions) {
@@ -102,6 +105,7 @@ class WatchProxyStream implements ClientStream {
     this.#creation = undefined;
     this.#heldBytes = 0;
     this.#nextId = 0;
+    this.#awaitsMemory = false;
     this.#closed = false;
   }
 
@@ -110,6 +114,7 @@ class WatchProxyStream implements ClientStream {
     this.#scope.onCancel(() => this.#close());
     setCallbacks(this.#call, {
       onMessage: (message) => {
+        if (this.#awaitsMemory && this.#cancelsAtOnce(message)) return;
         const request = message.slice();
         const bytes = watchRequestBytes(request);
         unanswered.add(bytes);
@@ -149,6 +154,7 @@ class WatchProxyStream implements ClientStream {
     const request = this.#closed ? undefined : decoded(this, decodeDetached, message, malformedMessage);
     if (request === undefined) return;
     const { createRequest, cancelRequest, progressRequest } = request;
+    if (createRequest !== undefined && !this.#call.charge.admits()) await this.#awaitMemory();
     const refusal = createRequest === undefined ? undefined : await this.#refusal(createRequest);
     await this.#creation?.promise;
     if (this.#closed) return;
@@ -159,6 +165,24 @@ class WatchProxyStream implements ClientStream {
       const text = progressRequest === undefined ? "" : "progress_request:{}";
       this.#logger.error("not supported request type by gRPC proxy", { request: text });
     }
+  }
+
+  /** As at a member: a stream without watches is refused, and one with watches keeps them while the new one waits. */
+  async #awaitMemory(): Promise<void> {
+    this.#awaitsMemory = true;
+    while (!this.#closed && !this.#call.charge.admits()) {
+      if (this.#watches.size === 0) this.fail(NO_MEMORY);
+      else await sleep(this.#clock, RETRY_MS);
+    }
+    this.#awaitsMemory = false;
+  }
+
+  /** The cancellation of a watch that runs frees memory, so it does not wait behind one that needs some. */
+  #cancelsAtOnce(message: Uint8Array): boolean {
+    const id = decoded(this, WatchRequest.decode, message, malformedMessage)?.cancelRequest?.watchId;
+    if (id === undefined || !this.#watches.has(id)) return false;
+    this.#cancel(id);
+    return true;
   }
 
   #create(request: WatchCreateRequest): void {

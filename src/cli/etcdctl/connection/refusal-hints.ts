@@ -101,6 +101,10 @@ const BY_TEXT: readonly (readonly [text: string, hint: string])[] = [
   ["mutex: session is expired", "the lease of the lock ended while it waited. Try again, with a longer --ttl."],
   ["election: not leader", "this candidate no longer holds the election: its lease has ended, or it has resigned."],
   [
+    "there is no connection available",
+    `the member refused the request for now, for want of memory or because its disk is damaged. Try again, or run ${DOCTOR}.`,
+  ],
+  [
     "too many bytes of unfinished requests",
     "this connection sends too many large requests at once. Send fewer at a time.",
   ],

@@ -9,6 +9,7 @@ import { DEFAULT_WINDOW_BYTES } from "../../../codec/http2/frame.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
+import type { ClientMemory } from "../socket/client-memory.ts";
 
 /** Between two looks for replies that stand still. */
 const STALL_MS = 1000;
@@ -28,6 +29,8 @@ export function replyWeight({ queuedBytes, http2 }: Pick<Http2Stream, "queuedByt
 
 export type RepliedCall = Readonly<Pick<Http2Stream, "queuedBytes" | "sendWindow">>;
 
+type SharedMemory = Pick<ClientMemory, "isTight" | "afterTightness">;
+
 interface UnsentReply {
   /** All that had to wait: it is held until the last of it has left. */
   readonly bytes: number;
@@ -39,6 +42,7 @@ export class UnsentReplies {
   readonly #bytesMax: number;
   readonly #clock: Clock;
   readonly #turns: TurnBudget;
+  readonly #memory: SharedMemory | undefined;
   readonly #replies: TransientMap<RepliedCall, UnsentReply>;
   /** In order. */
   readonly #waiting: TransientMap<RepliedCall, () => void>;
@@ -47,11 +51,12 @@ export class UnsentReplies {
   /** Runs while calls wait. */
   #looks: Timer | undefined;
 
-  /** `turns`: in which waiting calls go on. */
-  constructor(bytesMax: number, clock: Clock, turns: TurnBudget) {
+  /** `turns`: in which waiting calls go on. `memory`: of all clients; calls also wait while that is tight. */
+  constructor(bytesMax: number, clock: Clock, turns: TurnBudget, memory?: SharedMemory) {
     this.#bytesMax = bytesMax;
     this.#clock = clock;
     this.#turns = turns;
+    this.#memory = memory;
     this.#replies = new TransientMap();
     this.#waiting = new TransientMap();
     this.#bytes = 0;
@@ -105,7 +110,10 @@ export class UnsentReplies {
       this.#looks = undefined;
     } else if (!this.#isScheduled && this.#bytes < this.#bytesMax) {
       this.#isScheduled = true;
-      this.#turns.wait(() => this.#letNextGo());
+      this.#turns.wait(() => {
+        if (this.#memory?.isTight === true) this.#memory.afterTightness(() => this.#letNextGo());
+        else this.#letNextGo();
+      });
     }
   }
 

@@ -1,6 +1,6 @@
 /** A request of node:http that counts the pieces of its body which have arrived and were not read. A piece may be a single byte. */
 import { IncomingMessage } from "node:http";
-import type { MemoryAccount } from "../socket/client-memory.ts";
+import type { MemoryAccount } from "../socket/memory-account.ts";
 
 /** A Buffer with memory of its own, and its place in the stream's list. */
 const PIECE_OVERHEAD_BYTES = 256;

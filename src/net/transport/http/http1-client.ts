@@ -1,7 +1,8 @@
 /** One connection of HTTP/1.1: its latest request, and the memory that node:http holds for it, as a part of the budget of all clients (ADR 0053). */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { ClientMemory, MemoryAccount } from "../socket/client-memory.ts";
+import type { ClientMemory } from "../socket/client-memory.ts";
+import type { MemoryAccount, Progress } from "../socket/memory-account.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import { readControlOf } from "../socket/node-internals.ts";
 import { socketInfo } from "../socket/socket-info.ts";
@@ -13,6 +14,9 @@ import { LongHeads } from "./long-heads.ts";
 const UNANSWERED_MAX = 100;
 /** What node:http makes of a request. One read may bring thousands. */
 const PIPELINED_BYTES = 4096;
+
+/** What node:http and a request that stays open, such as a watch, take beside the socket. */
+const PARSER_BYTES = 12 << 10;
 
 export class Http1Client {
   readonly connection: ConnectionInfo;
@@ -32,7 +36,12 @@ export class Http1Client {
   /** The socket is open. */
   constructor(socket: Socket, memory: ClientMemory) {
     this.connection = socketInfo(socket);
-    this.account = memory.open({ remoteAddress: this.connection.remoteAddress, evict: () => socket.destroy() });
+    this.account = memory.open({
+      remoteAddress: this.connection.remoteAddress,
+      evict: () => socket.destroy(),
+      progress: () => this.#progress(),
+    });
+    this.account.addLasting("streams", PARSER_BYTES);
     socket.once("close", () => this.account.close());
     this.heads = new LongHeads(this.account);
     this.lastResponse = undefined;
@@ -73,6 +82,15 @@ export class Http1Client {
   drain(): void {
     if (this.isUpgraded) this.onDraining?.();
     else if (this.#unanswered === 0 && this.lastResponse?.req.complete !== false) this.#socket.destroy();
+  }
+
+  #progress(): Progress {
+    const { bytesRead, bytesWritten, writableLength } = this.#socket;
+    const isServersTurn = this.onlyUnanswered !== undefined && this.lastResponse?.req.complete === true;
+    return {
+      movedBytes: bytesRead + bytesWritten - writableLength,
+      waitingBytes: isServersTurn ? this.account.bytes : 0,
+    };
   }
 
   #answered(): void {

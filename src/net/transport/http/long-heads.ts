@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { MemoryAccount } from "../socket/client-memory.ts";
+import type { MemoryAccount } from "../socket/memory-account.ts";
 
 const USUAL_BYTES_MAX = 4096;
 /** Two strings, and their places in the list. */

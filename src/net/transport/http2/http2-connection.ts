@@ -7,7 +7,7 @@ import { Fifo } from "../../../base/collections/fifo.ts";
 import { goAwayFrame, Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import type { Timer } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
-import type { MemoryAccount } from "../socket/client-memory.ts";
+import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { InputBuffer } from "../socket/socket-input.ts";
 import { SocketStall } from "../socket/socket-stall.ts";
 import { Http2Receiver } from "./http2-receiver.ts";
@@ -230,8 +230,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   }
 
   /**
-   * Called every few seconds: closes a connection whose peer takes nothing from its socket or does not finish what it began, and resets streams whose
-   * peer gives no window although much waits for it.
+   * Called every few seconds: closes a connection whose peer takes nothing from its socket or does not finish what it began.
    */
   sweep(nowMs: number): void {
     if (this.#unfinishedWatch.isLate(nowMs, this.receiving)) {
@@ -242,16 +241,6 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     if (this.#socketStall.isLate(nowMs, unsentBytes, sentBytes, this.limits.stallTimeoutMs)) {
       this.destroy(new Error("the peer does not read"));
       return;
-    }
-    for (const stream of this.streams.all()) {
-      if (stream.queuedBytes <= this.limits.stalledBytesMax) {
-        stream.progressMs = -1;
-      } else if (stream.progressMs < 0 || stream.takenBytes > 0) {
-        stream.progressMs = nowMs;
-        stream.takenBytes = 0;
-      } else if (nowMs - stream.progressMs >= this.limits.stallTimeoutMs) {
-        this.resetStream(stream, Http2ErrorCode.EnhanceYourCalm);
-      }
     }
     this.#showLife();
   }

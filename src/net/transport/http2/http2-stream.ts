@@ -6,7 +6,7 @@
  * connection; from then on the connection does not know the stream and nothing is sent for it.
  */
 import { FrameFlag, type Http2ErrorCode } from "../../../codec/http2/frame.ts";
-import type { MemoryAccount } from "../socket/client-memory.ts";
+import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import type { SocketOutput } from "../socket/socket-output.ts";
 
@@ -54,10 +54,6 @@ export abstract class Http2Stream {
   queuedBytes: number;
   /** In the connection's round of streams with something to send. */
   scheduled: boolean;
-  /** Clock.now() when a stream with queued bytes was last seen making progress (see Http2Connection.sweep). */
-  progressMs: number;
-  /** Bytes taken from the queue since the start. */
-  takenBytes: number;
   #queue: Uint8Array[];
   #head: number;
   #headOffset: number;
@@ -75,8 +71,6 @@ export abstract class Http2Stream {
     this.closed = false;
     this.queuedBytes = 0;
     this.scheduled = false;
-    this.progressMs = -1;
-    this.takenBytes = 0;
     this.#queue = NO_QUEUE;
     this.#head = 0;
     this.#headOffset = 0;
@@ -149,7 +143,6 @@ export abstract class Http2Stream {
       this.#appendTo(bytes);
       this.sendWindow -= bytes;
       this.queuedBytes -= bytes;
-      this.takenBytes += bytes;
     }
     if (this.queuedBytes === 0) {
       this.#queue = NO_QUEUE;

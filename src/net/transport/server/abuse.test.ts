@@ -28,7 +28,7 @@ import { SETTINGS_ACK, SettingId, settingsFrame } from "../../../codec/http2/set
 import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import type { GrpcMethod, ServerCall } from "../grpc/server-call.ts";
-import { ClientMemory } from "../socket/client-memory.ts";
+import { ClientMemory, UNLIMITED } from "../socket/client-memory.ts";
 
 const { server, startOwn } = await abusedTransports();
 const clock = new NodeClock();
@@ -466,7 +466,7 @@ test("a method that takes one request and streams its answer hears no second one
     .map((f) => `${f.streamId} ${raw.fields(f).at(-1)}`);
   assert.deepEqual(refusals, [
     "1 cardinality violation: received multiple request messages for non-client-streaming RPC",
-    "5 grpc: too many bytes of unfinished requests",
+    "5 there is no connection available",
   ]);
   assert.equal(requests, 2);
   raw.destroy();
@@ -541,12 +541,12 @@ test("what comes behind a message that was refused for the connection's limit is
 });
 
 test("when memory gets tight, a stream of small messages goes on beside the large requests of its connection", async () => {
-  const clientMemory = new ClientMemory({ bytesMax: 1_000_000, answerBytesMax: 0 }, { clock, logger: SILENT_LOGGER });
+  const clientMemory = new ClientMemory({ ...UNLIMITED, transitBytesMax: () => 1_000_000 }, { clock, logger: SILENT_LOGGER });
   const own = await startOwn({ limits: { messageBytesMax: 1000 }, clientMemory });
   const raw = await RawHttp2.connect(own.port);
   for (const id of [1, 3, 5]) raw.send(raw.callHeaders(id, "/test.Echo/Hang"), raw.message(id, new Uint8Array(900)));
   await raw.settle();
-  clientMemory.open({ remoteAddress: "another", evict: () => assert.fail() }).add(800_000);
+  clientMemory.open({ remoteAddress: "another", evict: () => assert.fail(), progress: () => ({ movedBytes: 0, waitingBytes: 800_000 }) }).add(800_000);
   const small = raw.message(7, HELLO).subarray(FRAME_HEADER_BYTES);
   const frames = [Buffer.concat([small, small]), small.subarray(0, 7), small.subarray(7)];
   raw.send(raw.callHeaders(7, "/test.Echo/Bidi"), ...frames.map((payload) => frame(FrameType.Data, 0, 7, payload)));

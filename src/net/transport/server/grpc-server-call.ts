@@ -3,6 +3,8 @@
  * wording of refusals is grpc-go's, since clients and tests look at it. A unary call costs one object and, in the usual case, no further
  * allocation of ours.
  */
+import { WRITE_ELSEWHERE } from "../../../base/errors/damage-refusal.ts";
+import { NO_MEMORY } from "../../../base/errors/memory-refusal.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
 import type { DeadlineEntry } from "../grpc/deadlines.ts";
@@ -15,6 +17,8 @@ import type { RequestHead } from "./request-head.ts";
 import type { ServerConnection } from "./server-connection.ts";
 
 const CARDINALITY = "cardinality violation";
+/** With less of it here, a request has only begun to arrive. */
+const BEGINNING_BYTES = 16 << 10;
 
 export class GrpcServerCall extends GrpcServerReply implements ServerCall, MessageSink, DeadlineEntry, InflateOwner {
   onMessage: ((message: Uint8Array) => void) | undefined;
@@ -59,6 +63,10 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     this.#gathered = 0;
   }
 
+  get waitingBytes(): number {
+    return this.server.held.waitingBytes(this, this.head, this.#gathered);
+  }
+
   get connection(): ConnectionInfo {
     return this.server.info;
   }
@@ -81,6 +89,10 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     if (head.origin !== undefined && this.connection.tls !== undefined) {
       const headers = this.server.context.originHeaders?.(head.origin) ?? {};
       for (const [name, value] of Object.entries(headers)) this.setHeader(name, value);
+    }
+    if (!this.server.held.admits(head)) {
+      this.#refuseForNow();
+      return;
     }
     if (head.countedBytes > 0) {
       this.gather(head.countedBytes);
@@ -216,11 +228,17 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
 
   gather(bytes: number): void {
     if (this.finished) return;
+    const isBeginning = this.#gathered < BEGINNING_BYTES;
     this.#gathered += bytes;
+    this.server.held.gather(bytes);
     // Not for what other calls hold: a stream of watches or renewals would end with its next small message.
-    if (!this.server.held.gather(bytes) && bytes > 0 && this.#gathered > SMALL_REQUEST_BYTES_MAX) {
-      this.refuse(GrpcCode.ResourceExhausted, "grpc: too many bytes of unfinished requests");
-    }
+    if (bytes > 0 && this.#gathered > SMALL_REQUEST_BYTES_MAX && !this.server.held.takesMore(isBeginning))
+      this.#refuseForNow();
+  }
+
+  /** For want of memory, before a unary call's handler has seen it. etcd's Go client repeats even a write then. */
+  #refuseForNow(): void {
+    this.refuse(GrpcCode.Unavailable, this.head.route?.kind === "unary" ? WRITE_ELSEWHERE : NO_MEMORY.message);
   }
 
   takeInflated(message: Uint8Array): void {

@@ -21,6 +21,14 @@ import type { ServerConnection } from "./server-connection.ts";
 /** Runs that wait, however short. Events that come one by one would make 1400 of them, with 400 kB of objects, before their bytes are too many. */
 const QUEUED_RUNS_MAX = 64;
 
+/**
+ * For a call that fails within a message. gRPC clients take CANCEL as final. They resume a watch after INTERNAL_ERROR,
+ * and repeat a call after REFUSED_STREAM, which is safe only for one that changes nothing.
+ */
+function resetCode(path: string): Http2ErrorCode {
+  return path === "/etcdserverpb.KV/Range" ? Http2ErrorCode.RefusedStream : Http2ErrorCode.InternalError;
+}
+
 export abstract class GrpcServerReply extends Http2Stream {
   readonly server: ServerConnection;
   readonly head: RequestHead;
@@ -227,7 +235,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     }
     if (this.#messageLeft > 0) {
       // Half a message is out: only a reset can end this truthfully.
-      this.http2.abandonStream(this, Http2ErrorCode.Cancel);
+      this.http2.abandonStream(this, resetCode(this.head.path));
       return;
     }
     this.#endSending();

@@ -5,12 +5,16 @@ import type { TurnBudget } from "../../../io/turn-budget.ts";
 import { UnsentReplies } from "../grpc/unsent-replies.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import { Charge } from "../socket/charge.ts";
-import type { MemoryAccount } from "../socket/client-memory.ts";
+import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import type { RequestHead } from "./request-head.ts";
 
-/** An open call without its headers: a stream of watches that has none yet (`test/memory/client-memory.test.ts`). */
+/** An open call without its headers (`test/memory/client-memory.test.ts`). */
 const CALL_BYTES = 2048;
+/** A stream of watches that has none yet, or one of renewals. */
+const STREAM_BYTES = 2560;
+/** A connection with fewer open calls may begin another one however tight memory is. */
+const CALLS_ALWAYS_ADMITTED = 16;
 /** The same as JSON (`test/memory/counted-memory.test.ts`). */
 const PLAIN_CALL_BYTES = 6144;
 /** Unsent replies from which on large reads wait, and their share of a small budget. The kernel has further megabytes. */
@@ -21,6 +25,11 @@ function callBytes(head: RequestHead): number {
   return (head.isGrpc ? CALL_BYTES : PLAIN_CALL_BYTES) + head.ordinaryBytes;
 }
 
+/** Its client decides how long it stays open. */
+function isLasting({ route }: RequestHead): boolean {
+  return route?.kind === "stream" && route.clientStreams === true;
+}
+
 export class HeldMemory {
   readonly #account: MemoryAccount;
   readonly #limits: TransportLimits;
@@ -29,6 +38,8 @@ export class HeldMemory {
   /** Both are made when the first call needs them. */
   #charges: TransientMap<Http2Stream, Charge> | undefined;
   #replies: UnsentReplies | undefined;
+  /** Open ones that are not lasting. */
+  #calls: number;
   #gatheredBytes: number;
   #bufferedBytes: number;
 
@@ -39,17 +50,43 @@ export class HeldMemory {
     this.#replyTurns = replyTurns;
     this.#charges = undefined;
     this.#replies = undefined;
+    this.#calls = 0;
     this.#gatheredBytes = 0;
     this.#bufferedBytes = 0;
   }
 
   opened(head: RequestHead): void {
-    this.#account.add(callBytes(head));
+    if (isLasting(head)) this.#account.addLasting("streams", STREAM_BYTES + head.ordinaryBytes);
+    else {
+      this.#calls++;
+      this.#account.add(callBytes(head));
+    }
+  }
+
+  /** Whether a gRPC call that was just {@link opened} may go on. */
+  admits(head: RequestHead): boolean {
+    if (isLasting(head)) return this.#account.admits();
+    return this.#calls <= CALLS_ALWAYS_ADMITTED || !this.#account.memory.isFull || this.#refuse("calls");
+  }
+
+  #refuse(what: string): false {
+    this.#account.memory.refused(what, this.#account.connection.remoteAddress);
+    return false;
+  }
+
+  /** Of the bytes in transit of an open stream, those that wait for the server. */
+  waitingBytes(stream: Http2Stream, head: RequestHead, gatheredBytes: number): number {
+    const requestBytes = stream.remoteEnded && !isLasting(head) ? callBytes(head) + gatheredBytes : 0;
+    return requestBytes + (this.#charges?.get(stream)?.waitingBytes ?? 0);
   }
 
   /** Once for each stream that was {@link opened}. */
   closed(stream: Http2Stream, head: RequestHead): void {
-    this.#account.add(-callBytes(head));
+    if (isLasting(head)) this.#account.addLasting("streams", -STREAM_BYTES - head.ordinaryBytes);
+    else {
+      this.#calls--;
+      this.#account.add(-callBytes(head));
+    }
     this.#charges?.take(stream)?.end();
     this.#replies?.ended(stream);
   }
@@ -62,14 +99,24 @@ export class HeldMemory {
     return charge;
   }
 
-  /** Counts bytes of unfinished requests; false when the connection holds too many. Where memory is tight, it has room for one large request at a time. */
-  gather(bytes: number): boolean {
+  /** Counts bytes of unfinished requests. */
+  gather(bytes: number): void {
     this.#gatheredBytes += bytes;
     this.#account.add(bytes);
+  }
+
+  /**
+   * Whether a large request may go on arriving. Where memory is tight, a connection that has others begins no more,
+   * so that those under way can finish.
+   */
+  takesMore(isBeginning: boolean): boolean {
     const { gatheredBytesMax, messageBytesMax } = this.#limits;
+    const { memory } = this.#account;
     if (this.#gatheredBytes > gatheredBytesMax) return false;
+    if (!memory.isTight) return true;
     // A message counts twice while it is handed over.
-    return this.#gatheredBytes <= 2 * messageBytesMax || !this.#account.memory.isTight;
+    const hasOthers = this.#gatheredBytes > 2 * messageBytesMax;
+    return !(memory.isFull || (isBeginning && hasOthers)) || this.#refuse("large requests");
   }
 
   release(bytes: number): void {
@@ -89,11 +136,12 @@ export class HeldMemory {
   }
 
   get isCongested(): boolean {
-    return this.#replies?.isFull === true;
+    return this.#replies?.isFull === true || this.#account.memory.isTight;
   }
 
   get replies(): UnsentReplies {
-    const bytesMax = Math.min(UNSENT_BYTES_MAX, UNSENT_SHARE * this.#account.memory.bytesMax);
-    return (this.#replies ??= new UnsentReplies(bytesMax, this.#clock, this.#replyTurns));
+    const { memory } = this.#account;
+    const bytesMax = Math.min(UNSENT_BYTES_MAX, UNSENT_SHARE * memory.transitBytesMax);
+    return (this.#replies ??= new UnsentReplies(bytesMax, this.#clock, this.#replyTurns, memory));
   }
 }

@@ -85,8 +85,9 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
 
   open(): void {
     this.#gathered = this.#head.countedBytes;
-    if (this.#gathered > 0 && !this.#server.held.gather(this.#gathered)) {
-      this.http2.resetStream(this, Http2ErrorCode.EnhanceYourCalm);
+    if (this.#gathered > 0) this.#server.held.gather(this.#gathered);
+    if (this.#gathered > 0 && !this.#server.held.takesMore(true)) {
+      this.http2.resetStream(this, Http2ErrorCode.RefusedStream);
       return;
     }
     const handler = this.#handler;
@@ -126,6 +127,10 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   #countUntaken(bytes: number): void {
     this.#untakenBytes += bytes;
     this.charge.set("frames", this.#untakenBytes);
+  }
+
+  get waitingBytes(): number {
+    return this.#server.held.waitingBytes(this, this.#head, 0);
   }
 
   get charge(): Charge {

@@ -5,6 +5,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { bindHost, LISTENING } from "../socket/bind-host.ts";
+import type { ClientMemory } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import { probeWhenSilent } from "../socket/tcp-keepalive.ts";
 import type { ListenerTls } from "../socket/tls-context.ts";
@@ -37,6 +38,9 @@ const PREFACE_BYTES = 24;
 /** The content type of a TLS handshake record (RFC 8446, 5.1). */
 const TLS_HANDSHAKE = 0x16;
 const SOCKET_OPTIONS = { noDelay: true };
+/** An idle connection in the process and in the kernel (`bench/many-clients.ts`). */
+const CONNECTION_BYTES = 12 << 10;
+const TLS_CONNECTION_BYTES = 64 << 10;
 
 /** Takes over sockets with the bytes that have arrived. */
 export interface SocketTaker {
@@ -51,12 +55,15 @@ interface IncomingSocketsOptions {
   readonly logger: Logger;
   readonly limits: TransportLimits;
   readonly metrics: TransportMetrics;
+  /** Where connections count, and are refused when it is used up. */
+  readonly memory?: ClientMemory | undefined;
 }
 
 export class IncomingSockets {
   readonly #logger: Logger;
   readonly #limits: TransportLimits;
   readonly #metrics: TransportMetrics;
+  readonly #memory: ClientMemory | undefined;
   readonly #taker: SocketTaker;
   readonly #connectionLimit: ConnectionLimit;
   readonly #servers: Server[];
@@ -73,6 +80,7 @@ export class IncomingSockets {
     this.#logger = logger;
     this.#limits = limits;
     this.#metrics = metrics;
+    this.#memory = options.memory;
     this.#taker = taker;
     this.#sockets = new Set();
     this.#connectionLimit = new ConnectionLimit(limits.connectionsMax, metrics, {
@@ -122,8 +130,7 @@ export class IncomingSockets {
 
   #plainAcceptor(): (socket: Socket) => void {
     return (socket) => {
-      this.#track(socket);
-      this.#accept(socket);
+      if (this.#track(socket, CONNECTION_BYTES)) this.#accept(socket);
     };
   }
 
@@ -131,7 +138,7 @@ export class IncomingSockets {
   #tlsAcceptor(tls: ListenerTls, alsoPlain: boolean): (socket: Socket) => void {
     const { server: secure } = this.#tlsListener(tls);
     return (socket) => {
-      this.#track(socket);
+      if (!this.#track(socket, TLS_CONNECTION_BYTES)) return;
       this.#sniffer.sniff(socket, (bytes) => () => {
         socket.pause();
         socket.unshift(bytes);
@@ -160,7 +167,13 @@ export class IncomingSockets {
     return listener;
   }
 
-  #track(socket: Socket): void {
+  /** False when there is no memory for it: it is closed then. */
+  #track(socket: Socket, bytes: number): boolean {
+    if (this.#memory?.admits("connection", socket.remoteAddress ?? "") === false) {
+      socket.destroy();
+      return false;
+    }
+    this.#memory?.addLasting("connections", bytes);
     probeWhenSilent(socket);
     this.#taker.connected();
     this.#sockets.add(socket);
@@ -168,6 +181,7 @@ export class IncomingSockets {
     this.#metrics.connectionsTotal++;
     this.#connectionLimit.check();
     socket.on("close", () => {
+      this.#memory?.addLasting("connections", -bytes);
       this.#sockets.delete(socket);
       this.#metrics.connections--;
       this.#connectionLimit.check();
@@ -175,6 +189,7 @@ export class IncomingSockets {
     });
     // A socket may fail before anybody else listens; "close" follows.
     socket.on("error", ignoreError);
+    return true;
   }
 
   /** Reads until HTTP/1.1 and HTTP/2 can be told apart, then hands the socket over. */

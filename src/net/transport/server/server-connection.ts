@@ -12,7 +12,7 @@ import { PING_TOKENS_MAX } from "../http2/http2-receiver.ts";
 import type { Http2ConnectionOptions } from "../http2/http2-sender.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import { type KeepaliveTarget, Pinger } from "../http2/keepalive.ts";
-import type { MemoryAccount } from "../socket/client-memory.ts";
+import type { MemoryAccount, Progress } from "../socket/memory-account.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import type { ServerConnectionContext } from "./connection-context.ts";
 import { Drain, type DrainedConnection } from "./drain.ts";
@@ -57,7 +57,11 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     super(options);
     const { limits, clock } = options;
     this.info = info;
-    this.account = context.clientMemory.open({ remoteAddress: info.remoteAddress, evict: () => this.#evict() });
+    this.account = context.clientMemory.open({
+      remoteAddress: info.remoteAddress,
+      evict: () => this.#evict(),
+      progress: () => this.#progress(),
+    });
     this.held = new HeldMemory(this.account, limits, clock, context.replyTurns);
     this.replyHeaders = new PreparedBlock([":status", "200", "content-type", "application/grpc"], context.replyBlocks);
     this.okTrailers = new PreparedBlock(["grpc-status", "0", "grpc-message", ""], context.replyBlocks);
@@ -209,7 +213,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
 
   /** A client can also have its calls reset, by frames that break their streams (CVE-2025-8671). */
   override resetStream(stream: Http2Stream, code: Http2ErrorCode): void {
-    const isOwnChoice = code === Http2ErrorCode.Cancel || code === Http2ErrorCode.EnhanceYourCalm;
+    const isOwnChoice = code === Http2ErrorCode.Cancel || code === Http2ErrorCode.RefusedStream;
     const counts = !stream.closed && !isOwnChoice;
     super.resetStream(stream, code);
     if (counts) this.onPeerReset(stream);
@@ -231,6 +235,16 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   override sweep(nowMs: number): void {
     this.#countBuffered();
     super.sweep(nowMs);
+  }
+
+  #progress(): Progress {
+    this.#countBuffered();
+    let waitingBytes = 0;
+    for (const stream of this.streams.all()) {
+      if (stream instanceof GrpcServerCall) waitingBytes += stream.waitingBytes;
+      else if (stream instanceof Http2Exchange) waitingBytes += stream.waitingBytes;
+    }
+    return { movedBytes: this.receivedBytes + this.output.sentBytes - this.output.unsentBytes, waitingBytes };
   }
 
   #evict(): void {

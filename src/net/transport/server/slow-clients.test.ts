@@ -19,39 +19,17 @@ import { ServerConnection } from "./server-connection.ts";
 
 const { startOwn } = await abusedTransports();
 
-test("zero window: a client that never takes its replies is held within bounds and reset when stalled", async () => {
-  const own = await startOwn({ limits: { stallTimeoutMs: 200, stalledBytesMax: 1000, sweepIntervalMs: 30 } });
+test("zero window: a client that never takes its replies is held within bounds and keeps its call", async () => {
+  const own = await startOwn({ limits: { stallTimeoutMs: 20, sweepIntervalMs: 10 } });
   const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 0]]);
   raw.send(raw.callHeaders(1, "/test.Echo/ServerStream"), raw.message(1, Buffer.from("1000000 10000")));
   await until(() => own.open.size === 1);
   const [call] = own.open;
   assert.ok(call!.bufferedBytes > 0 && call!.bufferedBytes < 100_000, `${call!.bufferedBytes} bytes buffered`);
-  assert.equal(await raw.resetCode(1), Http2ErrorCode.EnhanceYourCalm);
-  await until(() => own.cancelled.length === 1);
-  raw.destroy();
-});
-
-test("a client that takes its replies slowly is not taken for a stalled one", async (t) => {
-  const ownClock = new NodeClock();
-  let nowMs = 0;
-  t.mock.method(ownClock, "now", () => nowMs);
-  const repeated = t.mock.method(ownClock, "setRepeating", () => ({ cancel: () => undefined })).mock;
-  const own = await startOwn({ clock: ownClock, limits: { stallTimeoutMs: 1000, stalledBytesMax: 1000 } });
-  const sweepLater = (): void => {
-    nowMs += 600;
-    for (const call of repeated.calls) call.arguments[1]!();
-  };
-  const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 0]]);
-  raw.send(raw.callHeaders(1, "/test.Echo/ServerStream"), raw.message(1, Buffer.from("1000000 10000")));
-  for (let i = 1; i <= 5; i++) {
-    raw.openWindow(1, i);
-    await raw.next(({ type, payload }) => type === FrameType.Data && payload.length === i);
-    sweepLater();
-  }
-  assert.equal(own.open.size, 1);
-  sweepLater();
-  sweepLater();
-  assert.equal(own.open.size, 0);
+  await new Promise((resolve) => setTimeout(resolve, 100));
+  raw.openWindow(1, 7);
+  await raw.next(({ type, payload }) => type === FrameType.Data && payload.length === 7);
+  assert.equal(own.cancelled.length, 0);
   raw.destroy();
 });
 

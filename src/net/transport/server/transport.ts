@@ -59,6 +59,8 @@ export interface TransportOptions {
   readonly metrics?: TransportMetrics | undefined;
   /** May be shared with other transports. Default: no bound on all connections together. */
   readonly clientMemory?: ClientMemory | undefined;
+  /** Its connections are accepted also when that memory is used up: probes and monitoring must get through. */
+  readonly isForMonitoring?: boolean | undefined;
   /** Begins the spans of gRPC calls. */
   readonly tracer?: Tracer | undefined;
   /** Called for each new connection, before it has sent anything. */
@@ -86,8 +88,9 @@ export class Transport {
     this.metrics = options.metrics ?? new TransportMetrics();
     this.#clock = options.clock;
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
+    const memory = options.isForMonitoring === true ? undefined : options.clientMemory;
     this.#incoming = new IncomingSockets(
-      { clock: options.clock, logger: options.logger, limits: this.#limits, metrics: this.metrics },
+      { clock: options.clock, logger: options.logger, limits: this.#limits, metrics: this.metrics, memory },
       {
         connected: () => options.onAccepted?.(),
         acceptHttp1: (socket, first) => this.#acceptHttp1(socket, first),

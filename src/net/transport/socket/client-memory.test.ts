@@ -36,7 +36,7 @@ test("the connections that hold the most are evicted in the next turn, and no mo
     open(name).add(bytes);
   assert.deepEqual(evicted, []);
   clock.settle();
-  assert.deepEqual([evicted, memory.bytes, memory.evictions], [["b", "d"], 700_100, 2]);
+  assert.deepEqual([evicted, memory.transitBytes, memory.evictions], [["b", "d"], 700_100, 2]);
   assert.deepEqual(
     warned.map((fields) => [fields?.["remote-addr"], fields?.["connection-bytes"]]),
     [["b", 600_000]],
@@ -67,13 +67,13 @@ test("a part that waits for many counts once, until the last has released it", (
   const accounts = Array.from({ length: 10 }, (_, i) => open(`${i}`));
   for (const account of accounts) account.retain(part, part.length);
   clock.settle();
-  const once = memory.bytes;
+  const once = memory.transitBytes;
   assert.ok(once >= part.length && once < part.length + 1000);
   for (const account of accounts.slice(1)) account.release(part);
-  assert.deepEqual([memory.bytes, evicted], [once, []]);
+  assert.deepEqual([memory.transitBytes, evicted], [once, []]);
   accounts[0]!.close();
   accounts[0]!.release(part);
-  assert.equal(memory.bytes, 0);
+  assert.equal(memory.transitBytes, 0);
 });
 
 test("a shared message counts until it is given back or its account is closed, which may be before its socket is", () => {
@@ -82,16 +82,16 @@ test("a shared message counts until it is given back or its account is closed, w
   const evicted = open("evicted");
   const late = new Charge(evicted);
   const unshareEvicted = late.share([part], 0);
-  const once = memory.bytes;
+  const once = memory.transitBytes;
   const unshareOther = new Charge(open("other")).share([part], 0);
-  assert.ok(once > 1000 && memory.bytes === once);
+  assert.ok(once > 1000 && memory.transitBytes === once);
   unshareOther();
-  assert.equal(memory.bytes, once);
+  assert.equal(memory.transitBytes, once);
   evicted.close();
   late.share([part], 0);
-  assert.equal(memory.bytes, 0);
+  assert.equal(memory.transitBytes, 0);
   unshareEvicted();
-  assert.equal(memory.bytes, 0);
+  assert.equal(memory.transitBytes, 0);
 });
 
 test("one answer comes on top of the budget, while it is held and up to its limit", () => {
@@ -121,14 +121,14 @@ test("a charge replaces its amounts by kind, and counts nothing after its end or
   charge.set("request", 200);
   charge.set("watches", 30);
   other.set("frames", 4);
-  assert.equal(memory.bytes, 234);
+  assert.equal(memory.transitBytes, 234);
   charge.end();
   charge.set("request", 900);
-  assert.equal(memory.bytes, 4);
+  assert.equal(memory.transitBytes, 4);
   account.close();
   other.end();
   account.close();
-  assert.equal(memory.bytes, 0);
+  assert.equal(memory.transitBytes, 0);
 });
 
 test("short parts count for about what they keep on the heap", () => {
@@ -137,5 +137,5 @@ test("short parts count for about what they keep on the heap", () => {
   const before = liveBytes();
   for (let i = 0; i < 20_000; i++) account.retain(new Uint8Array(45), 45);
   const kept = liveBytes() - before;
-  assert.ok(kept < 1.2 * memory.bytes, `${kept} bytes are kept, and ${memory.bytes} counted`);
+  assert.ok(kept < 1.2 * memory.transitBytes, `${kept} bytes are kept, and ${memory.transitBytes} counted`);
 });

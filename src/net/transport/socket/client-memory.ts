@@ -1,87 +1,140 @@
 /**
- * What a server holds in memory for its clients: open calls, requests that are arriving, watches, answers that have not left. When all of it exceeds a
- * budget, the connection that holds the most is closed.
+ * What a server holds in memory for its clients, and what it does when that fills its free memory.
  *
  *     ClientMemory  <-  MemoryAccount of a connection  <-  Charge of a call
+ *
+ * - *Lasting* bytes are those of connections, open streams and watches. At their bound, new ones are not admitted.
+ *   Nobody is closed for them.
+ * - Bytes *in transit* are those of requests and responses. When they are tight, large reads wait, large requests are
+ *   refused, and connections whose clients take nothing are closed. Beyond their bound, those that hold most are.
  *
  * DIVERGES: etcd has no such bound (ADR 0053). Source: client eviction in Redis (`maxmemory-clients`).
  *
  * Invariants:
- * - The sum is that of the open accounts, except that bytes which wait for several clients count once.
- * - The largest answer comes on top of the budget, up to a limit of its own.
- * - Nobody is evicted within the call that exceeds the budget.
+ * - The bytes in transit are those of the open accounts, except that bytes which wait for several clients count once.
+ * - The largest answer comes on top of their bound, up to a limit of its own.
+ * - Nobody is evicted within the call that exceeds the bound.
  */
+import { Fifo } from "../../../base/collections/fifo.ts";
 import { TransientMap } from "../../../base/collections/transient-map.ts";
 import { TransientSet } from "../../../base/collections/transient-set.ts";
-import type { Clock } from "../../../io/clock.ts";
+import type { Clock, Timer } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
+import { type Evictable, MemoryAccount, partBytes } from "./memory-account.ts";
 
-/** From this share of the budget on, memory is tight. */
-const TIGHT_SHARE = 3 / 4;
-/** An array and its place in a queue, beside its bytes: one of 45 bytes takes 290 on the heap. */
-const PART_OVERHEAD_BYTES = 256;
+/** From this share of the bound for bytes in transit on, memory is tight. */
+const TIGHT_SHARE = 5 / 8;
+/** From this one on, a large request that has begun to arrive is refused too. */
+const FULL_SHARE = 7 / 8;
+/**
+ * Of the bound for lasting bytes. A client with very many watches leaves a reserve for the watches and streams of
+ * others, and those leave one for connections, such as an operator's.
+ */
+const ADMITTED_SHARES: Readonly<Record<Newcomer, number>> = { any: 15 / 16, modest: 31 / 32, connection: 1 };
+const STALL_CHECK_MS = 2000;
 const EVICTION_TOLD_EVERY_MS = 1000;
+const REFUSAL_TOLD_EVERY_MS = 60_000;
 
-/** The connection of an account. */
-export interface Evictable {
-  readonly remoteAddress: string;
-  /** Ends the connection, and gives up all parts that it retains before it returns. */
-  evict(): void;
-}
+type Newcomer = "any" | "modest" | "connection";
+export type LastingKind = "connections" | "streams" | "watches";
 
 export interface ClientMemoryLimits {
-  /** The budget. */
-  readonly bytesMax: number;
-  /** How much of the largest answer does not count against it. */
+  readonly lastingBytesMax: number;
+  /** The bound for bytes in transit beside so many lasting ones. */
+  transitBytesMax(lastingBytes: number): number;
+  /** How much of the largest answer does not count against that. */
   readonly answerBytesMax: number;
 }
 
-export const UNLIMITED: ClientMemoryLimits = { bytesMax: Number.POSITIVE_INFINITY, answerBytesMax: 0 };
+export const UNLIMITED: ClientMemoryLimits = {
+  lastingBytesMax: Number.POSITIVE_INFINITY,
+  transitBytesMax: () => Number.POSITIVE_INFINITY,
+  answerBytesMax: 0,
+};
 
 export class ClientMemory {
-  readonly bytesMax: number;
   /** Connections that were closed for want of memory. */
   evictions: number;
-  readonly #answerBytesMax: number;
+  /** Times that a connection, a call or a watch was refused or put off. */
+  refusals: number;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #accounts: TransientSet<MemoryAccount>;
   /** In how many queues each waits. */
   readonly #parts: TransientMap<Uint8Array, number>;
-  #bytes: number;
+  readonly #lasting: Record<LastingKind, number>;
+  /** Reads that go on when memory is no longer tight. */
+  readonly #waiting: Fifo<() => void>;
+  #limits: ClientMemoryLimits;
+  #transitBytes: number;
+  #transitBytesMax: number;
   /** What does not count: at least the largest answer that is held, within its limit, and at most all. */
   #answerBytes: number;
   #isEvictionDue: boolean;
-  #toldUntilMs: number;
+  #isReleaseDue: boolean;
+  #stallCheck: Timer | undefined;
+  #evictionToldUntilMs: number;
+  #refusalToldUntilMs: number;
 
-  constructor(
-    { bytesMax, answerBytesMax }: ClientMemoryLimits,
-    outside: { readonly clock: Clock; readonly logger: Logger },
-  ) {
-    this.bytesMax = bytesMax;
+  constructor(limits: ClientMemoryLimits, outside: { readonly clock: Clock; readonly logger: Logger }) {
     this.evictions = 0;
-    this.#answerBytesMax = answerBytesMax;
+    this.refusals = 0;
     this.#clock = outside.clock;
     this.#logger = outside.logger;
     this.#accounts = new TransientSet();
     this.#parts = new TransientMap();
-    this.#bytes = 0;
+    this.#lasting = { connections: 0, streams: 0, watches: 0 };
+    this.#waiting = new Fifo();
+    this.#limits = limits;
+    this.#transitBytes = 0;
+    this.#transitBytesMax = limits.transitBytesMax(0);
     this.#answerBytes = 0;
     this.#isEvictionDue = false;
-    this.#toldUntilMs = Number.NEGATIVE_INFINITY;
+    this.#isReleaseDue = false;
+    this.#stallCheck = undefined;
+    this.#evictionToldUntilMs = Number.NEGATIVE_INFINITY;
+    this.#refusalToldUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  get bytes(): number {
-    return this.#bytes;
+  /** The free memory has changed. */
+  resize(limits: ClientMemoryLimits): void {
+    this.#limits = limits;
+    this.#transitBytesMax = limits.transitBytesMax(this.lastingBytes);
   }
 
-  /** Evictions are near: what can be refused without harm should be. */
+  get lasting(): Readonly<Record<LastingKind, number>> {
+    return this.#lasting;
+  }
+
+  get lastingBytes(): number {
+    const { connections, streams, watches } = this.#lasting;
+    return connections + streams + watches;
+  }
+
+  get lastingBytesMax(): number {
+    return this.#limits.lastingBytesMax;
+  }
+
+  get transitBytes(): number {
+    return this.#transitBytes;
+  }
+
+  get transitBytesMax(): number {
+    return this.#transitBytesMax;
+  }
+
+  /** What can wait, or be refused without harm, should. */
   get isTight(): boolean {
-    return this.#bytes - this.#answerBytes > TIGHT_SHARE * this.bytesMax;
+    return this.#isAbove(TIGHT_SHARE);
   }
 
-  get #isExceeded(): boolean {
-    return this.#bytes - this.#answerBytes > this.bytesMax;
+  /** Evictions are near. */
+  get isFull(): boolean {
+    return this.#isAbove(FULL_SHARE);
+  }
+
+  #isAbove(share: number): boolean {
+    return this.#transitBytes - this.#answerBytes > share * this.#transitBytesMax;
   }
 
   /** To be closed with its connection. */
@@ -91,15 +144,46 @@ export class ClientMemory {
     return account;
   }
 
-  // ---- for accounts ----------------------------------------------------------------------------------------------------
+  /** Whether there is memory for something new that lasts. If not, that counts as a refusal. */
+  admits(newcomer: Newcomer, remoteAddress: string): boolean {
+    if (this.lastingBytes < ADMITTED_SHARES[newcomer] * this.#limits.lastingBytesMax) return true;
+    this.refused(newcomer === "connection" ? "connections" : "watches and streams", remoteAddress);
+    return false;
+  }
+
+  refused(what: string, remoteAddress: string): void {
+    this.refusals++;
+    const nowMs = this.#clock.now();
+    if (nowMs < this.#refusalToldUntilMs) return;
+    this.#refusalToldUntilMs = nowMs + REFUSAL_TOLD_EVERY_MS;
+    this.#logger.warn(`clients have used up the free memory; new ${what} must wait`, {
+      "remote-addr": remoteAddress,
+      "watch-bytes": this.#lasting.watches,
+      "connection-bytes": this.#lasting.connections + this.#lasting.streams,
+      "request-and-response-bytes": this.#transitBytes,
+      "refusals-total": this.refusals,
+      "next-step": "raise the memory limit, or fix a client that leaks watches or connections",
+    });
+  }
+
+  /** Calls back in a later turn, when memory is no longer tight. At each check for stalls, one goes on anyway. */
+  afterTightness(goOn: () => void): void {
+    this.#waiting.push(goOn);
+    this.#scheduleRelease();
+  }
+
+  addLasting(kind: LastingKind, bytes: number): void {
+    this.#lasting[kind] += bytes;
+    this.#transitBytesMax = this.#limits.transitBytesMax(this.lastingBytes);
+  }
+
+  // ---- for accounts --------------------------------------------------------------------------------------------------
 
   add(bytes: number): void {
-    this.#bytes += bytes;
-    if (this.#bytes < this.#answerBytes) this.#answerBytes = this.#bytes;
-    else if (this.#isExceeded && !this.#isEvictionDue) {
-      this.#isEvictionDue = true;
-      this.#clock.nextTurn(() => this.#evict());
-    }
+    this.#transitBytes += bytes;
+    if (this.#transitBytes < this.#answerBytes) this.#answerBytes = this.#transitBytes;
+    if (this.isTight) this.#onTight();
+    else if (this.#waiting.length > 0) this.#scheduleRelease();
   }
 
   retain(part: Uint8Array): void {
@@ -119,115 +203,78 @@ export class ClientMemory {
 
   /** So many of the bytes that were added are one answer. */
   sawAnswer(bytes: number): void {
-    if (bytes > this.#answerBytes) this.#answerBytes = Math.min(bytes, this.#bytes, this.#answerBytesMax);
+    if (bytes > this.#answerBytes) this.#answerBytes = Math.min(bytes, this.#transitBytes, this.#limits.answerBytesMax);
   }
 
   closed(account: MemoryAccount): void {
     this.#accounts.delete(account);
+    if (this.#accounts.size > 0) return;
+    this.#stallCheck?.cancel();
+    this.#stallCheck = undefined;
   }
 
-  #evict(): void {
-    const weighed = this.#isExceeded
-      ? [...this.#accounts].map((account) => ({ account, weight: account.weigh() }))
-      : [];
+  // ---- when memory is tight ------------------------------------------------------------------------------------------
+
+  #onTight(): void {
+    this.#watchStalls();
+    if (this.#isEvictionDue || !this.#isAbove(1)) return;
+    this.#isEvictionDue = true;
+    this.#clock.nextTurn(() => {
+      if (this.#isAbove(1)) this.#evict([...this.#accounts], 1, "the connection that holds the most");
+      this.#isEvictionDue = false;
+    });
+  }
+
+  #watchStalls(): void {
+    this.#stallCheck ??= this.#clock.setTimer(0, () => this.#checkStalls(true));
+  }
+
+  #checkStalls(isFirstCheck: boolean): void {
+    if (!isFirstCheck && !this.isTight && this.#waiting.length === 0) {
+      this.#stallCheck = undefined;
+      return;
+    }
+    this.#stallCheck = this.#clock.setTimer(STALL_CHECK_MS, () => this.#checkStalls(false));
+    const stalled = [...this.#accounts].filter((account) => account.checkStall(isFirstCheck));
+    // Well below the threshold: otherwise those that remain would make memory tight again with each large response.
+    this.#evict(stalled, TIGHT_SHARE / 2, "a connection that does not read or finish its requests");
+    if (!isFirstCheck) this.#waiting.shift()?.();
+  }
+
+  /** One in each turn, since its response may make memory tight again. */
+  #scheduleRelease(): void {
+    if (this.isTight) this.#watchStalls();
+    if (this.isTight || this.#isReleaseDue || this.#waiting.length === 0) return;
+    this.#isReleaseDue = true;
+    this.#clock.nextTurn(() => {
+      this.#isReleaseDue = false;
+      if (!this.isTight) this.#waiting.shift()?.();
+      this.#scheduleRelease();
+    });
+  }
+
+  /** Closes those that hold most, until the bytes in transit are within that share of their bound. */
+  #evict(accounts: readonly MemoryAccount[], share: number, whom: string): void {
+    const weighed = accounts.map((account) => ({ account, weight: account.weigh() }));
     for (const { account } of weighed.sort((a, b) => b.weight - a.weight)) {
-      if (!this.#isExceeded) break;
+      if (!this.#isAbove(share)) break;
       this.evictions++;
-      this.#tell(account);
+      this.#tell(account, whom);
       account.close();
       account.connection.evict();
     }
-    this.#isEvictionDue = false;
   }
 
-  #tell({ connection, bytes }: MemoryAccount): void {
+  #tell({ connection, bytes }: MemoryAccount, whom: string): void {
     const nowMs = this.#clock.now();
-    if (nowMs < this.#toldUntilMs) return;
-    this.#toldUntilMs = nowMs + EVICTION_TOLD_EVERY_MS;
-    this.#logger.warn("clients hold too much memory; closing the connection that holds the most", {
+    if (nowMs < this.#evictionToldUntilMs) return;
+    this.#evictionToldUntilMs = nowMs + EVICTION_TOLD_EVERY_MS;
+    this.#logger.warn(`clients hold too much memory; closing ${whom}`, {
       "remote-addr": connection.remoteAddress,
       "connection-bytes": bytes,
-      "all-connections-bytes": this.#bytes,
-      "limit-bytes": this.bytesMax,
+      "all-connections-bytes": this.#transitBytes,
+      "limit-bytes": this.#transitBytesMax,
       "closed-connections-total": this.evictions,
     });
-  }
-}
-
-function partBytes(part: Uint8Array): number {
-  return part.length + PART_OVERHEAD_BYTES;
-}
-
-/** What is held for one connection. */
-export class MemoryAccount {
-  readonly memory: ClientMemory;
-  readonly connection: Evictable;
-  #ownBytes: number;
-  /** Of parts, which others may retain too. */
-  #partBytes: number;
-  /** Made for the first of {@link share}. */
-  #shared: Set<readonly Uint8Array[]> | undefined;
-  #weighedBytes: number;
-  #isClosed: boolean;
-
-  /** Use {@link ClientMemory.open}. */
-  constructor(memory: ClientMemory, connection: Evictable) {
-    this.memory = memory;
-    this.connection = connection;
-    this.#ownBytes = 0;
-    this.#partBytes = 0;
-    this.#shared = undefined;
-    this.#weighedBytes = 0;
-    this.#isClosed = false;
-  }
-
-  get bytes(): number {
-    return this.#ownBytes + this.#partBytes;
-  }
-
-  /** For an eviction. What it held at the last one too counts twice: a client that reads holds an answer only for a moment. */
-  weigh(): number {
-    const { bytes } = this;
-    const lastingBytes = Math.min(bytes, this.#weighedBytes);
-    this.#weighedBytes = bytes;
-    return bytes + lastingBytes;
-  }
-
-  /** So many more, or fewer. */
-  add(bytes: number): void {
-    if (this.#isClosed) return;
-    this.#ownBytes += bytes;
-    this.memory.add(bytes);
-  }
-
-  /** A part waits to be sent, with which its queue has `answerBytes`. It is to be released, also when the account is closed. */
-  retain(part: Uint8Array, answerBytes: number): void {
-    this.#partBytes += partBytes(part);
-    this.memory.retain(part);
-    this.memory.sawAnswer(answerBytes);
-  }
-
-  release(part: Uint8Array): void {
-    this.#partBytes -= partBytes(part);
-    this.memory.release(part);
-  }
-
-  /** Retains the parts of a message outside of a stream's queue, until {@link unshare} gets the same list or the account is closed. */
-  share(parts: readonly Uint8Array[], answerBytes: number): void {
-    if (this.#isClosed) return;
-    (this.#shared ??= new Set()).add(parts);
-    for (const part of parts) this.retain(part, answerBytes);
-  }
-
-  unshare(parts: readonly Uint8Array[]): void {
-    if (this.#shared?.delete(parts)) for (const part of parts) this.release(part);
-  }
-
-  /** Repeated calls do nothing. */
-  close(): void {
-    for (const parts of this.#shared ?? []) this.unshare(parts);
-    this.add(-this.#ownBytes);
-    this.#isClosed = true;
-    this.memory.closed(this);
   }
 }

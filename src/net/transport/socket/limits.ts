@@ -18,9 +18,8 @@ export interface TransportLimits {
   readonly gatheredBytesMax: number;
   /** `send` returns false from here on; `onDrain` comes below a quarter of it. */
   readonly sendHighWaterBytes: number;
-  /** A stream whose peer takes nothing for this long while more than `stalledBytesMax` wait is reset; a socket that takes nothing for this long is closed. */
+  /** A socket that takes nothing for this long is closed. */
   readonly stallTimeoutMs: number;
-  readonly stalledBytesMax: number;
   /** How often stalls are looked for. */
   readonly sweepIntervalMs: number;
   /** From connect to the first request's bytes that tell HTTP/1.1 from HTTP/2, for the TLS handshake, and for the SETTINGS of HTTP/2. */
@@ -55,7 +54,6 @@ export const DEFAULT_LIMITS: TransportLimits = {
   gatheredBytesMax: 256 * 1024 * 1024,
   sendHighWaterBytes: 65536,
   stallTimeoutMs: 120_000,
-  stalledBytesMax: 1024 * 1024,
   sweepIntervalMs: 5000,
   handshakeTimeoutMs: 10_000,
   resetBurst: 20_000,

@@ -1,0 +1,140 @@
+/** What a server holds for one connection, as a part of what it holds for all clients (`client-memory.ts`). */
+import type { ClientMemory } from "./client-memory.ts";
+
+/** An array and its place in a queue, beside its bytes: one of 45 bytes takes 290 on the heap. */
+const PART_OVERHEAD_BYTES = 256;
+/** A connection with fewer lasting bytes may use the reserve. */
+const MODEST_BYTES = 64 << 10;
+/** With less in transit, a connection is not worth closing. */
+const STALLED_BYTES_MIN = 4096;
+/** A client is stalled if, between two checks, it moves less than this share of what waits for it. */
+const PROGRESS_SHARE_MIN = 1 / 64;
+
+export interface Progress {
+  /** Sent and received since the connection was opened. */
+  readonly movedBytes: number;
+  /** The bytes in transit that wait for the server, not for the client: complete requests, and lists being made. */
+  readonly waitingBytes: number;
+}
+
+/** The connection of an account. */
+export interface Evictable {
+  readonly remoteAddress: string;
+  /** Ends the connection, and gives up all parts that it retains before it returns. */
+  evict(): void;
+  /** Asked only while memory is tight. */
+  progress(): Progress;
+}
+
+export function partBytes(part: Uint8Array): number {
+  return part.length + PART_OVERHEAD_BYTES;
+}
+
+export class MemoryAccount {
+  readonly memory: ClientMemory;
+  readonly connection: Evictable;
+  #lastingBytes: number;
+  /** Of those. */
+  #watchBytes: number;
+  #ownBytes: number;
+  /** Of parts, which others may retain too. */
+  #partBytes: number;
+  /** Made for the first of {@link share}. */
+  #shared: Set<readonly Uint8Array[]> | undefined;
+  #weighedBytes: number;
+  /** At the last check for stalls, if bytes waited for the client then. */
+  #movedBytes: number | undefined;
+  #isClosed: boolean;
+
+  /** Use {@link ClientMemory.open}. */
+  constructor(memory: ClientMemory, connection: Evictable) {
+    this.memory = memory;
+    this.connection = connection;
+    this.#lastingBytes = 0;
+    this.#watchBytes = 0;
+    this.#ownBytes = 0;
+    this.#partBytes = 0;
+    this.#shared = undefined;
+    this.#weighedBytes = 0;
+    this.#movedBytes = undefined;
+    this.#isClosed = false;
+  }
+
+  /** In transit. */
+  get bytes(): number {
+    return this.#ownBytes + this.#partBytes;
+  }
+
+  /** Whether the connection may begin something that lasts: a stream, a watch, the wait for a lock. */
+  admits(): boolean {
+    return this.memory.admits(this.#lastingBytes < MODEST_BYTES ? "modest" : "any", this.connection.remoteAddress);
+  }
+
+  /** Whether bytes have waited for the client since the last check, and it has hardly moved any. */
+  checkStall(isFirstCheck: boolean): boolean {
+    const before = isFirstCheck ? undefined : this.#movedBytes;
+    this.#movedBytes = undefined;
+    if (this.bytes < STALLED_BYTES_MIN) return false;
+    const { movedBytes, waitingBytes } = this.connection.progress();
+    const awaitedBytes = this.bytes - waitingBytes;
+    if (awaitedBytes < STALLED_BYTES_MIN) return false;
+    this.#movedBytes = movedBytes;
+    return before !== undefined && movedBytes - before < PROGRESS_SHARE_MIN * awaitedBytes;
+  }
+
+  /** For an eviction. What it held at the last one too counts twice: a client that reads holds an answer only for a moment. */
+  weigh(): number {
+    const { bytes } = this;
+    const keptBytes = Math.min(bytes, this.#weighedBytes);
+    this.#weighedBytes = bytes;
+    return bytes + keptBytes;
+  }
+
+  /** So many more lasting bytes, or fewer. */
+  addLasting(kind: "streams" | "watches", bytes: number): void {
+    if (this.#isClosed || bytes === 0) return;
+    this.#lastingBytes += bytes;
+    if (kind === "watches") this.#watchBytes += bytes;
+    this.memory.addLasting(kind, bytes);
+  }
+
+  /** So many more in transit, or fewer. */
+  add(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#ownBytes += bytes;
+    this.memory.add(bytes);
+  }
+
+  /** A part waits to be sent, with which its queue has `answerBytes`. It is to be released, also when the account is closed. */
+  retain(part: Uint8Array, answerBytes: number): void {
+    this.#partBytes += partBytes(part);
+    this.memory.retain(part);
+    this.memory.sawAnswer(answerBytes);
+  }
+
+  release(part: Uint8Array): void {
+    this.#partBytes -= partBytes(part);
+    this.memory.release(part);
+  }
+
+  /** Retains the parts of a message outside of a stream's queue, until {@link unshare} gets the same list or the account is closed. */
+  share(parts: readonly Uint8Array[], answerBytes: number): void {
+    if (this.#isClosed) return;
+    (this.#shared ??= new Set()).add(parts);
+    for (const part of parts) this.retain(part, answerBytes);
+  }
+
+  unshare(parts: readonly Uint8Array[]): void {
+    if (this.#shared?.delete(parts)) for (const part of parts) this.release(part);
+  }
+
+  /** Repeated calls do nothing. */
+  close(): void {
+    for (const parts of this.#shared ?? []) this.unshare(parts);
+    this.add(-this.#ownBytes);
+    this.addLasting("watches", -this.#watchBytes);
+    this.addLasting("streams", -this.#lastingBytes);
+    this.#isClosed = true;
+    this.memory.closed(this);
+  }
+}
