@@ -22,6 +22,7 @@ import type { OriginHeaders } from "../net/transport/server/connection-context.t
 import type { TransportMetrics } from "../net/transport/server/transport-metrics.ts";
 import type { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import { memberMetricFamilies } from "./monitoring/member-families.ts";
+import { memberHoldings } from "./monitoring/memory-holders.ts";
 import { descriptorLimit, memoryStatistics } from "./monitoring/process-metrics.ts";
 import { NodeProfiler } from "./monitoring/profiler.ts";
 import { redactArguments } from "./options/secrets.ts";
@@ -95,7 +96,7 @@ export function httpSurface(
     },
   });
   if (config.enablePprof || config.logging.level === "debug")
-    installProfiles(client, new NodeProfiler(clock, commandLine), clock);
+    installProfiles(client, new NodeProfiler(clock, commandLine, () => memberHoldings(member)), clock);
   const access = new AccessControl(config, logger);
   let upgrade: UpgradeHandler | undefined;
   if (config.enableGrpcGateway) {

@@ -14,7 +14,7 @@ test("from 2 GiB on, a member keeps the same, but for the entries around a snaps
       watchTotalBytes: 256 * MIB,
       catchupBytes: 256 * MIB,
       proposalWindowBytes: 2 * MIB,
-      waitingProposalBytes: 320 * MIB,
+      waitingProposalBytes: Math.floor(memoryBytes / 3),
       memoryBytes,
     });
   }
@@ -40,9 +40,20 @@ test("garbage may be twice the heap and 64 MiB where there is room, and less in 
   assert.equal(garbage(256, 20), 16);
 });
 
-test("clients get a quarter of the memory, at most half of the heap, and room for the largest requests", () => {
-  const limit = (memory: number, heap: number, message: number): number =>
-    clientMemoryLimits({ memoryBytes: memory * MIB, heapBytes: heap * MIB, messageBytesMax: message * MIB }).bytesMax /
-    MIB;
-  assert.deepEqual([limit(1024, 512, 2), limit(24_000, 4096, 2), limit(1024, 512, 100)], [256, 2048, 800]);
+test("clients get what the data leaves of the memory and of the heap, and room for the largest requests", () => {
+  const limits = (room: { free: number; heap: number; leases?: number; message?: number }, lasting = 0): number[] => {
+    const { lastingBytesMax, transitBytesMax } = clientMemoryLimits({
+      memoryBytes: 1024 * MIB,
+      freeBytes: room.free * MIB,
+      heapBytes: room.heap * MIB,
+      dataHeapBytes: (room.leases ?? 0) * MIB,
+      messageBytesMax: (room.message ?? 2) * MIB,
+    });
+    return [lastingBytesMax / MIB, transitBytesMax(lasting * MIB) / MIB];
+  };
+  assert.deepEqual(limits({ free: 720, heap: 1024 }), [630, 240]);
+  assert.deepEqual(limits({ free: 720, heap: 1024 }, 600), [630, 40]);
+  assert.deepEqual(limits({ free: 240, heap: 1024 }), [210, 80]);
+  assert.deepEqual(limits({ free: 720, heap: 512, leases: 200 }), [216, 156]);
+  assert.deepEqual(limits({ free: -50, heap: 512, message: 100 }), [112, 800]);
 });

@@ -12,7 +12,7 @@ import { CACHE_BYTES_MAX } from "../storage/bolt/backend-options.ts";
 export const ENTRY_OVERHEAD_BYTES = 256;
 
 /** What the objects of a queued watch event take on the heap, with their part of a response. */
-const EVENT_OVERHEAD_BYTES = 512;
+export const EVENT_OVERHEAD_BYTES = 512;
 
 /** What the key and the value of a write take on the heap while they wait for a commit. */
 const WRITE_OVERHEAD_BYTES = 256;

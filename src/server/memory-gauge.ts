@@ -75,6 +75,11 @@ export class MemoryGauge {
     return this.#indexBytes + this.#leaseBytes;
   }
 
+  /** Of those, the objects of the leases are on V8's heap. */
+  get dataHeapBytes(): number {
+    return LEASE_BYTES * this.#lessor.size;
+  }
+
   /** To hold the data with a full page cache and to delete all of it, beside the present connections and watches. */
   get neededBytes(): number {
     return this.#ownBytes + this.#config.backendCacheBytes + this.#clients.lastingBytes;
@@ -92,7 +97,7 @@ export class MemoryGauge {
       memoryBytes,
       heapBytes,
       freeBytes: memoryBytes - this.#ownBytes - Math.min(backendCacheBytes, this.#backend.sizeBytes),
-      dataHeapBytes: LEASE_BYTES * this.#lessor.size,
+      dataHeapBytes: this.dataHeapBytes,
       messageBytesMax: maxRequestBytes + MESSAGE_OVERHEAD_BYTES,
     });
     return clientMemoryBytes > 0 ? chosenClientLimits(clientMemoryBytes, limits) : limits;

@@ -96,6 +96,19 @@ test("/debug/vars and profiles, the latter only when asked for", async () => {
   assert.equal((await http1(`${plain.clientUrl}/debug/pprof/profile`)).status, 404);
 });
 
+test("the heap page names what holds the memory, at once, as text and for pprof", async () => {
+  await using etcd = await startEtcd({ config: { enablePprof: true } });
+  await json(etcd, "/v3/kv/put", { key: text64("k"), value: text64("v".repeat(2 ** 20)) });
+  const { body } = await http1(`${etcd.clientUrl}/debug/pprof/heap?debug=1`);
+  const mebibytes = (name: string): number => Number(new RegExp(`([\\d.]+) MiB  ${name}$`, "m").exec(body)?.[1]);
+  assert.ok(mebibytes("Raft log") >= 1 && mebibytes("Raft log") < 1.2, body);
+  assert.ok(Math.abs(mebibytes("total") / (process.memoryUsage().rss / 2 ** 20) - 1) < 0.2, body);
+  const profile = await (await fetch(`${etcd.clientUrl}/debug/pprof/heap`)).arrayBuffer();
+  const { stringTable } = Profile.decode(gunzipSync(profile));
+  for (const name of ["inuse_space", "key index", "leases", "page cache", "watches", "connections"])
+    assert.ok(stringTable.includes(name), name);
+});
+
 test("a profile ends when its client goes away, and the next one can be taken", async () => {
   await using etcd = await startEtcd({ config: { enablePprof: true } });
   for (const name of ["profile", "heap"]) {

@@ -18,24 +18,36 @@ export interface Sampling {
   readonly format: ProfileFormat;
 }
 
+/** A part of the process's memory. */
+export interface MemoryHolder {
+  readonly name: string;
+  readonly bytes: number;
+}
+
 /** Whoever can look into the running process. Methods reject when the process cannot be inspected. */
 export interface Profiler {
   /** Samples the stack. */
   cpuProfile(sampling: Sampling): Promise<Uint8Array>;
   /** Samples allocations, with or without those that were freed meanwhile. */
   heapProfile(sampling: Sampling, isWithFreed: boolean): Promise<Uint8Array>;
+  /** What holds the memory now. */
+  holders(): readonly MemoryHolder[];
+  /** The same for `go tool pprof`. */
+  holdersProfile(): Uint8Array;
   /** The whole heap, in pieces. Stops the process for about a second per gigabyte. */
   heapSnapshot(): AsyncIterable<Uint8Array>;
   readonly commandLine: readonly string[];
 }
 
 const SECONDS_MAX = 600;
+const PLAIN_TEXT = { "content-type": "text/plain; charset=utf-8", "x-content-type-options": "nosniff" };
 const INDEX = `<html>
 <head>
 <title>/debug/pprof/</title>
 </head>
 <body>
 /debug/pprof/
+<p>What holds the memory now: <a href="heap?debug=1">as text</a>, or <a href="heap">heap</a> for go tool pprof.</p>
 <p>For go tool pprof, sampled for the seconds given:</p>
 <ul>
 <li><a href="profile?seconds=30">profile</a>: where CPU time goes</li>
@@ -79,20 +91,30 @@ export function installProfiles(router: HttpRouter, profiler: Profiler, clock: C
     format: ProfileFormat,
     defaultSeconds: number,
     sample: (sampling: Sampling) => Promise<Uint8Array>,
-  ): void => {
+  ): HttpHandler => {
     const run = async (exchange: HttpExchange): Promise<void> => {
       const profile = await sample({ ms: secondsOf(exchange, defaultSeconds) * 1000, asker: exchange, format });
       const name = format === "pprof" ? path : `${Math.floor(clock.wallNow() / 1000)}.${path}`;
       const type = format === "pprof" ? "application/octet-stream" : "application/json";
       exchange.respond(200, attachment(name, type), profile);
     };
-    router.on(`/debug/pprof/${path}`, exclusive(run));
+    return exclusive(run);
   };
-  sampled("profile", "pprof", 30, (sampling) => profiler.cpuProfile(sampling));
-  sampled("cpuprofile", "node", 30, (sampling) => profiler.cpuProfile(sampling));
-  sampled("heap", "pprof", 10, (sampling) => profiler.heapProfile(sampling, false));
-  sampled("allocs", "pprof", 10, (sampling) => profiler.heapProfile(sampling, true));
-  sampled("heapprofile", "node", 10, (sampling) => profiler.heapProfile(sampling, false));
+  const sampledHeap = sampled("heap", "pprof", 10, (sampling) => profiler.heapProfile(sampling, false));
+  const pages: Readonly<Record<string, HttpHandler>> = {
+    profile: sampled("profile", "pprof", 30, (sampling) => profiler.cpuProfile(sampling)),
+    cpuprofile: sampled("cpuprofile", "node", 30, (sampling) => profiler.cpuProfile(sampling)),
+    allocs: sampled("allocs", "pprof", 10, (sampling) => profiler.heapProfile(sampling, true)),
+    heapprofile: sampled("heapprofile", "node", 10, (sampling) => profiler.heapProfile(sampling, false)),
+    // As in Go, it tells the present state unless it is given a time.
+    heap: (exchange) => {
+      const query = new URLSearchParams(exchange.query);
+      if (query.has("seconds")) sampledHeap(exchange);
+      else if (Number(query.get("debug")) > 0) exchange.respond(200, PLAIN_TEXT, holdersText(profiler.holders()));
+      else exchange.respond(200, attachment("heap", "application/octet-stream"), profiler.holdersProfile());
+    },
+  };
+  for (const [path, handler] of Object.entries(pages)) router.on(`/debug/pprof/${path}`, handler);
   router.on("/debug/pprof/", (exchange) => {
     if (exchange.path === "/debug/pprof/")
       exchange.respond(200, { "content-type": "text/html; charset=utf-8", "x-content-type-options": "nosniff" }, INDEX);
@@ -101,7 +123,7 @@ export function installProfiles(router: HttpRouter, profiler: Profiler, clock: C
   router.on("/debug/pprof/cmdline", (exchange) =>
     exchange.respond(
       200,
-      { "content-type": "text/plain; charset=utf-8", "x-content-type-options": "nosniff" },
+      PLAIN_TEXT,
       profiler.commandLine.join("\0"),
     ),
   );
@@ -113,6 +135,14 @@ export function installProfiles(router: HttpRouter, profiler: Profiler, clock: C
       exchange.end();
     }),
   );
+}
+
+/** The largest first. */
+function holdersText(holders: readonly MemoryHolder[]): string {
+  const total = { name: "total", bytes: holders.reduce((sum, { bytes }) => sum + bytes, 0) };
+  return [...[...holders].sort((a, b) => b.bytes - a.bytes), total]
+    .map(({ name, bytes }) => `${(bytes / 2 ** 20).toFixed(1).padStart(9)} MiB  ${name}\n`)
+    .join("");
 }
 
 function secondsOf(exchange: HttpExchange, otherwise: number): number {

@@ -64,6 +64,12 @@ export class MemoryStorage implements Storage {
     return this.#entries[0]!.index + this.#entries.length - 1;
   }
 
+  /** What is in memory. Looks at every entry. */
+  weigh(): { readonly entries: number; readonly dataBytes: number } {
+    const dataBytes = this.#entries.reduce((sum, { data }) => sum + data.length, 0);
+    return { entries: this.#entries.length - 1, dataBytes };
+  }
+
   firstIndex(): number {
     return this.#entries[0]!.index + 1;
   }

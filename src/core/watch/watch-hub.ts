@@ -141,6 +141,10 @@ export class WatchHub {
   get pendingEvents(): number {
     return this.#pendingEvents;
   }
+  /** What the queues of all streams are charged for. */
+  get queued(): { readonly bytes: number; readonly events: number } {
+    return this.#streamOptions.total;
+  }
   /** etcd_debugging_mvcc_events_total: events taken. */
   get eventsTotal(): number {
     return this.#eventsTotal;

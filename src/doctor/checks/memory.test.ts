@@ -30,6 +30,17 @@ test("a member that needs more than 90% of its memory is a warning, and more tha
   assert.match(needing(1200).join(), /^critical: .* 120% .* to 2000 MiB/);
 });
 
+test("a member whose watches and connections near their bound is a warning, also below its memory limit", () => {
+  const crowded = (mebibytes: number): string[] =>
+    resultsOf(
+      Object.entries({ limit: 600, needed: 400, clients: mebibytes, clients_limit: 200 })
+        .map(([name, value]) => `etcd_ts_memory_${name}_bytes ${value * 2 ** 20}`)
+        .join("\n"),
+    );
+  assert.deepEqual(crowded(180), []);
+  assert.match(crowded(185).join(), /^warning: .* little memory left for new watches .* to 1000 MiB/);
+});
+
 test("a member without these metrics passes, and one without any is skipped", () => {
   assert.deepEqual(resultsOf("go_info 1"), []);
   assert.match(resultsOf(undefined).join(), /skipped.*no metrics from m/);

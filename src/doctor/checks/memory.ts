@@ -1,4 +1,4 @@
-/** Members whose data nears their memory limit. etcd does not report these figures. */
+/** Members whose data, connections and watches near their memory limit. etcd does not report these figures. */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { isFollower, metricsOf, nameOf, responding } from "../cluster-facts.ts";
@@ -20,23 +20,33 @@ export function* checkMemory(survey: Survey): Results {
     if (metrics === undefined) continue;
     const limit = metricValue(metrics, "etcd_ts_memory_limit_bytes");
     const needed = metricValue(metrics, "etcd_ts_memory_needed_bytes");
-    if (limit === undefined || needed === undefined || needed <= LOW_SHARE * limit) continue;
+    if (limit === undefined || needed === undefined) continue;
+    const clients = metricValue(metrics, "etcd_ts_memory_clients_bytes") ?? 0;
+    const clientsLimit = metricValue(metrics, "etcd_ts_memory_clients_limit_bytes") ?? Number.POSITIVE_INFINITY;
+    const isCrowded = clients > LOW_SHARE * clientsLimit;
+    if (needed <= LOW_SHARE * limit && !isCrowded) continue;
     const data = metricValue(metrics, "etcd_ts_memory_data_bytes") ?? 0;
+    const advised = Math.max(needed, isCrowded ? limit : 0) / ADVISED_SHARE;
     yield {
       code: "memory-low",
       severity: needed > limit ? "critical" : "warning",
       memberId: member.id,
-      summary: `member ${nameOf(member)} needs ${Math.round((100 * needed) / limit)}% of its memory limit`,
+      summary: isCrowded
+        ? `member ${nameOf(member)} has little memory left for new watches and connections`
+        : `member ${nameOf(member)} needs ${Math.round((100 * needed) / limit)}% of its memory limit`,
       evidence: [
         `it needs ${humanBytes(needed)} of ${humanBytes(limit)} to hold its data and to survive a deletion of all keys`,
         `its key index and leases take ${humanBytes(data)}`,
+        ...(clients > 0 ? [`connections and watches take ${humanBytes(clients)} of ${humanBytes(clientsLimit)}`] : []),
       ],
       remedy: [
         {
-          text: `Raise its memory limit to ${Math.ceil(needed / ADVISED_SHARE / MIB)} MiB, and restart it. Do so for one member at a time.`,
+          text: `Raise its memory limit to ${Math.ceil(advised / MIB)} MiB, and restart it. Do so for one member at a time.`,
         },
         {
-          text: isFollower(member)
+          text: isCrowded
+            ? "Look for a client that leaks watches or connections. If Node's heap is the bound, raise --max-old-space-size in NODE_OPTIONS."
+            : isFollower(member)
             ? "A standby holds all keys of its source. It needs less only if it keeps less history (--auto-compaction-retention)."
             : "To need less, delete keys in small ranges, and compact after each: a deletion takes memory until it is compacted.",
         },

@@ -4,6 +4,7 @@
  * V8 gives a tree of calls, pprof wants samples with their stacks: each call in which something was measured becomes one.
  */
 import type { HeapProfiler, Profiler, Runtime } from "node:inspector";
+import type { MemoryHolder } from "../../api/http/profiles.ts";
 import { Profile } from "../../proto/generated/profile.ts";
 
 type Unit = readonly [type: string, unit: string];
@@ -53,6 +54,14 @@ export function heapPprof(
   });
 }
 
+/** Each holder appears as a function that has allocated its bytes. */
+export function holdersPprof(holders: readonly MemoryHolder[], startMs: number): Uint8Array {
+  const builder = new PprofBuilder();
+  for (const { name, bytes } of holders)
+    builder.sample(builder.stack({ functionName: name, url: "", lineNumber: -1 }, []), [bytes]);
+  return builder.encode([["inuse_space", "bytes"]], { type: ["space", "bytes"], period: 1, startMs, durationNs: 0 });
+}
+
 interface Period {
   readonly type: Unit;
   /** Between two samples, in the unit of the type. */
@@ -69,7 +78,7 @@ class PprofBuilder {
   readonly #samples: { locationId: readonly number[]; value: readonly number[] }[] = [];
 
   /** The innermost call first. */
-  stack({ functionName, url, lineNumber }: Runtime.CallFrame, callers: readonly number[]): readonly number[] {
+  stack({ functionName, url, lineNumber }: Pick<Runtime.CallFrame, "functionName" | "url" | "lineNumber">, callers: readonly number[]): readonly number[] {
     const key = `${functionName}\n${url}\n${lineNumber}`;
     const known = this.#places.get(key);
     if (known !== undefined) return [known, ...callers];

@@ -2,21 +2,24 @@
 import type { Session } from "node:inspector/promises";
 import { promisify } from "node:util";
 import { getHeapSnapshot } from "node:v8";
-import { gzip } from "node:zlib";
-import type { Profiler, Sampling } from "../../api/http/profiles.ts";
+import { gzip, gzipSync } from "node:zlib";
+import type { MemoryHolder, Profiler, Sampling } from "../../api/http/profiles.ts";
 import { whenCancelled } from "../../base/cancellation.ts";
 import type { Clock } from "../../io/clock.ts";
 import { Pauses } from "../../io/pauses.ts";
-import { cpuPprof, heapPprof } from "./pprof.ts";
+import { type Holding, memoryHolders } from "./memory-holders.ts";
+import { cpuPprof, heapPprof, holdersPprof } from "./pprof.ts";
 
 /** Bytes allocated per sample on average. */
 const HEAP_SAMPLE_BYTES = 32_768;
 
 export class NodeProfiler implements Profiler {
   readonly #clock: Clock;
+  readonly #holdings: () => readonly Holding[];
   readonly commandLine: readonly string[];
 
-  constructor(clock: Clock, commandLine: readonly string[]) {
+  constructor(clock: Clock, commandLine: readonly string[], holdings: () => readonly Holding[] = () => []) {
+    this.#holdings = holdings;
     this.#clock = clock;
     this.commandLine = commandLine;
   }
@@ -47,6 +50,14 @@ export class NodeProfiler implements Profiler {
       const period = { bytes: HEAP_SAMPLE_BYTES, startMs, ms: sampling.ms };
       return packed(heapPprof(profile, isWithFreed ? "alloc_space" : "inuse_space", period));
     });
+  }
+
+  holders(): readonly MemoryHolder[] {
+    return memoryHolders(this.#holdings());
+  }
+
+  holdersProfile(): Uint8Array {
+    return gzipSync(holdersPprof(this.holders(), this.#clock.wallNow()));
   }
 
   heapSnapshot(): AsyncIterable<Uint8Array> {

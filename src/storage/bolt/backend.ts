@@ -124,6 +124,11 @@ export class BoltBackend implements Backend {
     return this.#writes.file.sizeBytes;
   }
 
+  /** The memory of the pages in the cache. */
+  get cachedBytes(): number {
+    return this.#writes.file.pager.cache.usedBytes;
+  }
+
   get sizeInUseBytes(): number {
     return this.#writes.file.sizeInUseBytes;
   }

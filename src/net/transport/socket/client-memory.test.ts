@@ -4,7 +4,10 @@ import { HandClock } from "../../../../test/support/fake-call.ts";
 import { liveBytes } from "../../../../test/support/garbage.ts";
 import { type LogFields, SILENT_LOGGER } from "../../../io/logger.ts";
 import { Charge } from "./charge.ts";
-import { ClientMemory, type MemoryAccount, UNLIMITED } from "./client-memory.ts";
+import { ClientMemory, UNLIMITED } from "./client-memory.ts";
+import type { MemoryAccount, Progress } from "./memory-account.ts";
+
+const STANDSTILL: Progress = { movedBytes: 0, waitingBytes: 0 };
 
 /** A budget of a million bytes, and eight for one answer. */
 function world(): {
@@ -12,20 +15,19 @@ function world(): {
   clock: HandClock;
   evicted: string[];
   warned: (LogFields | undefined)[];
-  open(name: string, onEvict?: () => void): MemoryAccount;
+  open(name: string, progress?: () => Progress): MemoryAccount;
 } {
   const clock = new HandClock();
   const evicted: string[] = [];
   const warned: (LogFields | undefined)[] = [];
   const logger = { ...SILENT_LOGGER, warn: (_: string, fields?: LogFields) => void warned.push(fields) };
-  const memory = new ClientMemory({ bytesMax: 1_000_000, answerBytesMax: 8_000_000 }, { clock, logger });
-  const open = (name: string, onEvict?: () => void): MemoryAccount =>
+  const limits = { lastingBytesMax: 32_000_000, transitBytesMax: () => 1_000_000, answerBytesMax: 8_000_000 };
+  const memory = new ClientMemory(limits, { clock, logger });
+  const open = (name: string, progress = () => STANDSTILL): MemoryAccount =>
     memory.open({
       remoteAddress: name,
-      evict: () => {
-        evicted.push(name);
-        onEvict?.();
-      },
+      evict: () => void evicted.push(name),
+      progress,
     });
   return { memory, clock, evicted, warned, open };
 }
@@ -50,6 +52,55 @@ test("who has held much since the last eviction goes before one that holds a lit
   open("reader").add(150_000);
   clock.settle();
   assert.deepEqual(evicted, ["hoarder", "hoarder", "hoarder"]);
+});
+
+test("watches close nobody: at their bound the largest client is refused first, and connections last", () => {
+  const { memory, clock, evicted, open } = world();
+  const [large, modest] = [new Charge(open("large")), new Charge(open("modest"))];
+  const admittedAt = (bytes: number): boolean[] => {
+    large.set("watches", bytes);
+    clock.advance(10_000);
+    return [large.admits(), modest.admits(), memory.admits("connection", "")];
+  };
+  assert.deepEqual(admittedAt(29_999_999), [true, true, true]);
+  assert.deepEqual(admittedAt(30_000_000), [false, true, true]);
+  assert.deepEqual(admittedAt(31_000_000), [false, false, true]);
+  assert.deepEqual(admittedAt(99_000_000), [false, false, false]);
+  large.end();
+  assert.deepEqual([evicted, memory.lastingBytes, modest.admits()], [[], 0, true]);
+});
+
+test("when memory is tight, a client that stands still is closed; a slow one is not, nor one that waits for us", () => {
+  const { memory, clock, evicted, open } = world();
+  open("slow", () => ({ movedBytes: 5 * clock.now(), waitingBytes: 0 })).add(300_000);
+  open("waiting", () => ({ movedBytes: 0, waitingBytes: 300_000 })).add(300_000);
+  open("stalled").add(20_000);
+  clock.advance(60_000);
+  assert.deepEqual([evicted, memory.isTight], [[], false]);
+  open("waiting", () => ({ movedBytes: 0, waitingBytes: 200_000 })).add(200_000);
+  clock.advance(1000);
+  assert.deepEqual(evicted, []);
+  clock.advance(60_000);
+  assert.deepEqual(evicted, ["stalled"]);
+});
+
+test("reads wait while memory is tight, and go on one by one, but none waits for ever", () => {
+  const { memory, clock, open } = world();
+  const account = open("a", () => ({ movedBytes: 0, waitingBytes: account.bytes }));
+  account.add(700_000);
+  let served = 0;
+  for (let i = 0; i < 5; i++)
+    memory.afterTightness(() => {
+      served++;
+      account.add(100_000);
+    });
+  clock.advance(1000);
+  assert.equal(served, 0);
+  account.add(-200_000);
+  clock.settle();
+  assert.equal(served, 2);
+  clock.advance(1500);
+  assert.equal(served, 3);
 });
 
 test("nobody is evicted for what was given back within the turn", () => {
@@ -98,17 +149,17 @@ test("one answer comes on top of the budget, while it is held and up to its limi
   const { memory, clock, evicted, open } = world();
   const first = new Charge(open("first"));
   first.set("list", 5_000_000);
-  open("small").add(700_000);
+  open("small").add(600_000);
   clock.settle();
   assert.deepEqual([evicted, memory.isTight], [[], false]);
   new Charge(open("second")).set("unsent", 6_000_000);
   clock.settle();
   assert.deepEqual(evicted, ["second"]);
   first.end();
-  new Charge(open("watcher")).set("watches", 3_000_000);
+  new Charge(open("watcher")).set("replies", 3_000_000);
   clock.settle();
   assert.deepEqual(evicted, ["second", "watcher"]);
-  new Charge(open("endless")).set("list", 8_400_000);
+  new Charge(open("endless")).set("list", 8_500_000);
   clock.settle();
   assert.deepEqual(evicted, ["second", "watcher", "endless"]);
 });
@@ -119,7 +170,7 @@ test("a charge replaces its amounts by kind, and counts nothing after its end or
   const [charge, other] = [new Charge(account), new Charge(account)];
   charge.set("request", 500);
   charge.set("request", 200);
-  charge.set("watches", 30);
+  charge.set("replies", 30);
   other.set("frames", 4);
   assert.equal(memory.transitBytes, 234);
   charge.end();
@@ -133,7 +184,7 @@ test("a charge replaces its amounts by kind, and counts nothing after its end or
 
 test("short parts count for about what they keep on the heap", () => {
   const memory = new ClientMemory(UNLIMITED, { clock: new HandClock(), logger: SILENT_LOGGER });
-  const account = memory.open({ remoteAddress: "", evict: () => undefined });
+  const account = memory.open({ remoteAddress: "", evict: () => undefined, progress: () => STANDSTILL });
   const before = liveBytes();
   for (let i = 0; i < 20_000; i++) account.retain(new Uint8Array(45), 45);
   const kept = liveBytes() - before;

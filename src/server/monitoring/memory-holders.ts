@@ -1,0 +1,59 @@
+/**
+ * What holds a member's memory, for /debug/pprof/heap. The figures come from counters: asking allocates next to nothing
+ * and collects no garbage, so it is safe near the limit.
+ */
+import { getHeapStatistics } from "node:v8";
+import type { MemoryHolder } from "../../api/http/profiles.ts";
+import { memoryUsage } from "../../io/node/memory-usage.ts";
+import { systemText } from "../../io/node/system-text.ts";
+import type { ClientMemory } from "../../net/transport/socket/client-memory.ts";
+import type { Member } from "../member.ts";
+import { ENTRY_OVERHEAD_BYTES, EVENT_OVERHEAD_BYTES } from "../memory-budget.ts";
+
+export interface Holding extends MemoryHolder {
+  /** The part of it that is on V8's heap. */
+  readonly heapBytes: number;
+}
+
+/** Of what a connection counts for. The rest is in OpenSSL, libuv and the kernel. */
+const CONNECTION_HEAP_SHARE = 1 / 4;
+
+function clientHoldings({ lasting, transitBytes }: ClientMemory): Holding[] {
+  const { watches, streams, connections } = lasting;
+  return [
+    { name: "watches", bytes: watches, heapBytes: watches },
+    { name: "open streams", bytes: streams, heapBytes: streams },
+    { name: "connections", bytes: connections, heapBytes: CONNECTION_HEAP_SHARE * connections },
+    { name: "requests and responses", bytes: transitBytes, heapBytes: 0 },
+  ];
+}
+
+export function memberHoldings({ state, hub, stored, clientMemory }: Member): Holding[] {
+  const { memory, backend } = state;
+  const log = stored.storage.weigh();
+  const logHeapBytes = ENTRY_OVERHEAD_BYTES * log.entries;
+  const eventHeapBytes = EVENT_OVERHEAD_BYTES * hub.queued.events;
+  return [
+    { name: "key index", bytes: memory.indexBytes, heapBytes: 0 },
+    { name: "leases", bytes: memory.leaseBytes, heapBytes: Math.min(memory.leaseBytes, memory.dataHeapBytes) },
+    { name: "page cache", bytes: backend.cachedBytes, heapBytes: 0 },
+    { name: "Raft log", bytes: log.dataBytes + logHeapBytes, heapBytes: logHeapBytes },
+    { name: "queued watch events", bytes: hub.queued.bytes + eventHeapBytes, heapBytes: eventHeapBytes },
+    ...clientHoldings(clientMemory),
+  ];
+}
+
+/** The holdings and what else is resident. They add up to the resident size, unless the estimates exceed it. */
+export function memoryHolders(holdings: readonly Holding[]): MemoryHolder[] {
+  const { used_heap_size: usedBytes, total_physical_size: committedBytes } = getHeapStatistics();
+  const namedHeapBytes = holdings.reduce((sum, { heapBytes }) => sum + heapBytes, 0);
+  const fileKib = /^RssFile:\s*(\d+)/m.exec(systemText("/proc/self/status") ?? "")?.[1];
+  const known = [
+    ...holdings,
+    { name: "V8 heap: other objects and garbage", bytes: usedBytes - namedHeapBytes },
+    { name: "V8 heap: free space", bytes: committedBytes - Math.max(usedBytes, namedHeapBytes) },
+    { name: "program files, which the kernel can drop", bytes: 1024 * Number(fileKib ?? 0) },
+  ].map(({ name, bytes }) => ({ name, bytes: Math.max(0, Math.round(bytes)) }));
+  const restBytes = known.reduce((rest, { bytes }) => rest - bytes, memoryUsage().rss);
+  return [...known, { name: "unexplained: Node, dead buffers, and what malloc keeps", bytes: Math.max(0, restBytes) }];
+}
