@@ -105,12 +105,12 @@ export function semiSpaceBytesMax(heapBytes: number): number {
   return Math.max(16 << 20, heapBytes / 3);
 }
 
-/** Node, the program, V8's young generation and buffers on their way. */
+/** Node, the program, V8's young generation and buffers on their way. V8 takes less in a small container. */
 const PROCESS_BYTES = 64 << 20;
 
 /** What a process takes whatever it holds, with the garbage that V8 may leave when memory is short. */
 export function processBytes(memoryBytes: number): number {
-  return Math.min(PROCESS_BYTES, Math.floor(memoryBytes * 0.375)) + Math.floor(memoryBytes / 16);
+  return Math.min(PROCESS_BYTES, Math.floor(memoryBytes / 3)) + Math.floor(memoryBytes / 16);
 }
 
 /** The process grows by so many times the bytes in transit: V8 and `malloc` return buffers late. */

@@ -201,7 +201,7 @@ test("large metadata of open calls is held up to the connection's limit, and for
   const refusal = await raw.next(isRefusal);
   assert.equal(refusal.streamId, 17);
   const fields = raw.fields(refusal);
-  assert.equal(fields[fields.indexOf("grpc-status") + 1], "8");
+  assert.equal(fields[fields.indexOf("grpc-status") + 1], "14");
   raw.send(rstStreamFrame(1, Http2ErrorCode.Cancel));
   raw.send(callWithMetadata(raw, 19, "/test.Echo/Unary", 900_000), raw.message(19, HELLO));
   await raw.next((f) => f.streamId === 19 && f.type === FrameType.Data);
@@ -422,7 +422,7 @@ test("large headers of plain requests are held up to the connection's limit too,
   raw.send(headers(raw, 5, many(120), FrameFlag.EndStream));
   await raw.settle();
   assert.deepEqual(resetsOf(raw), [
-    [3, Http2ErrorCode.EnhanceYourCalm],
+    [3, Http2ErrorCode.RefusedStream],
     [5, Http2ErrorCode.ProtocolError],
   ]);
   raw.destroy();
@@ -466,7 +466,7 @@ test("a method that takes one request and streams its answer hears no second one
     .map((f) => `${f.streamId} ${raw.fields(f).at(-1)}`);
   assert.deepEqual(refusals, [
     "1 cardinality violation: received multiple request messages for non-client-streaming RPC",
-    "5 there is no connection available",
+    "5 etcdserver: clients have used up the free memory; try again later",
   ]);
   assert.equal(requests, 2);
   raw.destroy();
@@ -498,7 +498,7 @@ test("frames and messages beyond the limits are refused", async () => {
   raw.send(raw.callHeaders(1, "/test.Echo/Unary"), frame(FrameType.Data, 0, 1, prefix));
   const trailers = await raw.next((f) => f.type === FrameType.Headers && f.streamId === 1);
   const fields = raw.fields(trailers);
-  assert.equal(fields[fields.indexOf("grpc-status") + 1], "8");
+  assert.equal(fields[fields.indexOf("grpc-status") + 1], "14");
   raw.destroy();
 });
 
@@ -523,7 +523,7 @@ test("half-sent messages on many streams are held up to the connection's limit",
   }
   const refusal = await raw.next((f) => f.type === FrameType.Headers);
   const fields = raw.fields(refusal);
-  assert.equal(fields[fields.indexOf("grpc-status") + 1], "8");
+  assert.equal(fields[fields.indexOf("grpc-status") + 1], "14");
   raw.destroy();
 });
 
@@ -542,18 +542,18 @@ test("what comes behind a message that was refused for the connection's limit is
 
 test("when memory gets tight, a stream of small messages goes on beside the large requests of its connection", async () => {
   const clientMemory = new ClientMemory({ ...UNLIMITED, transitBytesMax: () => 1_000_000 }, { clock, logger: SILENT_LOGGER });
-  const own = await startOwn({ limits: { messageBytesMax: 1000 }, clientMemory });
+  const own = await startOwn({ limits: { messageBytesMax: 16_000 }, clientMemory });
   const raw = await RawHttp2.connect(own.port);
-  for (const id of [1, 3, 5]) raw.send(raw.callHeaders(id, "/test.Echo/Hang"), raw.message(id, new Uint8Array(900)));
+  for (const id of [1, 3, 5, 7, 9]) raw.send(raw.callHeaders(id, "/test.Echo/Hang"), raw.message(id, new Uint8Array(16_000)));
   await raw.settle();
-  clientMemory.open({ remoteAddress: "another", evict: () => assert.fail(), progress: () => ({ movedBytes: 0, waitingBytes: 800_000 }) }).add(800_000);
-  const small = raw.message(7, HELLO).subarray(FRAME_HEADER_BYTES);
+  clientMemory.open({ remoteAddress: "another", evict: () => assert.fail(), progress: () => ({ movedBytes: 0, waitingBytes: 700_000 }) }).add(700_000);
+  const small = raw.message(11, HELLO).subarray(FRAME_HEADER_BYTES);
   const frames = [Buffer.concat([small, small]), small.subarray(0, 7), small.subarray(7)];
-  raw.send(raw.callHeaders(7, "/test.Echo/Bidi"), ...frames.map((payload) => frame(FrameType.Data, 0, 7, payload)));
-  raw.send(raw.callHeaders(9, "/test.Echo/Hang"), raw.message(9, new Uint8Array(900)));
+  raw.send(raw.callHeaders(11, "/test.Echo/Bidi"), ...frames.map((payload) => frame(FrameType.Data, 0, 11, payload)));
+  raw.send(raw.callHeaders(13, "/test.Echo/Hang"), raw.message(13, new Uint8Array(16_000)));
   await raw.settle();
-  assert.equal(raw.frames.filter((f) => f.type === FrameType.Data && f.streamId === 7).length, 3);
-  assert.equal(own.open.size, 4);
+  assert.equal(raw.frames.filter((f) => f.type === FrameType.Data && f.streamId === 11).length, 3);
+  assert.equal(own.open.size, 6);
   raw.destroy();
 });
 

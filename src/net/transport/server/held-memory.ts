@@ -15,6 +15,8 @@ const CALL_BYTES = 2048;
 const STREAM_BYTES = 2560;
 /** A connection with fewer open calls may begin another one however tight memory is. */
 const CALLS_ALWAYS_ADMITTED = 16;
+/** The same for the bytes of its requests. */
+const BYTES_ALWAYS_TAKEN = 32 << 10;
 /** The same as JSON (`test/memory/counted-memory.test.ts`). */
 const PLAIN_CALL_BYTES = 6144;
 /** Unsent replies from which on large reads wait, and their share of a small budget. The kernel has further megabytes. */
@@ -113,7 +115,7 @@ export class HeldMemory {
     const { gatheredBytesMax, messageBytesMax } = this.#limits;
     const { memory } = this.#account;
     if (this.#gatheredBytes > gatheredBytesMax) return false;
-    if (!memory.isTight) return true;
+    if (!memory.isTight || this.#gatheredBytes <= BYTES_ALWAYS_TAKEN) return true;
     // A message counts twice while it is handed over.
     const hasOthers = this.#gatheredBytes > 2 * messageBytesMax;
     return !(memory.isFull || (isBeginning && hasOthers)) || this.#refuse("large requests");

@@ -40,7 +40,7 @@ const TLS_HANDSHAKE = 0x16;
 const SOCKET_OPTIONS = { noDelay: true };
 /** An idle connection in the process and in the kernel (`bench/many-clients.ts`). */
 const CONNECTION_BYTES = 12 << 10;
-const TLS_CONNECTION_BYTES = 64 << 10;
+const TLS_CONNECTION_BYTES = 52 << 10;
 
 /** Takes over sockets with the bytes that have arrived. */
 export interface SocketTaker {

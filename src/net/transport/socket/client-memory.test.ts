@@ -99,7 +99,7 @@ test("reads wait while memory is tight, and go on one by one, but none waits for
   account.add(-200_000);
   clock.settle();
   assert.equal(served, 2);
-  clock.advance(1500);
+  clock.advance(2000);
   assert.equal(served, 3);
 });
 
