@@ -165,6 +165,15 @@ const LOADS: Readonly<Record<string, Load>> = {
   },
   "puts of 1 MB at once, a connection each": (clients, _, megabytes) =>
     atOnce(clients, { calls: megabytes / 2, channels: megabytes / 2 }, put.path, LARGE_PUT),
+  "watches up to the bound, then large puts and lists": async (clients, channel, megabytes) => {
+    await LOADS["watches, 1000 on each connection"]!(clients, channel, megabytes);
+    const list = range.request.encode({ key: utf8("k"), rangeEnd: utf8("l") });
+    for (let round = 0; round < 10; round++) {
+      const puts = times(10, (i) => put.request.encode({ key: utf8(`k${i}`), value: MEGABYTE }));
+      await Promise.all(puts.map((request) => clients.call(channel, put.path, request)));
+      await Promise.all(times(4, () => clients.call(channel, range.path, list)));
+    }
+  },
   "puts of 1 MB at once on one connection": (clients, _, megabytes) =>
     atOnce(clients, { calls: megabytes / 2, channels: 1 }, put.path, LARGE_PUT),
 };

@@ -1,5 +1,6 @@
 /** What the server and the proxies set for their process before anything else. */
 import { writeFileSync } from "node:fs";
+import { allowEarlyCollections } from "../io/node/dead-buffers.ts";
 import { memoryLimit } from "../io/node/memory-usage.ts";
 import { endWhenUncaught } from "./print/uncaught.ts";
 import { outliveUserSignals } from "./signals.ts";
@@ -15,6 +16,7 @@ export function prepareProcess(): void {
     paceCollections(memoryBytes);
     limitYoungGeneration();
   }, HEAP_LOOK_MS).unref();
+  allowEarlyCollections();
   optimizeSooner();
   nameProcess();
   outliveUserSignals();

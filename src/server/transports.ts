@@ -1,4 +1,5 @@
 /** What answers on each kind of listener: to clients, to those who read metrics, and to peers. */
+import { collectDeadBuffers } from "../io/node/dead-buffers.ts";
 import type { PeerNetwork } from "../net/peer/peer-network.ts";
 import { SNAPSHOT_PATH } from "../net/peer/snapshot-body.ts";
 import { Transport } from "../net/transport/server/transport.ts";
@@ -47,6 +48,7 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
   const gatheredBytesMax = Math.max(DEFAULT_LIMITS.gatheredBytesMax, 2 * messageBytesMax);
   const limits = { ...requestLimits(messageBytesMax), concurrentStreamsMax, gatheredBytesMax };
   const metrics = new TransportMetrics(config.metrics === "extensive");
+  clientMemory.onTurnover = collectDeadBuffers;
   const http = httpSurface(running, { metrics, clientMemory, messageBytesMax, peers: peers.metrics });
   const forClients = {
     clock,

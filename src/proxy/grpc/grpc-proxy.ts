@@ -13,6 +13,7 @@ import { parseEndpoint } from "../../client/connection/endpoint.ts";
 import { EtcdClient, type EtcdClientOptions } from "../../client/etcd-client.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
+import { collectDeadBuffers } from "../../io/node/dead-buffers.ts";
 import { memoryLimits } from "../../io/node/memory-usage.ts";
 import { GRPC_DIAL_TIMEOUT_MS } from "../../net/transport/client/dialling.ts";
 import { proxyFromEnvironment, proxyOf } from "../../net/transport/client/proxy-from-environment.ts";
@@ -137,6 +138,7 @@ export class GrpcProxy {
       clientMemoryLimits({ ...limits, freeBytes, dataHeapBytes: 0, messageBytesMax: REQUEST_BYTES_MAX }),
       outside,
     );
+    clientMemory.onTurnover = collectDeadBuffers;
     const transport = new Transport({
       clock,
       logger,

@@ -13,6 +13,8 @@ import type { RequestHead } from "./request-head.ts";
 const CALL_BYTES = 2048;
 /** A stream of watches that has none yet, or one of renewals. */
 const STREAM_BYTES = 2560;
+/** One of watches and one of renewals: a client whose renewals are refused loses its leases. */
+const STREAMS_ALWAYS_ADMITTED = 2;
 /** A connection with fewer open calls may begin another one however tight memory is. */
 const CALLS_ALWAYS_ADMITTED = 16;
 /** The same for the bytes of its requests. */
@@ -40,7 +42,8 @@ export class HeldMemory {
   /** Both are made when the first call needs them. */
   #charges: TransientMap<Http2Stream, Charge> | undefined;
   #replies: UnsentReplies | undefined;
-  /** Open ones that are not lasting. */
+  /** Open calls that are lasting, and the others. */
+  #streams: number;
   #calls: number;
   #gatheredBytes: number;
   #bufferedBytes: number;
@@ -52,14 +55,17 @@ export class HeldMemory {
     this.#replyTurns = replyTurns;
     this.#charges = undefined;
     this.#replies = undefined;
+    this.#streams = 0;
     this.#calls = 0;
     this.#gatheredBytes = 0;
     this.#bufferedBytes = 0;
   }
 
   opened(head: RequestHead): void {
-    if (isLasting(head)) this.#account.addLasting("streams", STREAM_BYTES + head.ordinaryBytes);
-    else {
+    if (isLasting(head)) {
+      this.#streams++;
+      this.#account.addLasting("streams", STREAM_BYTES + head.ordinaryBytes);
+    } else {
       this.#calls++;
       this.#account.add(callBytes(head));
     }
@@ -67,7 +73,7 @@ export class HeldMemory {
 
   /** Whether a gRPC call that was just {@link opened} may go on. */
   admits(head: RequestHead): boolean {
-    if (isLasting(head)) return this.#account.admits();
+    if (isLasting(head)) return this.#streams <= STREAMS_ALWAYS_ADMITTED || this.#account.admits();
     return this.#calls <= CALLS_ALWAYS_ADMITTED || !this.#account.memory.isFull || this.#refuse("calls");
   }
 
@@ -84,8 +90,10 @@ export class HeldMemory {
 
   /** Once for each stream that was {@link opened}. */
   closed(stream: Http2Stream, head: RequestHead): void {
-    if (isLasting(head)) this.#account.addLasting("streams", -STREAM_BYTES - head.ordinaryBytes);
-    else {
+    if (isLasting(head)) {
+      this.#streams--;
+      this.#account.addLasting("streams", -STREAM_BYTES - head.ordinaryBytes);
+    } else {
       this.#calls--;
       this.#account.add(-callBytes(head));
     }

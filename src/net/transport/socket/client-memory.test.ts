@@ -80,7 +80,7 @@ test("when memory is tight, a client that stands still is closed; a slow one is 
   open("waiting", () => ({ movedBytes: 0, waitingBytes: 200_000 })).add(200_000);
   clock.advance(1000);
   assert.deepEqual(evicted, []);
-  clock.advance(60_000);
+  for (let i = 0; i < 20; i++) clock.advance(500);
   assert.deepEqual(evicted, ["stalled"]);
 });
 
@@ -99,7 +99,7 @@ test("reads wait while memory is tight, and go on one by one, but none waits for
   account.add(-200_000);
   clock.settle();
   assert.equal(served, 2);
-  clock.advance(2000);
+  clock.advance(500);
   assert.equal(served, 3);
 });
 

@@ -31,7 +31,8 @@ const FULL_SHARE = 7 / 8;
  * others, and those leave one for connections, such as an operator's.
  */
 const ADMITTED_SHARES: Readonly<Record<Newcomer, number>> = { any: 15 / 16, modest: 31 / 32, connection: 1 };
-const STALL_CHECK_MS = 2000;
+const TURNOVER_BYTES = 2 << 20;
+const STALL_CHECK_MS = 500;
 const EVICTION_TOLD_EVERY_MS = 1000;
 const REFUSAL_TOLD_EVERY_MS = 60_000;
 
@@ -57,6 +58,8 @@ export class ClientMemory {
   evictions: number;
   /** Times that a connection, a call or a watch was refused or put off. */
   refusals: number;
+  /** Called after every few megabytes that were in transit: they leave garbage. */
+  onTurnover: (() => void) | undefined;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #accounts: TransientSet<MemoryAccount>;
@@ -66,6 +69,7 @@ export class ClientMemory {
   /** Reads that go on when memory is no longer tight. */
   readonly #waiting: Fifo<() => void>;
   #limits: ClientMemoryLimits;
+  #turnoverBytes: number;
   #transitBytes: number;
   #transitBytesMax: number;
   /** What does not count: at least the largest answer that is held, within its limit, and at most all. */
@@ -79,6 +83,8 @@ export class ClientMemory {
   constructor(limits: ClientMemoryLimits, outside: { readonly clock: Clock; readonly logger: Logger }) {
     this.evictions = 0;
     this.refusals = 0;
+    this.onTurnover = undefined;
+    this.#turnoverBytes = 0;
     this.#clock = outside.clock;
     this.#logger = outside.logger;
     this.#accounts = new TransientSet();
@@ -181,6 +187,10 @@ export class ClientMemory {
 
   add(bytes: number): void {
     this.#transitBytes += bytes;
+    if (bytes > 0 && (this.#turnoverBytes += bytes) >= TURNOVER_BYTES) {
+      this.#turnoverBytes = 0;
+      this.onTurnover?.();
+    }
     if (this.#transitBytes < this.#answerBytes) this.#answerBytes = this.#transitBytes;
     if (this.isTight) this.#onTight();
     else if (this.#waiting.length > 0) this.#scheduleRelease();
@@ -235,7 +245,7 @@ export class ClientMemory {
       return;
     }
     this.#stallCheck = this.#clock.setTimer(STALL_CHECK_MS, () => this.#checkStalls(false));
-    const stalled = [...this.#accounts].filter((account) => account.checkStall(isFirstCheck));
+    const stalled = [...this.#accounts].filter((account) => account.checkStall(this.#clock.now(), isFirstCheck));
     // Well below the threshold: otherwise those that remain would make memory tight again with each large response.
     this.#evict(stalled, TIGHT_SHARE / 2, "a connection that does not read or finish its requests");
     if (!isFirstCheck) this.#waiting.shift()?.();

@@ -7,7 +7,8 @@ const PART_OVERHEAD_BYTES = 256;
 const MODEST_BYTES = 64 << 10;
 /** With less in transit, a connection is not worth closing. */
 const STALLED_BYTES_MIN = 4096;
-/** A client is stalled if, between two checks, it moves less than this share of what waits for it. */
+/** A client is stalled if it moves less than a share of what waits for it in this time. Go's client retries for 2.5 s. */
+const STALL_MS = 1400;
 const PROGRESS_SHARE_MIN = 1 / 64;
 
 export interface Progress {
@@ -42,8 +43,8 @@ export class MemoryAccount {
   /** Made for the first of {@link share}. */
   #shared: Set<readonly Uint8Array[]> | undefined;
   #weighedBytes: number;
-  /** At the last check for stalls, if bytes waited for the client then. */
-  #movedBytes: number | undefined;
+  /** While memory is tight and bytes wait for the client. */
+  #lastProgress: { readonly atMs: number; readonly movedBytes: number } | undefined;
   #isClosed: boolean;
 
   /** Use {@link ClientMemory.open}. */
@@ -56,7 +57,7 @@ export class MemoryAccount {
     this.#partBytes = 0;
     this.#shared = undefined;
     this.#weighedBytes = 0;
-    this.#movedBytes = undefined;
+    this.#lastProgress = undefined;
     this.#isClosed = false;
   }
 
@@ -70,16 +71,17 @@ export class MemoryAccount {
     return this.memory.admits(this.#lastingBytes < MODEST_BYTES ? "modest" : "any", this.connection.remoteAddress);
   }
 
-  /** Whether bytes have waited for the client since the last check, and it has hardly moved any. */
-  checkStall(isFirstCheck: boolean): boolean {
-    const before = isFirstCheck ? undefined : this.#movedBytes;
-    this.#movedBytes = undefined;
+  /** Whether bytes have waited for the client for some time, in which it has hardly moved any. */
+  checkStall(nowMs: number, isFirstCheck: boolean): boolean {
+    const before = isFirstCheck ? undefined : this.#lastProgress;
+    this.#lastProgress = undefined;
     if (this.bytes < STALLED_BYTES_MIN) return false;
     const { movedBytes, waitingBytes } = this.connection.progress();
     const awaitedBytes = this.bytes - waitingBytes;
     if (awaitedBytes < STALLED_BYTES_MIN) return false;
-    this.#movedBytes = movedBytes;
-    return before !== undefined && movedBytes - before < PROGRESS_SHARE_MIN * awaitedBytes;
+    const standsStill = before !== undefined && movedBytes - before.movedBytes < PROGRESS_SHARE_MIN * awaitedBytes;
+    this.#lastProgress = standsStill ? before : { atMs: nowMs, movedBytes };
+    return nowMs - this.#lastProgress.atMs >= STALL_MS;
   }
 
   /** For an eviction. What it held at the last one too counts twice: a client that reads holds an answer only for a moment. */

@@ -1,0 +1,102 @@
+/** What a member refuses for want of memory, etcd's Go client asks for again by itself (ADR 0053). */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import type { Socket } from "node:net";
+import { type TestContext, test } from "node:test";
+import { EtcdClient } from "../../src/client/index.ts";
+import { startEtcd } from "../../src/server/index.ts";
+import { HOARDERS } from "../support/hoarders.ts";
+import { hoard } from "../support/hoarding.ts";
+import { http1 } from "../support/http-client.ts";
+import { until } from "../support/until.ts";
+import { missing, reference } from "./reference.ts";
+
+const BUDGET_BYTES = 16 << 20;
+const OPTIONS = { skip: missing("etcdctl"), timeout: 60_000 };
+
+interface Counted {
+  readonly refusals: number;
+  readonly closed_connections: number;
+}
+
+async function smallMember(t: TestContext) {
+  const etcd = await startEtcd({ config: { clientMemoryBytes: BUDGET_BYTES } });
+  const client = new EtcdClient({ endpoints: etcd.clientUrl });
+  const sockets: Socket[] = [];
+  const release = (): void => {
+    for (const socket of sockets) socket.destroy();
+  };
+  t.after(async () => {
+    release();
+    await client.close();
+    await etcd.close();
+  });
+  const counted = async (): Promise<Counted> =>
+    JSON.parse((await http1(`${etcd.clientUrl}/debug/vars`)).body).client_memory;
+  return {
+    client,
+    counted,
+    release,
+    async hoard(name: string, { bytes, connections }: { bytes: number; connections: number }): Promise<void> {
+      const hoarder = { ...HOARDERS.find((each) => each.name === name)!, connections };
+      sockets.push(...(await hoard(hoarder, etcd.port, bytes)));
+    },
+    /** Resolves when the member has refused something more. */
+    async refusal(): Promise<void> {
+      const { refusals } = await counted();
+      await until(async () => (await counted()).refusals > refusals);
+    },
+    etcdctl(...args: string[]) {
+      const child = spawn(reference("etcdctl")!, ["--endpoints", etcd.clientUrl, "--command-timeout=30s", ...args]);
+      const program = { child, out: "", log: "" };
+      child.stdout.on("data", (text) => (program.out += text));
+      child.stderr.on("data", (text) => (program.log += text));
+      t.after(() => child.kill("SIGKILL"));
+      return program;
+    },
+  };
+}
+
+test("at the bound, running watches and new keep-alives are served; new watches begin once there is memory", OPTIONS, async (t) => {
+  const member = await smallMember(t);
+  const { client } = member;
+  await client.put("old", "first");
+  await client.put("second", "waited");
+  await client.put("newcomer", "retried");
+  const lease = /lease (\w+)/.exec(String((await once(member.etcdctl("lease", "grant", "600").child.stdout, "data"))[0]));
+  const established = member.etcdctl("watch", "-i");
+  established.child.stdin.write("watch old --rev=1\n");
+  await until(() => established.out.includes("first"));
+
+  await member.hoard("watches", { bytes: BUDGET_BYTES, connections: 1 });
+  await member.refusal();
+  // Many small clients take the reserve.
+  await member.hoard("calls without a request", { bytes: 200_000, connections: 10 });
+  established.child.stdin.write("watch second --rev=1\n");
+  const newcomer = member.etcdctl("watch", "newcomer", "--rev=1");
+  const keeper = member.etcdctl("lease", "keep-alive", lease![1]!);
+  await until(() => keeper.out.includes("keepalived"));
+  // The watches that wait on open streams ask only eight times a second.
+  const { refusals } = await member.counted();
+  await until(async () => (await member.counted()).refusals > refusals + 40);
+  await client.put("old", "served");
+  await until(() => established.out.includes("served"));
+  assert.deepEqual([established.out.includes("waited"), newcomer.out], [false, ""]);
+
+  member.release();
+  await until(() => established.out.includes("waited") && newcomer.out.includes("retried"));
+  assert.equal(established.out.match(/first|served/g)?.length, 2);
+  assert.equal((await member.counted()).closed_connections, 0);
+});
+
+test("a large put that is refused beside stalled clients is repeated, and applied once", OPTIONS, async (t) => {
+  const member = await smallMember(t);
+  await member.hoard("half-sent puts", { bytes: 20_000_000, connections: 20 });
+  const writer = member.etcdctl("put", "large");
+  writer.child.stdin.end("x".repeat(1_400_000));
+  assert.deepEqual(await once(writer.child, "close"), [0, null], writer.log.slice(-500));
+  assert.match(writer.log, /there is no connection available/);
+  assert.equal((await member.client.range("large")).kvs[0]?.version, 1);
+  assert.ok((await member.counted()).closed_connections > 0);
+});
