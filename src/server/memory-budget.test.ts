@@ -51,9 +51,9 @@ test("clients get what the data leaves of the memory and of the heap, and room f
     });
     return [lastingBytesMax / MIB, transitBytesMax(lasting * MIB) / MIB];
   };
-  assert.deepEqual(limits({ free: 720, heap: 1024 }), [630, 240]);
-  assert.deepEqual(limits({ free: 720, heap: 1024 }, 600), [630, 40]);
-  assert.deepEqual(limits({ free: 240, heap: 1024 }), [210, 80]);
+  assert.deepEqual(limits({ free: 720, heap: 1024 }), [540, 240]);
+  assert.deepEqual(limits({ free: 720, heap: 1024 }, 600), [540, 40]);
+  assert.deepEqual(limits({ free: 240, heap: 1024 }), [180, 80]);
   assert.deepEqual(limits({ free: 720, heap: 512, leases: 200 }), [216, 156]);
-  assert.deepEqual(limits({ free: -50, heap: 512, message: 100 }), [112, 800]);
+  assert.deepEqual(limits({ free: -50, heap: 512, message: 100 }), [96, 800]);
 });

@@ -116,7 +116,7 @@ export function processBytes(memoryBytes: number): number {
 /** The process grows by so many times the bytes in transit: V8 and `malloc` return buffers late. */
 const TRANSIT_COST = 3;
 /** Of the free memory. The rest is left for requests and responses. */
-const LASTING_SHARE = 7 / 8;
+const LASTING_SHARE = 3 / 4;
 /** Of the heap. Above that, V8 does little but collect. */
 const HEAP_SHARE = 13 / 16;
 

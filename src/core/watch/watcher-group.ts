@@ -23,6 +23,7 @@ import type { Watcher } from "./watcher.ts";
 const SEARCHED_BUNDLES_MAX = 8;
 /** Combinations of the flags of a watch. */
 const FLAG_COMBINATIONS = 16;
+const Flag = { NoPut: 1, NoDelete: 2, PrevKv: 4, Fragment: 8, Leaving: 16, Lent: 32 } as const;
 /** Key of bundles that take no further watchers. */
 const ALONE = -1;
 
@@ -30,37 +31,47 @@ const ALONE = -1;
 export class WatcherBundle {
   readonly group: WatcherGroup;
   readonly stream: WatchStream;
-  readonly noPut: boolean;
-  readonly noDelete: boolean;
-  readonly prevKv: boolean;
-  readonly fragment: boolean;
   /** Stream and flags as a number; {@link ALONE} when it takes no further watchers. */
   readonly key: number;
   /** Changes below this revision are not for it. */
   readonly minRevision: number;
   /** The newest response queued for all of `watchers`, while none of it was taken and it may grow. */
   tail: WatchResponse | undefined;
-  /** About to leave the index: the stream was full for a change of the transaction being notified, or is closed. */
-  leaving: boolean;
   /** Index in the group. */
   slot: number;
   #watchers: Watcher[];
-  #lent: boolean;
+  /** One field for all: most bundles have one watcher, and a member may have millions. */
+  #flags: number;
 
   constructor(group: WatcherGroup, like: Watcher, key: number, minRevision: number) {
     this.group = group;
     this.stream = like.stream;
-    this.noPut = like.noPut;
-    this.noDelete = like.noDelete;
-    this.prevKv = like.prevKv;
-    this.fragment = like.fragment;
+    this.#flags = flagsOf(like);
     this.key = key;
     this.minRevision = minRevision;
     this.tail = undefined;
-    this.leaving = false;
     this.slot = -1;
     this.#watchers = [];
-    this.#lent = false;
+  }
+
+  get noPut(): boolean {
+    return (this.#flags & Flag.NoPut) !== 0;
+  }
+  get noDelete(): boolean {
+    return (this.#flags & Flag.NoDelete) !== 0;
+  }
+  get prevKv(): boolean {
+    return (this.#flags & Flag.PrevKv) !== 0;
+  }
+  get fragment(): boolean {
+    return (this.#flags & Flag.Fragment) !== 0;
+  }
+  /** About to leave the index: the stream was full for a change of the transaction being notified, or is closed. */
+  get leaving(): boolean {
+    return (this.#flags & Flag.Leaving) !== 0;
+  }
+  set leaving(isSet: boolean) {
+    this.#flags = isSet ? this.#flags | Flag.Leaving : this.#flags & ~Flag.Leaving;
   }
 
   /** Valid until the next change of the bundle. */
@@ -70,7 +81,7 @@ export class WatcherBundle {
 
   /** The watchers of now, never to change. */
   lend(): readonly Watcher[] {
-    this.#lent = true;
+    this.#flags |= Flag.Lent;
     return this.#watchers;
   }
 
@@ -84,7 +95,7 @@ export class WatcherBundle {
   }
 
   add(watcher: Watcher): void {
-    this.#own();
+    this.own();
     watcher.bundle = this;
     watcher.slot = this.#watchers.length;
     this.#watchers = appended(this.#watchers, watcher);
@@ -92,7 +103,7 @@ export class WatcherBundle {
 
   remove(watcher: Watcher): void {
     assert(this.#watchers[watcher.slot] === watcher, "watcher is not in this bundle");
-    this.#own();
+    this.own();
     const last = this.#watchers.pop()!;
     if (last !== watcher) {
       this.#watchers[watcher.slot] = last;
@@ -102,11 +113,12 @@ export class WatcherBundle {
     watcher.slot = -1;
   }
 
-  #own(): void {
+  /** Not `#own`: a private method takes 8 bytes in each object. */
+  private own(): void {
     this.tail = undefined;
-    if (!this.#lent) return;
+    if ((this.#flags & Flag.Lent) === 0) return;
     this.#watchers = this.#watchers.slice();
-    this.#lent = false;
+    this.#flags &= ~Flag.Lent;
   }
 }
 
@@ -169,7 +181,11 @@ function appended<T>(items: T[], item: T): T[] {
   return items;
 }
 
-function bundleKey({ stream, noPut, noDelete, prevKv, fragment }: Watcher): number {
-  const flags = (noPut ? 1 : 0) + (noDelete ? 2 : 0) + (prevKv ? 4 : 0) + (fragment ? 8 : 0);
-  return stream.serial * FLAG_COMBINATIONS + flags;
+function flagsOf({ noPut, noDelete, prevKv, fragment }: Watcher): number {
+  const filters = (noPut ? Flag.NoPut : 0) | (noDelete ? Flag.NoDelete : 0);
+  return filters | (prevKv ? Flag.PrevKv : 0) | (fragment ? Flag.Fragment : 0);
+}
+
+function bundleKey(watcher: Watcher): number {
+  return watcher.stream.serial * FLAG_COMBINATIONS + flagsOf(watcher);
 }

@@ -83,6 +83,10 @@ const Flag = {
   SharesKey: 512,
 } as const;
 
+function withFlag(flags: number, flag: number, isSet: boolean): number {
+  return isSet ? flags | flag : flags & ~flag;
+}
+
 export class Watcher {
   readonly stream: WatchStream;
   readonly id: number;
@@ -143,32 +147,28 @@ export class Watcher {
     return (this.#flags & Flag.ProgressDue) !== 0;
   }
   set progressDue(isSet: boolean) {
-    this.#set(Flag.ProgressDue, isSet);
+    this.#flags = withFlag(this.#flags, Flag.ProgressDue, isSet);
   }
   /** The open response comes from the slice before. */
   get openCarried(): boolean {
     return (this.#flags & Flag.OpenCarried) !== 0;
   }
   set openCarried(isSet: boolean) {
-    this.#set(Flag.OpenCarried, isSet);
+    this.#flags = withFlag(this.#flags, Flag.OpenCarried, isSet);
   }
   /** Listed by its batch as having an open response. */
   get gathering(): boolean {
     return (this.#flags & Flag.Gathering) !== 0;
   }
   set gathering(isSet: boolean) {
-    this.#set(Flag.Gathering, isSet);
+    this.#flags = withFlag(this.#flags, Flag.Gathering, isSet);
   }
   /** Since it fell behind, it has left a batch because its stream was full. */
   get interrupted(): boolean {
     return (this.#flags & Flag.Interrupted) !== 0;
   }
   set interrupted(isSet: boolean) {
-    this.#set(Flag.Interrupted, isSet);
-  }
-
-  #set(flag: number, isSet: boolean): void {
-    this.#flags = isSet ? this.#flags | flag : this.#flags & ~flag;
+    this.#flags = withFlag(this.#flags, Flag.Interrupted, isSet);
   }
 
   /** Once, before {@link heldBytes} is counted. If others watch the same, it keeps their strings, not its own. */
@@ -179,7 +179,7 @@ export class Watcher {
     if (this.key.length + (this.end?.length ?? 0) > KEY_GROUP_BYTES) return;
     this.key = bundle.group.key;
     this.end = bundle.group.end;
-    this.#set(Flag.SharesKey, true);
+    this.#flags = withFlag(this.#flags, Flag.SharesKey, true);
   }
 
   /** Its memory, about. The index makes a range of a single key that is very long. */
