@@ -85,7 +85,10 @@ class Clients {
 
   async call(channel: GrpcChannel, path: string, request: Uint8Array): Promise<void> {
     for (let retries = 0; ; retries++) {
-      const error: unknown = await channel.unary(path, request).then(() => undefined).catch((thrown) => thrown);
+      const error: unknown = await channel
+        .unary(path, request)
+        .then(() => undefined)
+        .catch((thrown) => thrown);
       if (error === undefined) this.served++;
       else if (error instanceof GrpcError && error.code === GrpcCode.Unavailable && retries < RETRIES_MAX) {
         await sleep(RETRY_MS);
@@ -105,7 +108,9 @@ const watchOf = (key: string): Uint8Array => watch.request.encode({ createReques
 
 async function grow(steps: number, step: (n: number) => Promise<unknown>): Promise<void> {
   for (let n = 0; n < steps; n++) {
-    const done = step(n).then(() => true).catch(() => false);
+    const done = step(n)
+      .then(() => true)
+      .catch(() => false);
     if (!(await Promise.race([done, sleep(STEP_MS)]))) return;
   }
 }
@@ -128,7 +133,13 @@ const LOADS: Readonly<Record<string, Load>> = {
     return grow(2 * megabytes, async () => clients.stream(await clients.dial(), watch.path, requests));
   },
   "watches of different keys on one connection": (clients, channel, megabytes) =>
-    grow(2 * megabytes, (n) => clients.stream(channel, watch.path, times(1000, (i) => watchOf(`/config/${n}/${i}`)))),
+    grow(2 * megabytes, (n) =>
+      clients.stream(
+        channel,
+        watch.path,
+        times(1000, (i) => watchOf(`/config/${n}/${i}`)),
+      ),
+    ),
   "connections with a watch": (clients) => connections(clients, false),
   "TLS connections with a watch": (clients) => connections(clients, true),
   "leases with a keep-alive stream each": (clients, channel, megabytes) =>

@@ -25,6 +25,7 @@ import { UsageTrend } from "../core/space/usage-trend.ts";
 import { detectStorageVersion } from "../core/version/storage-version.ts";
 import { inTurns } from "../io/clock.ts";
 import { closeAfterFailure } from "../io/closing.ts";
+import type { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import type { ResponseHeader } from "../proto/generated/rpc.ts";
 import { BoltBackend } from "../storage/bolt/backend.ts";
 import type { BackendOptions } from "../storage/bolt/backend-options.ts";
@@ -33,7 +34,6 @@ import { createAdmission, prefixLimits } from "./admission-setup.ts";
 import { entryCheck } from "./entry-check.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "./member-config.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
-import type { ClientMemory } from "../net/transport/socket/client-memory.ts";
 import { MemoryGauge } from "./memory-gauge.ts";
 import { IndexLoader } from "./saved-index/load-index.ts";
 

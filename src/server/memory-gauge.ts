@@ -17,7 +17,10 @@ const TOMBSTONE_BYTES = 28;
 /** From this share of the limit on, a member says that it needs more. The alert and `doctor` use the same. */
 export const MEMORY_LOW_SHARE = 0.9;
 
-type GaugeConfig = Pick<MemberConfig, "memoryBytes" | "backendCacheBytes" | "maxRequestBytes" | "heapBytes" | "clientMemoryBytes">;
+type GaugeConfig = Pick<
+  MemberConfig,
+  "memoryBytes" | "backendCacheBytes" | "maxRequestBytes" | "heapBytes" | "clientMemoryBytes"
+>;
 
 interface Weighed {
   readonly store: Store;

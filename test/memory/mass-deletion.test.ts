@@ -18,7 +18,13 @@ import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 import { LimitDrill, OPERATIONS } from "./limit-drill.ts";
 
 const KEYS = 100_000;
-const CONFIG = { memoryBytes: 2 ** 30, backendCacheBytes: 0, maxRequestBytes: 1, heapBytes: 2 ** 29, clientMemoryBytes: 0 };
+const CONFIG = {
+  memoryBytes: 2 ** 30,
+  backendCacheBytes: 0,
+  maxRequestBytes: 1,
+  heapBytes: 2 ** 29,
+  clientMemoryBytes: 0,
+};
 
 /** Keeps only what is appended, as a commit finds it. */
 class AppendingBackend extends MemoryBackend {
@@ -45,7 +51,11 @@ for (const lease of [0n, 1n])
       store.put(latin1(key), key, key, lease);
       store.endWrite();
     }
-    const { dataBytes, neededBytes } = new MemoryGauge(CONFIG, { store, lessor, backend: { sizeBytes: 0 } }, { lastingBytes: 0 });
+    const { dataBytes, neededBytes } = new MemoryGauge(
+      CONFIG,
+      { store, lessor, backend: { sizeBytes: 0 } },
+      { lastingBytes: 0 },
+    );
     const ratio = dataBytes / (liveBytes() - emptyBytes);
     assert.ok(ratio > 0.85 && ratio < 1.25, `the estimate is ${ratio} of the measured memory`);
 

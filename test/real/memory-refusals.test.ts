@@ -58,37 +58,43 @@ async function smallMember(t: TestContext) {
   };
 }
 
-test("at the bound, running watches and new keep-alives are served; new watches begin once there is memory", OPTIONS, async (t) => {
-  const member = await smallMember(t);
-  const { client } = member;
-  await client.put("old", "first");
-  await client.put("second", "waited");
-  await client.put("newcomer", "retried");
-  const lease = /lease (\w+)/.exec(String((await once(member.etcdctl("lease", "grant", "600").child.stdout, "data"))[0]));
-  const established = member.etcdctl("watch", "-i");
-  established.child.stdin.write("watch old --rev=1\n");
-  await until(() => established.out.includes("first"));
+test(
+  "at the bound, running watches and new keep-alives are served; new watches begin once there is memory",
+  OPTIONS,
+  async (t) => {
+    const member = await smallMember(t);
+    const { client } = member;
+    await client.put("old", "first");
+    await client.put("second", "waited");
+    await client.put("newcomer", "retried");
+    const lease = /lease (\w+)/.exec(
+      String((await once(member.etcdctl("lease", "grant", "600").child.stdout, "data"))[0]),
+    );
+    const established = member.etcdctl("watch", "-i");
+    established.child.stdin.write("watch old --rev=1\n");
+    await until(() => established.out.includes("first"));
 
-  await member.hoard("watches", { bytes: BUDGET_BYTES, connections: 1 });
-  await member.refusal();
-  // Many small clients take the reserve.
-  await member.hoard("calls without a request", { bytes: 200_000, connections: 10 });
-  established.child.stdin.write("watch second --rev=1\n");
-  const newcomer = member.etcdctl("watch", "newcomer", "--rev=1");
-  const keeper = member.etcdctl("lease", "keep-alive", lease![1]!);
-  await until(() => keeper.out.includes("keepalived"));
-  // The watches that wait on open streams ask only eight times a second.
-  const { refusals } = await member.counted();
-  await until(async () => (await member.counted()).refusals > refusals + 40);
-  await client.put("old", "served");
-  await until(() => established.out.includes("served"));
-  assert.deepEqual([established.out.includes("waited"), newcomer.out], [false, ""]);
+    await member.hoard("watches", { bytes: BUDGET_BYTES, connections: 1 });
+    await member.refusal();
+    // Many small clients take the reserve.
+    await member.hoard("calls without a request", { bytes: 200_000, connections: 10 });
+    established.child.stdin.write("watch second --rev=1\n");
+    const newcomer = member.etcdctl("watch", "newcomer", "--rev=1");
+    const keeper = member.etcdctl("lease", "keep-alive", lease![1]!);
+    await until(() => keeper.out.includes("keepalived"));
+    // The watches that wait on open streams ask only eight times a second.
+    const { refusals } = await member.counted();
+    await until(async () => (await member.counted()).refusals > refusals + 40);
+    await client.put("old", "served");
+    await until(() => established.out.includes("served"));
+    assert.deepEqual([established.out.includes("waited"), newcomer.out], [false, ""]);
 
-  member.release();
-  await until(() => established.out.includes("waited") && newcomer.out.includes("retried"));
-  assert.equal(established.out.match(/first|served/g)?.length, 2);
-  assert.equal((await member.counted()).closed_connections, 0);
-});
+    member.release();
+    await until(() => established.out.includes("waited") && newcomer.out.includes("retried"));
+    assert.equal(established.out.match(/first|served/g)?.length, 2);
+    assert.equal((await member.counted()).closed_connections, 0);
+  },
+);
 
 test("a large put that is refused beside stalled clients is repeated, and applied once", OPTIONS, async (t) => {
   const member = await smallMember(t);

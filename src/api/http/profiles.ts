@@ -120,13 +120,7 @@ export function installProfiles(router: HttpRouter, profiler: Profiler, clock: C
       exchange.respond(200, { "content-type": "text/html; charset=utf-8", "x-content-type-options": "nosniff" }, INDEX);
     else httpError(exchange, 404, "Unknown profile");
   });
-  router.on("/debug/pprof/cmdline", (exchange) =>
-    exchange.respond(
-      200,
-      PLAIN_TEXT,
-      profiler.commandLine.join("\0"),
-    ),
-  );
+  router.on("/debug/pprof/cmdline", (exchange) => exchange.respond(200, PLAIN_TEXT, profiler.commandLine.join("\0")));
   router.on(
     "/debug/pprof/snapshot",
     exclusive(async (exchange) => {

@@ -47,8 +47,8 @@ export function* checkMemory(survey: Survey): Results {
           text: isCrowded
             ? "Look for a client that leaks watches or connections. If Node's heap is the bound, raise --max-old-space-size in NODE_OPTIONS."
             : isFollower(member)
-            ? "A standby holds all keys of its source. It needs less only if it keeps less history (--auto-compaction-retention)."
-            : "To need less, delete keys in small ranges, and compact after each: a deletion takes memory until it is compacted.",
+              ? "A standby holds all keys of its source. It needs less only if it keeps less history (--auto-compaction-retention)."
+              : "To need less, delete keys in small ranges, and compact after each: a deletion takes memory until it is compacted.",
         },
       ],
     };

@@ -150,7 +150,9 @@ export class GrpcProxy {
       keepalive: options.keepalive,
     });
     const metricsTransport =
-      options.metrics === undefined ? undefined : new Transport({ clock, logger, clientMemory, isForMonitoring: true, http: http.metrics });
+      options.metrics === undefined
+        ? undefined
+        : new Transport({ clock, logger, clientMemory, isForMonitoring: true, http: http.metrics });
     const close = async (): Promise<void> => {
       upstream.close();
       await Promise.all([own.cluster.close(), own.self?.close()]);

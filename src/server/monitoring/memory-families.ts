@@ -2,7 +2,10 @@
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import type { MemberHost } from "../member-host.ts";
 
-export function memoryFamilies(families: MetricFamilies, member: Pick<MemberHost, "clientMemory" | "config" | "state">): void {
+export function memoryFamilies(
+  families: MetricFamilies,
+  member: Pick<MemberHost, "clientMemory" | "config" | "state">,
+): void {
   families.gauge(
     "etcd_ts_memory_limit_bytes",
     "The memory of the container or machine, as read at the start.",

@@ -78,7 +78,10 @@ class PprofBuilder {
   readonly #samples: { locationId: readonly number[]; value: readonly number[] }[] = [];
 
   /** The innermost call first. */
-  stack({ functionName, url, lineNumber }: Pick<Runtime.CallFrame, "functionName" | "url" | "lineNumber">, callers: readonly number[]): readonly number[] {
+  stack(
+    { functionName, url, lineNumber }: Pick<Runtime.CallFrame, "functionName" | "url" | "lineNumber">,
+    callers: readonly number[],
+  ): readonly number[] {
     const key = `${functionName}\n${url}\n${lineNumber}`;
     const known = this.#places.get(key);
     if (known !== undefined) return [known, ...callers];

@@ -5,7 +5,9 @@ import { type Job, timerJob } from "./job.ts";
 const STEP_MS = 1000;
 const REPEAT_MS = 600_000;
 
-export function memoryWatch(member: Pick<MemberHost, "clientMemory" | "clock" | "config" | "hub" | "logger" | "state">): Job {
+export function memoryWatch(
+  member: Pick<MemberHost, "clientMemory" | "clock" | "config" | "hub" | "logger" | "state">,
+): Job {
   const { clientMemory, clock, config, hub, logger } = member;
   let quietUntilMs = Number.NEGATIVE_INFINITY;
   return timerJob(clock, { periodMs: STEP_MS, runsAtStart: true }, () => {

@@ -2,8 +2,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { ClientMemory } from "../socket/client-memory.ts";
-import type { MemoryAccount, Progress } from "../socket/memory-account.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
+import type { MemoryAccount, Progress } from "../socket/memory-account.ts";
 import { readControlOf } from "../socket/node-internals.ts";
 import { socketInfo } from "../socket/socket-info.ts";
 import { CountedRequest } from "./counted-request.ts";

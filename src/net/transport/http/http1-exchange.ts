@@ -3,9 +3,9 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { assert } from "../../../base/assert.ts";
 import { ReusedBuffer } from "../../../base/memory/reused-buffer.ts";
 import { Charge } from "../socket/charge.ts";
-import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import { DirectWriter } from "../socket/direct-write.ts";
+import type { MemoryAccount } from "../socket/memory-account.ts";
 import { Drained } from "./drained.ts";
 import { ClientGoneError, type HttpExchange, headerOf, splitTarget } from "./http-exchange.ts";
 

@@ -6,8 +6,8 @@
  * connection; from then on the connection does not know the stream and nothing is sent for it.
  */
 import { FrameFlag, type Http2ErrorCode } from "../../../codec/http2/frame.ts";
-import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { TransportLimits } from "../socket/limits.ts";
+import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { SocketOutput } from "../socket/socket-output.ts";
 
 /** The connection that carries a stream. */

@@ -541,12 +541,22 @@ test("what comes behind a message that was refused for the connection's limit is
 });
 
 test("when memory gets tight, a stream of small messages goes on beside the large requests of its connection", async () => {
-  const clientMemory = new ClientMemory({ ...UNLIMITED, transitBytesMax: () => 1_000_000 }, { clock, logger: SILENT_LOGGER });
+  const clientMemory = new ClientMemory(
+    { ...UNLIMITED, transitBytesMax: () => 1_000_000 },
+    { clock, logger: SILENT_LOGGER },
+  );
   const own = await startOwn({ limits: { messageBytesMax: 16_000 }, clientMemory });
   const raw = await RawHttp2.connect(own.port);
-  for (const id of [1, 3, 5, 7, 9]) raw.send(raw.callHeaders(id, "/test.Echo/Hang"), raw.message(id, new Uint8Array(16_000)));
+  for (const id of [1, 3, 5, 7, 9])
+    raw.send(raw.callHeaders(id, "/test.Echo/Hang"), raw.message(id, new Uint8Array(16_000)));
   await raw.settle();
-  clientMemory.open({ remoteAddress: "another", evict: () => assert.fail(), progress: () => ({ movedBytes: 0, waitingBytes: 700_000 }) }).add(700_000);
+  clientMemory
+    .open({
+      remoteAddress: "another",
+      evict: () => assert.fail(),
+      progress: () => ({ movedBytes: 0, waitingBytes: 700_000 }),
+    })
+    .add(700_000);
   const small = raw.message(11, HELLO).subarray(FRAME_HEADER_BYTES);
   const frames = [Buffer.concat([small, small]), small.subarray(0, 7), small.subarray(7)];
   raw.send(raw.callHeaders(11, "/test.Echo/Bidi"), ...frames.map((payload) => frame(FrameType.Data, 0, 11, payload)));

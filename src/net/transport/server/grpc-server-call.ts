@@ -4,8 +4,8 @@
  * allocation of ours.
  */
 import { WRITE_ELSEWHERE } from "../../../base/errors/damage-refusal.ts";
-import { NO_MEMORY } from "../../../base/errors/memory-refusal.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { NO_MEMORY } from "../../../base/errors/memory-refusal.ts";
 import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
 import type { DeadlineEntry } from "../grpc/deadlines.ts";
 import { type InflateOwner, InflateQueue } from "../grpc/inflate-queue.ts";

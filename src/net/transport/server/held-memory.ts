@@ -5,8 +5,8 @@ import type { TurnBudget } from "../../../io/turn-budget.ts";
 import { UnsentReplies } from "../grpc/unsent-replies.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import { Charge } from "../socket/charge.ts";
-import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { TransportLimits } from "../socket/limits.ts";
+import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { RequestHead } from "./request-head.ts";
 
 /** An open call without its headers (`test/memory/client-memory.test.ts`). */
