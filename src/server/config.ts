@@ -50,7 +50,7 @@ export interface ServerConfig extends Partial<OwnSettings> {
   readonly quotaBackendBytes: number;
   /** Memory for pages of the database, used as needed; 0: an eighth of the memory, at most 256 MiB. No flag of etcd, which maps the file. */
   readonly backendCacheBytes: number;
-  /** Memory for the requests, watches and unsent answers of all clients, beyond which connections are closed; 0: a quarter of the memory, at most half of the heap. No flag of etcd. */
+  /** Memory for the requests, watches and unsent answers of all clients, beyond which new ones wait; 0: what the data leaves. No flag of etcd. */
   readonly clientMemoryBytes: number;
   readonly backendFreelistType: "array" | "map";
   /** 0: the backend's default (100 ms, 10000). */

@@ -6,13 +6,7 @@ import { abusedTransports } from "../../../../test/support/abused-transports.ts"
 import { closedSocket } from "../../../../test/support/closed-socket.ts";
 import { frame, RawHttp2 } from "../../../../test/support/raw-http2.ts";
 import { until } from "../../../../test/support/until.ts";
-import {
-  CONNECTION_PREFACE,
-  FRAME_HEADER_BYTES,
-  FrameFlag,
-  FrameType,
-  Http2ErrorCode,
-} from "../../../codec/http2/frame.ts";
+import { CONNECTION_PREFACE, FRAME_HEADER_BYTES, FrameFlag, FrameType } from "../../../codec/http2/frame.ts";
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { ServerConnection } from "./server-connection.ts";
