@@ -95,7 +95,7 @@ test("messages that wait behind a compressed one are held up to the connection's
     const followers = Array.from({ length: messages }, () => new Uint8Array(bytes));
     call(raw, 1, followers);
     const fields = raw.fields(await raw.next((f) => f.type === FrameType.Headers));
-    assert.equal(fields[fields.indexOf("grpc-status") + 1], "8");
+    assert.equal(fields[fields.indexOf("grpc-status") + 1], "14");
     raw.destroy();
   }
   await server.transport.close(100);

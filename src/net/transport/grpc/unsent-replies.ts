@@ -9,7 +9,7 @@ import { DEFAULT_WINDOW_BYTES } from "../../../codec/http2/frame.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
-import type { ClientMemory } from "../socket/client-memory.ts";
+import type { SharedMemory } from "../socket/memory-account.ts";
 
 /** Between two looks for replies that stand still. */
 const STALL_MS = 1000;
@@ -28,8 +28,6 @@ export function replyWeight({ queuedBytes, http2 }: Pick<Http2Stream, "queuedByt
 }
 
 export type RepliedCall = Readonly<Pick<Http2Stream, "queuedBytes" | "sendWindow">>;
-
-type SharedMemory = Pick<ClientMemory, "isTight" | "afterTightness">;
 
 interface UnsentReply {
   /** All that had to wait: it is held until the last of it has left. */

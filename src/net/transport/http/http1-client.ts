@@ -41,8 +41,11 @@ export class Http1Client {
       evict: () => socket.destroy(),
       progress: () => this.#progress(),
     });
-    this.account.addLasting("streams", PARSER_BYTES);
-    socket.once("close", () => this.account.close());
+    memory.addLasting("connections", PARSER_BYTES);
+    socket.once("close", () => {
+      this.account.close();
+      memory.addLasting("connections", -PARSER_BYTES);
+    });
     this.heads = new LongHeads(this.account);
     this.lastResponse = undefined;
     this.isUpgraded = false;

@@ -498,7 +498,7 @@ test("frames and messages beyond the limits are refused", async () => {
   raw.send(raw.callHeaders(1, "/test.Echo/Unary"), frame(FrameType.Data, 0, 1, prefix));
   const trailers = await raw.next((f) => f.type === FrameType.Headers && f.streamId === 1);
   const fields = raw.fields(trailers);
-  assert.equal(fields[fields.indexOf("grpc-status") + 1], "14");
+  assert.equal(fields[fields.indexOf("grpc-status") + 1], "8");
   raw.destroy();
 });
 

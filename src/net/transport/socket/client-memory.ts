@@ -20,7 +20,7 @@ import { TransientMap } from "../../../base/collections/transient-map.ts";
 import { TransientSet } from "../../../base/collections/transient-set.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
-import { type Evictable, MemoryAccount, partBytes } from "./memory-account.ts";
+import { type Evictable, type LastingKind, MemoryAccount, type Newcomer, partBytes } from "./memory-account.ts";
 
 /** From this share of the bound for bytes in transit on, memory is tight. */
 const TIGHT_SHARE = 5 / 8;
@@ -35,9 +35,6 @@ const TURNOVER_BYTES = 2 << 20;
 const STALL_CHECK_MS = 500;
 const EVICTION_TOLD_EVERY_MS = 1000;
 const REFUSAL_TOLD_EVERY_MS = 60_000;
-
-type Newcomer = "any" | "modest" | "connection";
-export type LastingKind = "connections" | "streams" | "watches";
 
 export interface ClientMemoryLimits {
   readonly lastingBytesMax: number;

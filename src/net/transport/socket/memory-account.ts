@@ -1,5 +1,4 @@
 /** What a server holds for one connection, as a part of what it holds for all clients (`client-memory.ts`). */
-import type { ClientMemory } from "./client-memory.ts";
 
 /** An array and its place in a queue, beside its bytes: one of 45 bytes takes 290 on the heap. */
 const PART_OVERHEAD_BYTES = 256;
@@ -27,12 +26,31 @@ export interface Evictable {
   progress(): Progress;
 }
 
+export type Newcomer = "any" | "modest" | "connection";
+export type LastingKind = "connections" | "streams" | "watches";
+
+/** What an account uses of `ClientMemory`, which describes each. */
+export interface SharedMemory {
+  readonly isTight: boolean;
+  readonly isFull: boolean;
+  readonly transitBytesMax: number;
+  admits(newcomer: Newcomer, remoteAddress: string): boolean;
+  refused(what: string, remoteAddress: string): void;
+  afterTightness(goOn: () => void): void;
+  addLasting(kind: LastingKind, bytes: number): void;
+  add(bytes: number): void;
+  retain(part: Uint8Array): void;
+  release(part: Uint8Array): void;
+  sawAnswer(bytes: number): void;
+  closed(account: MemoryAccount): void;
+}
+
 export function partBytes(part: Uint8Array): number {
   return part.length + PART_OVERHEAD_BYTES;
 }
 
 export class MemoryAccount {
-  readonly memory: ClientMemory;
+  readonly memory: SharedMemory;
   readonly connection: Evictable;
   #lastingBytes: number;
   /** Of those. */
@@ -47,8 +65,8 @@ export class MemoryAccount {
   #lastProgress: { readonly atMs: number; readonly movedBytes: number } | undefined;
   #isClosed: boolean;
 
-  /** Use {@link ClientMemory.open}. */
-  constructor(memory: ClientMemory, connection: Evictable) {
+  /** Use `ClientMemory.open`. */
+  constructor(memory: SharedMemory, connection: Evictable) {
     this.memory = memory;
     this.connection = connection;
     this.#lastingBytes = 0;
