@@ -550,13 +550,12 @@ test("when memory gets tight, a stream of small messages goes on beside the larg
   for (const id of [1, 3, 5, 7, 9])
     raw.send(raw.callHeaders(id, "/test.Echo/Hang"), raw.message(id, new Uint8Array(16_000)));
   await raw.settle();
-  clientMemory
-    .open({
-      remoteAddress: "another",
-      evict: () => assert.fail(),
-      progress: () => ({ movedBytes: 0, waitingBytes: 700_000 }),
-    })
-    .add(700_000);
+  const another = clientMemory.open({
+    remoteAddress: "another",
+    evict: () => assert.fail(),
+    progress: () => ({ movedBytes: 0, waitingBytes: 700_000 }),
+  });
+  another.add(700_000);
   const small = raw.message(11, HELLO).subarray(FRAME_HEADER_BYTES);
   const frames = [Buffer.concat([small, small]), small.subarray(0, 7), small.subarray(7)];
   raw.send(raw.callHeaders(11, "/test.Echo/Bidi"), ...frames.map((payload) => frame(FrameType.Data, 0, 11, payload)));
@@ -564,6 +563,7 @@ test("when memory gets tight, a stream of small messages goes on beside the larg
   await raw.settle();
   assert.equal(raw.frames.filter((f) => f.type === FrameType.Data && f.streamId === 11).length, 3);
   assert.equal(own.open.size, 6);
+  another.close();
   raw.destroy();
 });
 
