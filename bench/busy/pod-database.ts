@@ -6,10 +6,11 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { EtcdClient, op } from "../../src/client/index.ts";
 import { type Kind, ProcessCluster, type ProcessMember } from "../../test/real/process-cluster.ts";
-import { reference } from "../../test/real/reference.ts";
+import { reference, repository } from "../../test/real/reference.ts";
 import { scattered } from "../scattered.ts";
 
 export const QUOTA_FLAG: string = `--quota-backend-bytes=${16 * 2 ** 30}`;
+const OUR_ETCDUTL = [process.execPath, join(repository, "dist/cli/etcdutl.js")];
 const BATCH = 30;
 const run = promisify(execFile);
 
@@ -52,9 +53,11 @@ export async function loadPods(kind: Kind, { pods, podBytes }: Pods, path: strin
   }
 }
 
-/** Restores the database for one of the planned members, as etcd's etcdutl does it. */
+/** Restores the database for one of the planned members, with its own etcdutl: etcd's would drop our page checksums. */
 export async function restorePods(path: string, member: ProcessMember, among: readonly ProcessMember[]): Promise<void> {
-  await run(reference("etcdutl")!, [
+  const [program, ...script] = member.kind === "ours" ? OUR_ETCDUTL : [reference("etcdutl")!];
+  await run(program!, [
+    ...script,
     ...["snapshot", "restore", path, "--skip-hash-check", `--name=${member.name}`, `--data-dir=${member.dataDir}`],
     `--initial-advertise-peer-urls=${member.address.peerUrl}`,
     `--initial-cluster=${among.map(({ name, address }) => `${name}=${address.peerUrl}`).join()}`,
