@@ -54,6 +54,7 @@ const WORKLOADS: readonly (readonly [string, number, string])[] = [
     1000,
     "watch --clients=100 --conns=10 --streams=100 --watch-per-stream=100 --watched-key-total=100 --put-rate=500 --put-total=N",
   ],
+  ["put of 100 kB, 10 clients", 3000, `put ${KEYS} --val-size=100000 --clients=10 --conns=10 --total=N`],
 ];
 
 const FIGURES = ["rate", "cpu", "p99", "relativeRate", "relativeCpu"] as const;
