@@ -54,6 +54,6 @@ test("clients get what the data leaves of the memory and of the heap, and room f
   assert.deepEqual(limits({ free: 720, heap: 1024 }), [540, 240]);
   assert.deepEqual(limits({ free: 720, heap: 1024 }, 600), [540, 40]);
   assert.deepEqual(limits({ free: 240, heap: 1024 }), [180, 80]);
-  assert.deepEqual(limits({ free: 720, heap: 512, leases: 200 }), [216, 156]);
+  assert.deepEqual(limits({ free: 720, heap: 512, leases: 200 }), [190, 156]);
   assert.deepEqual(limits({ free: -50, heap: 512, message: 100 }), [96, 800]);
 });

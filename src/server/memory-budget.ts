@@ -117,7 +117,8 @@ export function processBytes(memoryBytes: number): number {
 const TRANSIT_COST = 3;
 /** Of the free memory. The rest is left for requests and responses. */
 const LASTING_SHARE = 3 / 4;
-/** Of the heap. Above that, V8 does little but collect. */
+const PROGRAM_HEAP_BYTES = 32 << 20;
+/** Of the rest of the heap. Above that, V8 does little but collect. */
 const HEAP_SHARE = 13 / 16;
 
 export interface ClientRoom extends MemoryLimits {
@@ -136,7 +137,7 @@ export interface ClientRoom extends MemoryLimits {
 export function clientMemoryLimits(room: ClientRoom): ClientMemoryLimits {
   const { memoryBytes, heapBytes, dataHeapBytes, messageBytesMax } = room;
   const freeBytes = Math.max(room.freeBytes, memoryBytes / 8);
-  const freeHeapBytes = Math.max(HEAP_SHARE * heapBytes - dataHeapBytes, heapBytes / 16);
+  const freeHeapBytes = Math.max(HEAP_SHARE * (heapBytes - PROGRAM_HEAP_BYTES) - dataHeapBytes, heapBytes / 16);
   return {
     lastingBytesMax: Math.floor(Math.min(LASTING_SHARE * freeBytes, freeHeapBytes)),
     transitBytesMax: (lastingBytes) => {

@@ -7,7 +7,7 @@ import { dial } from "../../bench/dial.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { EtcdClient } from "../../src/client/index.ts";
 import type { CallOptions, GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
-import { KVService } from "../../src/proto/generated/rpc.ts";
+import { KVService, type WatchResponse, WatchService } from "../../src/proto/generated/rpc.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { liveBytes } from "../support/garbage.ts";
 import { text64 } from "../support/gateway-client.ts";
@@ -24,6 +24,7 @@ const { deleteRange, put, range } = KVService;
 interface Counted {
   readonly bytes: number;
   readonly closed_connections: number;
+  readonly refusals: number;
 }
 
 async function filledMember(
@@ -110,6 +111,25 @@ test("a client that sends ten times the budget at once is refused in part, and k
   assert.match(kinds.join(), /there is no connection available.*,OK$/);
   await until(async () => (await counted()).bytes === 0);
   assert.equal((await counted()).closed_connections, 0);
+});
+
+test("a watch beyond the bound waits on its stream, and begins when others of that stream are cancelled", async (t) => {
+  const { channel, counted } = await filledMember(t);
+  const { path, request, response } = WatchService.watch;
+  const responses: WatchResponse[] = [];
+  const call = channel.open(path, { onMessage: (bytes) => void responses.push(response.decode(bytes)), onEnd() {} });
+  const created = (): number => responses.filter((each) => each.created && !each.canceled).length;
+  let asked = 0;
+  while ((await counted()).refusals === 0) {
+    call.send(request.encode({ createRequest: { key: utf8(`${asked++}`.padEnd(200_000)) } }));
+    await until(async () => created() === asked || (await counted()).refusals > 0);
+  }
+  call.send(request.encode({ progressRequest: {} }));
+  await until(() => responses.at(-1)?.watchId === -1);
+  assert.equal(created(), asked - 1);
+  for (const watchId of [0, 1]) call.send(request.encode({ cancelRequest: { watchId } }));
+  await until(() => created() === asked);
+  assert.deepEqual([call.finished, (await counted()).closed_connections], [false, 0]);
 });
 
 test("an answer above the budget is given, also to several watchers, and an event for many counts once", async (t) => {

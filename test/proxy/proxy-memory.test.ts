@@ -12,7 +12,6 @@ import { hoard, MEGABYTE, streams } from "../support/hoarding.ts";
 import { SERVER_PROGRAM, SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 
 const EVICTED = "clients hold too much memory";
-const REFUSED = "clients have used up the free memory";
 const { put, range } = KVService;
 
 for (const name of [
@@ -21,7 +20,7 @@ for (const name of [
   "renewals without a window",
   "transactions of many gets without a window",
 ]) {
-  test(`${name}: the proxy stops that client, and serves others`, { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
+  test(`${name}: the proxy closes that connection, and serves others`, { skip: SKIP_WITHOUT_PROGRAM }, async (t) => {
     const etcd = await startEtcd();
     t.after(() => etcd.close());
     const port = await freePort();
@@ -39,10 +38,9 @@ for (const name of [
     // The transactions are to be large themselves, not their answers.
     await write(new Uint8Array(name.startsWith("gets") ? MEGABYTE : 1));
     const hoarder = HOARDERS.find((each) => each.name === name)!;
-    const stopped = name === "watches" ? REFUSED : EVICTED;
-    const sockets = await hoard(hoarder, port, 1000 * MEGABYTE, () => proxy.log().includes(stopped));
+    const sockets = await hoard(hoarder, port, 1000 * MEGABYTE, () => proxy.log().includes(EVICTED));
     t.after(() => sockets.map((socket) => socket.destroy()));
-    await proxy.until(stopped, 60_000);
+    await proxy.until(EVICTED, 60_000);
     assert.ok((await write(new Uint8Array(1))).length > 0, "the other client is answered");
   });
 }

@@ -68,6 +68,8 @@ const WATCHER_BYTES = 384;
 /** The group of a key that nobody else watches, without that key; and that of a range, with its node in the tree. */
 const KEY_GROUP_BYTES = 160;
 const RANGE_GROUP_BYTES = 240;
+/** Longer strings leave up to a third of V8's pages empty. */
+const PACKED_BYTES_MAX = 16 << 10;
 
 /** One field for all: a member may have millions of watchers, and each field takes 8 bytes. */
 const Flag = {
@@ -187,6 +189,8 @@ export class Watcher {
     const { key, end } = this;
     if ((this.#flags & Flag.SharesKey) !== 0) return WATCHER_BYTES;
     const endBytes = end?.length ?? (isLongKey(key) ? key.length : 0);
-    return WATCHER_BYTES + (endBytes > 0 ? RANGE_GROUP_BYTES : KEY_GROUP_BYTES) + key.length + endBytes;
+    const textBytes = key.length + endBytes;
+    const gapBytes = textBytes > PACKED_BYTES_MAX ? textBytes >> 1 : 0;
+    return WATCHER_BYTES + (endBytes > 0 ? RANGE_GROUP_BYTES : KEY_GROUP_BYTES) + textBytes + gapBytes;
   }
 }

@@ -190,3 +190,13 @@ test("a request that waits is not decoded yet, and a watch keeps nothing of it b
   assert.ok((await heldBytes()) - before < 2e6, "they watch");
   assert.deepEqual([call.sent.length, call.finished], [9, false]);
 });
+
+test("without memory a stream's first watch is refused, and a later one waits while cancellations go on", async (t) => {
+  const [call, upstream] = await watching({ key: KEY });
+  upstream[0]!.onResponse(CREATED);
+  t.mock.method(Charge.prototype, "admits", () => false);
+  assert.deepEqual([await answersTo(call, { createRequest: { key: Uint8Array.of(9) } }), call.error], [[], undefined]);
+  assert.equal((await answersTo(call, { cancelRequest: { watchId: 0 } })).length, 1);
+  const [newcomer] = await watching({ key: KEY });
+  assert.deepEqual([newcomer.error?.code, upstream], [GrpcCode.Unavailable, []]);
+});
