@@ -39,7 +39,7 @@ test("near the quota a put counts by its key and value alone, and one that has n
       config: { maxTxnOps: 128 },
       state: {
         quota: new BackendQuota(bytesMax),
-        backend: { sizeBytes: 1000 },
+        backend: { sizeBytes: 1000, dataBytes: 1000 },
         alarms: { isRaised: () => false, get: () => [] },
         auth: { rootInfo: () => undefined },
       },
