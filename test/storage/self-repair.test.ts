@@ -171,7 +171,8 @@ test("the only member restores no backup that lacks writes which its files still
   await cluster.stopMember(0);
   cpSync(member.dataDir, `${root}/old`, { recursive: true });
   const run = async (copy: string, last: string, backupUrl: string): Promise<void> => {
-    await cluster.startMember(0, { backupUrl, initialClusterFromBackup: false });
+    // The value must stay in the last segment.
+    await cluster.startMember(0, { backupUrl, initialClusterFromBackup: false, walSegmentBytes: 1 << 20 });
     await using client = new EtcdClient({ endpoints: member.clientUrl, timeoutMs: timeout });
     for (const text of [VALUE, "a", "b"]) await client.put("key", text);
     const { revision } = (await client.put("key", last)).header;
