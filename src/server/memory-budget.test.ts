@@ -40,6 +40,11 @@ test("garbage may be twice the heap and 64 MiB where there is room, and less in 
   assert.equal(garbage(256, 20), 16);
 });
 
+test("requests that still arrive get two thirds of what is free, however small the heap", () => {
+  const room = { memoryBytes: 512 * MIB, freeBytes: 400 * MIB, heapBytes: 64 * MIB, dataHeapBytes: 0 };
+  assert.equal(clientMemoryLimits({ ...room, messageBytesMax: MIB }).arrivingBytesMax?.(100 * MIB), 200 * MIB);
+});
+
 test("clients get what the data leaves of the memory and of the heap, and room for the largest requests", () => {
   const limits = (room: { free: number; heap: number; leases?: number; message?: number }, lasting = 0): number[] => {
     const { lastingBytesMax, transitBytesMax } = clientMemoryLimits({

@@ -115,6 +115,8 @@ export function processBytes(memoryBytes: number): number {
 
 /** The process grows by so many times the bytes in transit: V8 and `malloc` return buffers late. */
 const TRANSIT_COST = 3;
+/** The same for requests that still arrive. Each has one buffer, outside V8's heap, and has outgrown two small ones. */
+const ARRIVING_COST = 1.5;
 /** Of the free memory. The rest is left for requests and responses. */
 const LASTING_SHARE = 3 / 4;
 const PROGRAM_HEAP_BYTES = 32 << 20;
@@ -144,6 +146,7 @@ export function clientMemoryLimits(room: ClientRoom): ClientMemoryLimits {
       const bytes = Math.min((freeBytes - lastingBytes) / TRANSIT_COST, (heapBytes - dataHeapBytes - lastingBytes) / 2);
       return Math.max(Math.floor(bytes), 8 * messageBytesMax);
     },
+    arrivingBytesMax: (lastingBytes) => Math.floor((freeBytes - lastingBytes) / ARRIVING_COST),
     answerBytesMax: Math.floor(Math.max(memoryBytes / 4, freeBytes / 2)),
   };
 }

@@ -21,6 +21,7 @@ import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import type { InputBuffer } from "../socket/socket-input.ts";
 import { copyInto, type OutputBufferPool, SocketOutput } from "../socket/socket-output.ts";
+import type { TlsWriteBuffer } from "../socket/tls-write-buffer.ts";
 import { FloodBudget } from "./flood-budget.ts";
 import type { FlushQueue } from "./flush-queue.ts";
 import type { Http2Stream } from "./http2-stream.ts";
@@ -68,6 +69,10 @@ export abstract class Http2Sender {
   protected readonly round: SendRound;
   /** For frames of the peer that are of no use to it; each message of ours may well bring some. */
   protected readonly budget: FloodBudget;
+  /** Of a server's connection with TLS. */
+  protected tlsBuffer: TlsWriteBuffer | undefined;
+  /** A piece of DATA is being written, and the next must not join it. */
+  #awaitsPiece: boolean;
   #flushQueued: boolean;
   readonly #flushes: FlushQueue;
 
@@ -86,6 +91,8 @@ export abstract class Http2Sender {
     this.readPaused = false;
     this.round = new SendRound();
     this.budget = new FloodBudget(options.clock, CONTROL_FRAME_BURST, CONTROL_FRAMES_PER_SECOND);
+    this.tlsBuffer = undefined;
+    this.#awaitsPiece = false;
     this.#flushQueued = false;
     this.#flushes = options.flushes;
   }
@@ -115,6 +122,7 @@ export abstract class Http2Sender {
     for (;;) {
       const bytes = this.round.empty ? 0 : this.#pumpRound();
       this.output.flush();
+      this.tlsBuffer?.wrote(this.output.unsentBytes);
       if (bytes === 0) break;
       produced += bytes;
       if (produced >= FLUSH_BYTES_MAX) {
@@ -132,19 +140,34 @@ export abstract class Http2Sender {
 
   /** One round of frames, at most WRITE_BYTES_MAX. Returns the payload bytes written; 0 when nothing can be sent now. */
   #pumpRound(): number {
+    if (this.#awaitsPiece) return 0;
     const round = this.round;
+    const pieceBytesMax = this.tlsBuffer?.pieceBytesMax ?? Number.POSITIVE_INFINITY;
+    const isPiece = pieceBytesMax < WRITE_BYTES_MAX;
+    const bytesMax = Math.min(pieceBytesMax, WRITE_BYTES_MAX);
+    this.output.isSparing = isPiece;
     let produced = 0;
     // Without window on the connection the streams keep their places in the round.
-    while (!round.empty && this.sendWindow > 0 && produced < WRITE_BYTES_MAX && !this.output.blocked) {
+    while (!round.empty && this.sendWindow > 0 && produced < bytesMax && !this.output.blocked) {
       const stream = round.take();
       // A stream whose own window is used up comes back with its WINDOW_UPDATE.
       if (stream.closed || stream.sendWindow <= 0) continue;
-      const bytes = stream.pump(Math.min(this.sendFrameBytes, this.sendWindow, stream.sendWindow));
+      const frameBytes = isPiece ? Math.min(this.sendFrameBytes, bytesMax - produced) : this.sendFrameBytes;
+      const bytes = stream.pump(Math.min(frameBytes, this.sendWindow, stream.sendWindow));
       this.sendWindow -= bytes;
       produced += bytes;
       if (stream.queuedBytes > 0 && !stream.closed) round.add(stream);
     }
+    if (isPiece && produced > 0) this.#awaitPiece();
     return produced;
+  }
+
+  #awaitPiece(): void {
+    this.#awaitsPiece = true;
+    this.output.whenWritten(() => {
+      this.#awaitsPiece = false;
+      this.queueFlush();
+    });
   }
 
   /** Puts a stream with something queued into the round and has it flushed. */

@@ -567,6 +567,33 @@ test("when memory gets tight, a stream of small messages goes on beside the larg
   raw.destroy();
 });
 
+test("half-sent requests that exceed the bound for responses are handled, and leave no allowance behind", async () => {
+  const clientMemory = new ClientMemory(
+    { ...UNLIMITED, transitBytesMax: () => 400_000, arrivingBytesMax: () => 4_000_000 },
+    { clock, logger: SILENT_LOGGER },
+  );
+  const own = await startOwn({ clientMemory });
+  const raw = await RawHttp2.connect(own.port);
+  const ids = Array.from({ length: 20 }, (_, i) => 2 * i + 1);
+  const piece = (id: number, flags = 0): Uint8Array => frame(FrameType.Data, flags, id, new Uint8Array(16_000));
+  const envelope = Buffer.alloc(5);
+  envelope.writeUInt32BE(48_000, 1);
+  for (const id of ids)
+    raw.send(raw.callHeaders(id, "/test.Echo/Hang"), frame(FrameType.Data, 0, id, envelope), piece(id), piece(id));
+  await raw.settle();
+  assert.ok(clientMemory.transitBytes > 960_000);
+  assert.equal(clientMemory.isTight, false);
+  for (const id of ids.slice(0, 4)) raw.send(piece(id, FrameFlag.EndStream));
+  await raw.settle();
+  assert.deepEqual([own.open.size, clientMemory.isTight, clientMemory.refusals], [4, true, 0]);
+  for (const id of ids) raw.send(frame(FrameType.RstStream, 0, id, Uint8Array.of(0, 0, 0, Http2ErrorCode.Cancel)));
+  await raw.settle();
+  clientMemory.add(250_001);
+  assert.deepEqual([clientMemory.transitBytes, clientMemory.isTight], [250_001, true]);
+  clientMemory.add(-250_001);
+  raw.destroy();
+});
+
 test("streams beyond the announced limit are refused with REFUSED_STREAM", async () => {
   const own = await startOwn({ limits: { concurrentStreamsMax: 3 } });
   const raw = await RawHttp2.connect(own.port);

@@ -42,6 +42,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   #endCounted: boolean;
   /** Bytes counted in the connection's gathered bytes. */
   #gathered: number;
+  /** Of those, the bytes that no handler has seen yet. */
+  #arriving: number;
 
   constructor(server: ServerConnection, id: number, head: RequestHead) {
     super(server, id, head);
@@ -61,6 +63,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     this.#halfClosed = false;
     this.#endCounted = false;
     this.#gathered = 0;
+    this.#arriving = 0;
   }
 
   get waitingBytes(): number {
@@ -147,7 +150,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       const before = reader.heldBytes;
       reader.push(bytes, start, end, this);
       if (this.finished) return;
-      this.gather(reader.heldBytes - before);
+      this.gather(reader.heldBytes - before, true);
     }
     if (!last) this.credit(length);
   }
@@ -199,7 +202,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
         this.#request = last || isGathered(message) ? message : message.slice();
         if (message.length > SMALL_REQUEST_BYTES_MAX) {
           this.#takesTurn = !last || this.#inflates !== undefined;
-          this.gather(message.length);
+          this.gather(message.length, true);
         }
       }
       return !this.finished;
@@ -226,14 +229,22 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     return !this.finished;
   }
 
-  gather(bytes: number): void {
+  gather(bytes: number, isArriving = false): void {
     if (this.finished) return;
     const isBeginning = this.#gathered < BEGINNING_BYTES;
     this.#gathered += bytes;
+    // The arriving bytes never exceed all that are counted.
+    if (isArriving && bytes < 0) this.#markArriving(bytes);
     this.server.held.gather(bytes);
+    if (isArriving && bytes > 0) this.#markArriving(bytes);
     // Not for what other calls hold: a stream of watches or renewals would end with its next small message.
     if (bytes > 0 && this.#gathered > SMALL_REQUEST_BYTES_MAX && !this.server.held.takesMore(isBeginning))
       this.#refuseForNow();
+  }
+
+  #markArriving(bytes: number): void {
+    this.#arriving += bytes;
+    this.server.account.markArriving(bytes);
   }
 
   /** For want of memory, before a unary call's handler has seen it. etcd's Go client repeats even a write then. */
@@ -292,6 +303,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   }
 
   #handle(route: UnaryMethod, request: Uint8Array): void {
+    if (this.#arriving > 0) this.#markArriving(-this.#arriving);
     try {
       route.handle(this, request);
     } catch (error) {
@@ -322,6 +334,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
 
   protected releaseRequests(): void {
     if (this.deadlineSlot >= 0) this.server.context.deadlines.remove(this);
+    if (this.#arriving > 0) this.#markArriving(-this.#arriving);
     if (this.#gathered > 0) this.server.held.release(this.#gathered);
     this.#gathered = 0;
     this.#request = undefined;

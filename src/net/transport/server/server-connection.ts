@@ -14,6 +14,7 @@ import type { Http2Stream } from "../http2/http2-stream.ts";
 import { type KeepaliveTarget, Pinger } from "../http2/keepalive.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import type { MemoryAccount, Progress } from "../socket/memory-account.ts";
+import { TLS_RECORD_BYTES, TlsWriteBuffer } from "../socket/tls-write-buffer.ts";
 import type { ServerConnectionContext } from "./connection-context.ts";
 import { Drain, type DrainedConnection } from "./drain.ts";
 import { GrpcServerCall } from "./grpc-server-call.ts";
@@ -62,6 +63,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
       evict: () => this.#evict(),
       progress: () => this.#progress(),
     });
+    if (info.tls !== undefined) this.tlsBuffer = new TlsWriteBuffer(this.account);
     this.held = new HeldMemory(this.account, limits, clock, context.replyTurns);
     this.replyHeaders = new PreparedBlock([":status", "200", "content-type", "application/grpc"], context.replyBlocks);
     this.okTrailers = new PreparedBlock(["grpc-status", "0", "grpc-message", ""], context.replyBlocks);
@@ -228,7 +230,9 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   // ---- memory ----------------------------------------------------------------------------------------------------------
 
   #countBuffered(): void {
-    this.held.setBuffered(this.output.unsentBytes + this.blockBytes);
+    // TLS reports the end of a write only in the next turn. Its first record is in a buffer that counts already.
+    const countedBytes = this.tlsBuffer === undefined ? 0 : TLS_RECORD_BYTES;
+    this.held.setBuffered(Math.max(0, this.output.unsentBytes - countedBytes) + this.blockBytes);
   }
 
   /** A socket that held little does not tell when it is empty. */
@@ -330,6 +334,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   protected onClosed(): void {
+    this.tlsBuffer?.close();
     this.account.close();
     this.#pinger.stop();
     this.#pace?.stop();

@@ -29,9 +29,11 @@ import { until } from "../../../../test/support/until.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { CONNECTION_PREFACE } from "../../../codec/http2/frame.ts";
 import { settingsFrame } from "../../../codec/http2/settings.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { GrpcChannel } from "../client/grpc-channel.ts";
 import type { ServerCall } from "../grpc/server-call.ts";
+import { ClientMemory, UNLIMITED } from "../socket/client-memory.ts";
 import { MACHINE_SOURCES } from "../socket/host-lookup.ts";
 import type { ListenerTls } from "../socket/tls-context.ts";
 
@@ -77,6 +79,31 @@ test("gRPC, HTTP/2 and HTTP/1.1 share a TLS port", async () => {
     "response",
   )) as [IncomingMessage];
   assert.match((await reply.toArray()).join(""), /^hello h1 1\.1 /);
+  await server.transport.close(500);
+});
+
+test("what TLS keeps of a large write counts, and beyond its share other connections write in pieces", async () => {
+  const clientMemory = new ClientMemory(
+    { ...UNLIMITED, lastingBytesMax: 1_000_000 },
+    { clock: new NodeClock(), logger: SILENT_LOGGER },
+  );
+  const server = await listen({}, { clientMemory });
+  const channels: GrpcChannel[] = [];
+  const keptAfter = async (bytes: number): Promise<number> => {
+    const before = clientMemory.lasting.streams;
+    const channel = await dial(server.port, { ca: CA_CERTIFICATE });
+    channels.push(channel);
+    const message = Buffer.alloc(bytes, "pieces!");
+    assert.ok(message.equals(await channel.unary("/test.Echo/Unary", message)));
+    return clientMemory.lasting.streams - before;
+  };
+  assert.equal(await keptAfter(1000), 0);
+  assert.ok((await keptAfter(1_000_000)) > 200_000);
+  const inPieces = await keptAfter(1_000_000);
+  assert.ok(inPieces > 10_000 && inPieces < 16_384, `${inPieces}`);
+  for (const channel of channels) channel.close();
+  await until(() => clientMemory.lastingBytes === 0);
+  assert.equal(clientMemory.allowsLargeTlsWrites, true);
   await server.transport.close(500);
 });
 

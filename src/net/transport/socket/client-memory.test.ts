@@ -103,6 +103,27 @@ test("reads wait while memory is tight, and go on one by one, but none waits for
   assert.equal(served, 3);
 });
 
+test("requests that no handler has seen have a larger bound, and count in full once they are handled", () => {
+  const { memory, clock, evicted, open } = world();
+  const transit = { transitBytesMax: () => 1_000_000, arrivingBytesMax: () => 2_000_000 };
+  memory.resize({ ...UNLIMITED, ...transit });
+  const account = open("a");
+  const stateAfter = (bytes: number): boolean[] => {
+    account.add(bytes);
+    account.markArriving(bytes);
+    clock.settle();
+    return [memory.isTight, memory.isFull];
+  };
+  assert.deepEqual(stateAfter(1_250_000), [false, false]);
+  assert.deepEqual(stateAfter(500_000), [true, false]);
+  assert.deepEqual([stateAfter(250_000), evicted], [[true, true], []]);
+  account.markArriving(-2);
+  clock.settle();
+  assert.deepEqual(evicted, ["a"]);
+  open("b").add(700_000);
+  assert.equal(memory.isTight, true);
+});
+
 test("nobody is evicted for what was given back within the turn", () => {
   const { clock, evicted, open } = world();
   const account = open("a");

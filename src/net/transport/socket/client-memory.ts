@@ -12,6 +12,7 @@
  *
  * Invariants:
  * - The bytes in transit are those of the open accounts, except that bytes which wait for several clients count once.
+ * - Requests that arrive, or wait for their turn, fill the bound more slowly than other bytes: they leave no garbage.
  * - The largest answer comes on top of their bound, up to a limit of its own.
  * - Nobody is evicted within the call that exceeds the bound.
  */
@@ -31,6 +32,8 @@ const FULL_SHARE = 7 / 8;
  * others, and those leave one for connections, such as an operator's.
  */
 const ADMITTED_SHARES: Readonly<Record<Newcomer, number>> = { any: 15 / 16, modest: 31 / 32, connection: 1 };
+/** Of the same bound, for what TLS keeps of large writes (`tls-write-buffer.ts`). */
+const LARGE_TLS_SHARE = 1 / 8;
 const TURNOVER_BYTES = 2 << 20;
 const STALL_CHECK_MS = 500;
 const EVICTION_TOLD_EVERY_MS = 1000;
@@ -40,6 +43,8 @@ export interface ClientMemoryLimits {
   readonly lastingBytesMax: number;
   /** The bound for bytes in transit beside so many lasting ones. */
   transitBytesMax(lastingBytes: number): number;
+  /** The same if all of them are requests that no handler has seen yet, where that is more. */
+  arrivingBytesMax?(lastingBytes: number): number;
   /** How much of the largest answer does not count against that. */
   readonly answerBytesMax: number;
 }
@@ -69,7 +74,11 @@ export class ClientMemory {
   #turnoverBytes: number;
   #transitBytes: number;
   #transitBytesMax: number;
-  /** What does not count: at least the largest answer that is held, within its limit, and at most all. */
+  /** Of the bytes in transit, and the share of each that does not count against their bound. */
+  #arrivingBytes: number;
+  #arrivingDiscount: number;
+  #largeTlsBytes: number;
+  /** What does not count: at least the largest answer that is held, within its limit, and at most all but arriving requests. */
   #answerBytes: number;
   #isEvictionDue: boolean;
   #isReleaseDue: boolean;
@@ -91,18 +100,25 @@ export class ClientMemory {
     this.#limits = limits;
     this.#transitBytes = 0;
     this.#transitBytesMax = limits.transitBytesMax(0);
+    this.#arrivingBytes = 0;
+    this.#arrivingDiscount = 0;
+    this.#largeTlsBytes = 0;
     this.#answerBytes = 0;
     this.#isEvictionDue = false;
     this.#isReleaseDue = false;
     this.#stallCheck = undefined;
     this.#evictionToldUntilMs = Number.NEGATIVE_INFINITY;
     this.#refusalToldUntilMs = Number.NEGATIVE_INFINITY;
+    this.resize(limits);
   }
 
   /** The free memory has changed. */
   resize(limits: ClientMemoryLimits): void {
     this.#limits = limits;
     this.#transitBytesMax = limits.transitBytesMax(this.lastingBytes);
+    const arrivingBytesMax = limits.arrivingBytesMax?.(this.lastingBytes) ?? 0;
+    this.#arrivingDiscount =
+      arrivingBytesMax > this.#transitBytesMax ? 1 - this.#transitBytesMax / arrivingBytesMax : 0;
   }
 
   get lasting(): Readonly<Record<LastingKind, number>> {
@@ -137,7 +153,12 @@ export class ClientMemory {
   }
 
   #isAbove(share: number): boolean {
-    return this.#transitBytes - this.#answerBytes > share * this.#transitBytesMax;
+    const uncountedBytes = this.#answerBytes + this.#arrivingDiscount * this.#arrivingBytes;
+    return this.#transitBytes - uncountedBytes > share * this.#transitBytesMax;
+  }
+
+  get allowsLargeTlsWrites(): boolean {
+    return this.#largeTlsBytes < LARGE_TLS_SHARE * this.#limits.lastingBytesMax;
   }
 
   /** To be closed with its connection. */
@@ -177,7 +198,7 @@ export class ClientMemory {
 
   addLasting(kind: LastingKind, bytes: number): void {
     this.#lasting[kind] += bytes;
-    this.#transitBytesMax = this.#limits.transitBytesMax(this.lastingBytes);
+    this.resize(this.#limits);
   }
 
   // ---- for accounts --------------------------------------------------------------------------------------------------
@@ -188,9 +209,19 @@ export class ClientMemory {
       this.#turnoverBytes = 0;
       this.onTurnover?.();
     }
-    if (this.#transitBytes < this.#answerBytes) this.#answerBytes = this.#transitBytes;
+    this.#answerBytes = Math.min(this.#answerBytes, this.#transitBytes - this.#arrivingBytes);
     if (this.isTight) this.#onTight();
     else if (this.#waiting.length > 0) this.#scheduleRelease();
+  }
+
+  /** So many more of the bytes in transit, or fewer, are requests that no handler has seen yet. */
+  markArriving(bytes: number): void {
+    this.#arrivingBytes += bytes;
+    if (bytes < 0 && this.isTight) this.#onTight();
+  }
+
+  addLargeTlsBuffers(bytes: number): void {
+    this.#largeTlsBytes += bytes;
   }
 
   retain(part: Uint8Array): void {

@@ -33,12 +33,15 @@ export type LastingKind = "connections" | "streams" | "watches";
 export interface SharedMemory {
   readonly isTight: boolean;
   readonly isFull: boolean;
+  readonly allowsLargeTlsWrites: boolean;
   readonly transitBytesMax: number;
   admits(newcomer: Newcomer, remoteAddress: string): boolean;
   refused(what: string, remoteAddress: string): void;
   afterTightness(goOn: () => void): void;
   addLasting(kind: LastingKind, bytes: number): void;
   add(bytes: number): void;
+  markArriving(bytes: number): void;
+  addLargeTlsBuffers(bytes: number): void;
   retain(part: Uint8Array): void;
   release(part: Uint8Array): void;
   sawAnswer(bytes: number): void;
@@ -56,6 +59,8 @@ export class MemoryAccount {
   /** Of those. */
   #watchBytes: number;
   #ownBytes: number;
+  /** Of those. */
+  #arrivingBytes: number;
   /** Of parts, which others may retain too. */
   #partBytes: number;
   /** Made for the first of {@link share}. */
@@ -72,6 +77,7 @@ export class MemoryAccount {
     this.#lastingBytes = 0;
     this.#watchBytes = 0;
     this.#ownBytes = 0;
+    this.#arrivingBytes = 0;
     this.#partBytes = 0;
     this.#shared = undefined;
     this.#weighedBytes = 0;
@@ -125,6 +131,13 @@ export class MemoryAccount {
     this.memory.add(bytes);
   }
 
+  /** So many more of those, or fewer, are requests that no handler has seen yet. */
+  markArriving(bytes: number): void {
+    if (this.#isClosed || bytes === 0) return;
+    this.#arrivingBytes += bytes;
+    this.memory.markArriving(bytes);
+  }
+
   /** A part waits to be sent, with which its queue has `answerBytes`. It is to be released, also when the account is closed. */
   retain(part: Uint8Array, answerBytes: number): void {
     this.#partBytes += partBytes(part);
@@ -151,6 +164,7 @@ export class MemoryAccount {
   /** Repeated calls do nothing. */
   close(): void {
     for (const parts of this.#shared ?? []) this.unshare(parts);
+    this.markArriving(-this.#arrivingBytes);
     this.add(-this.#ownBytes);
     this.addLasting("watches", -this.#watchBytes);
     this.addLasting("streams", -this.#lastingBytes);

@@ -62,6 +62,8 @@ export class SocketOutput {
   sentBytes: number;
   /** The socket holds so much that DATA should wait for its drain. */
   blocked: boolean;
+  /** The bytes go out in pieces, since memory is short: none of them is worth a large buffer. */
+  isSparing: boolean;
   #chunkStart: number;
   #hasBuffer: boolean;
   #sealed: Uint8Array[];
@@ -76,6 +78,7 @@ export class SocketOutput {
     this.at = 0;
     this.sentBytes = 0;
     this.blocked = false;
+    this.isSparing = false;
     this.#chunkStart = 0;
     this.#hasBuffer = false;
     this.#sealed = [];
@@ -102,7 +105,7 @@ export class SocketOutput {
 
   /** Not for a peer that reads slowly: a whole buffer would wait for it with the bytes. */
   #leavesAtOnce(bytes: number): boolean {
-    return bytes < DIRECT_BYTES_MAX && this.#socket.writableLength === 0;
+    return bytes < DIRECT_BYTES_MAX && this.#socket.writableLength === 0 && !this.isSparing;
   }
 
   /** True when nothing waits for `flush`. */
