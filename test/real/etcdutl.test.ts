@@ -23,6 +23,7 @@ import { readWal } from "../../src/storage/wal/wal-reader.ts";
 import { etcdPart } from "../support/etcd-part.ts";
 import { etcdutl as ours } from "../support/etcdutl.ts";
 import { freePort } from "../support/free-port.ts";
+import { withEntries } from "../support/simulated-wal.ts";
 import { type Member, missing, mustRun, OUR_ETCD, reference, run, startMember, temporaryFolder } from "./reference.ts";
 
 const skip = missing("etcd", "etcdctl", "etcdutl", "bbolt");
@@ -251,7 +252,8 @@ test("the log and the snapshot of a restored member of three hold what the real 
       const log = await readWal(fileSystem, walDir, { index: 0, term: 0 });
       const status = real("snapshot", "status", join(dataDir, "member/snap/db"), "-w", "json");
       contents.push({
-        log: log.ok ? log.contents : log.problem,
+        // The outline has the paths of the files.
+        log: log.ok ? { ...(await withEntries(fileSystem, log.contents)), log: undefined } : log.problem,
         snapshots: readdirSync(join(dataDir, "member/snap")).sort(),
         hash: JSON.parse(status.stdout).hash,
       });

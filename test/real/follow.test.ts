@@ -290,7 +290,8 @@ describe("a follower of stock etcd", { concurrency: true, skip: missing("etcd", 
     const scene = new Scene(t);
     const { member, url, ca, cert, key } = await sourceWithTls(t, scene);
     const source = scene.client(member);
-    for (let i = 0; i < 30; i++) await source.put(`key/${i}`, new Uint8Array(1e6));
+    // Well above the stream's window of 16 MiB, which still leaves after the freeze.
+    for (let i = 0; i < 70; i++) await source.put(`key/${i}`, new Uint8Array(1e6));
     const flags = [`--follow=${url}`, `--join-cacert=${ca}`, `--join-cert=${cert}`, `--join-key=${key}`];
     const copyMember = await scene.start("copy", [...OUR_ETCD, ...flags], "/livez");
     await until(() => member.log().includes("sending database snapshot"), "the snapshot begins", LIMIT_MS);

@@ -131,6 +131,31 @@ test("beyond --snapshot-catchup-entries the log is sent while it is smaller than
   }
 });
 
+test("a member whose replay could reach the quota gets a snapshot, also if the leader's file has shrunk", async () => {
+  for (const [quotaBackendBytes, snapshots] of [
+    [8_000_000, 0],
+    [4_800_000, 1],
+  ] as const) {
+    const config = { ...CONFIG, snapshotCount: 1000, quotaBackendBytes };
+    const { cluster, leader } = await clusterOf(3, 1, config, { busy: false });
+    await write(cluster, 40, 100_000);
+    await settled(cluster);
+    const away = cluster.nodes.find((node) => node !== leader)!;
+    cluster.crash(away, false);
+    await write(cluster, 300, 1, 100);
+    await cluster.run(500);
+    for (const node of cluster.alive) {
+      await compact(cluster, node, node.running!.member.state.store.revision - Number(node === cluster.alive[0]));
+      await cluster.run(2000);
+      await cluster.await(node.running!.maintenance.defragment(), 5000, "a defragmentation");
+    }
+    await write(cluster, 10, 50_000);
+    await write(cluster, 5000, 1, 500);
+    assert.ok(leader.running!.member.state.backend.sizeBytes < 2_000_000);
+    assert.equal(await bringBack(cluster, away), snapshots);
+  }
+});
+
 test("a lower --snapshot-catchup-entries is the limit, on both sides", async () => {
   for (const [count, snapshots] of [
     [180, 0],

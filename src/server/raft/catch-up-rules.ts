@@ -13,8 +13,30 @@ export interface Lag {
 export interface CatchUpLimits {
   /** --snapshot-catchup-entries: so many are always worth sending. */
   readonly entries: number;
-  /** The size of a snapshot; 0 if the operator has asked for snapshots sooner than by default. */
+  /** So many bytes are too. */
   readonly bytes: number;
+}
+
+export interface LimitFacts {
+  readonly catchupEntries: number;
+  /** The operator has lowered --snapshot-catchup-entries, and so asked for snapshots. */
+  readonly isLowered: boolean;
+  readonly databaseBytes: number;
+  /** The largest that the database has been since a member fell behind. That member's may still be as large. */
+  readonly peakBytes: number;
+  /** Negative if there is none. */
+  readonly quotaBytes: number;
+}
+
+/**
+ * The log is sent while it is smaller than a snapshot, and cannot take its receiver to the quota. A member replays
+ * writes faster than the compactions between them free space, and would then raise NOSPACE for the whole cluster.
+ */
+export function catchUpLimits(facts: LimitFacts): CatchUpLimits {
+  const { databaseBytes, peakBytes, quotaBytes } = facts;
+  // Pages may be half empty, so a write can take twice its size.
+  const fittingBytes = quotaBytes < 0 ? Number.POSITIVE_INFINITY : (quotaBytes - peakBytes) / 2;
+  return { entries: facts.catchupEntries, bytes: facts.isLowered ? 0 : Math.min(databaseBytes, fittingBytes) };
 }
 
 export function isWorthSending(lag: Lag, limits: CatchUpLimits): boolean {

@@ -4,7 +4,7 @@ import { SEGMENT_BYTES } from "../../storage/wal/wal-options.ts";
 import { DEFAULT_CATCHUP_ENTRIES } from "../member-config.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { MemberParts } from "../member-parts.ts";
-import { segmentsToKeep } from "./catch-up-rules.ts";
+import { catchUpLimits, segmentsToKeep } from "./catch-up-rules.ts";
 import { NeededEntries } from "./needed-entries.ts";
 import { WalEntries } from "./wal-entries.ts";
 
@@ -16,21 +16,28 @@ export class WalCatchUp {
   readonly entries: WalEntries;
   readonly #member: Member;
   readonly #parts: Parts;
+  /** The largest size of the database since all members were last level. */
+  #peakBytes: number;
 
   /** `loaded`: Raft may go on with a follower that has waited for the disk. */
   constructor(member: Member, parts: Parts, loaded: () => void) {
     const { raft, config, logger, metrics } = parts;
     this.#member = member;
     this.#parts = parts;
+    this.#peakBytes = 0;
     this.needed = new NeededEntries();
     this.entries = new WalEntries({
       history: raft.wal.history,
       storage: raft.storage,
       logger,
-      limits: () => ({
-        entries: config.snapshotCatchupEntries,
-        bytes: config.snapshotCatchupEntries < DEFAULT_CATCHUP_ENTRIES ? 0 : member.state.backend.sizeBytes,
-      }),
+      limits: () =>
+        catchUpLimits({
+          catchupEntries: config.snapshotCatchupEntries,
+          isLowered: config.snapshotCatchupEntries < DEFAULT_CATCHUP_ENTRIES,
+          databaseBytes: member.state.backend.sizeBytes,
+          peakBytes: this.#peakBytes,
+          quotaBytes: config.quotaBackendBytes,
+        }),
       followsSnapshot: (follower) => this.needed.followsSnapshot(follower),
       loaded,
       sent: (entries) => {
@@ -40,7 +47,11 @@ export class WalCatchUp {
   }
 
   tick(): void {
-    this.needed.update(this.#member.node, this.#parts.raft.storage.firstIndex());
+    const { node, state } = this.#member;
+    const firstIndex = this.#parts.raft.storage.firstIndex();
+    this.needed.update(node, firstIndex);
+    const isLevel = this.needed.index + 1 >= firstIndex;
+    this.#peakBytes = Math.max(isLevel ? 0 : this.#peakBytes, state.backend.sizeBytes);
     this.entries.tick();
   }
 
