@@ -85,6 +85,23 @@ test("a member that does not gain is lagging, with the remedy for its cause", as
   assert.match(report.findings[1]!.remedy[0]!.text, /one snapshot after another/);
 });
 
+test("a member that is behind and takes nothing adds no fault tolerance, although its peers are connected", async () => {
+  const silent = memberOf("3");
+  const third = { ...silent, endpoint: { ...silent.endpoint!, statusFailure: failure("refused", "closed") } };
+  const still =
+    'etcd_ts_catch_up_phase{member="3",phase="entries"} 1\netcd_ts_catch_up_entries_per_second{member="3"} 0';
+  assert.ok(codesOf(await reportOf(still, third)).includes("no-fault-tolerance"));
+  const stalled = await reportOf(`${still}\netcd_ts_catch_up_not_gaining{cause="stalled",member="3"} 1`, third);
+  assert.deepEqual(codesOf(stalled), ["no-fault-tolerance", "member-lagging"]);
+  assert.match(reportText(stalled), /2 of 3 voters available.*m3 +3 +behind/s);
+});
+
+test("nobody is told to add a member while a learner is catching up", async () => {
+  const text = reportText(await reportOf(RECEIVING, { ...memberOf("3"), isLearner: true }));
+  assert.match(text, /Let m3 catch up/);
+  assert.doesNotMatch(text, /Add a third/);
+});
+
 test("among stock members, two samples tell one that gains from one that does not, or stands still", async () => {
   const found = async (third: MemberSurvey, ...samples: Parameters<typeof proberOf>): Promise<string> =>
     (await reportOf("go_info 1", third, proberOf(...samples))).findings

@@ -28,7 +28,7 @@ export interface PositionProber {
 
 type Position = LogPosition & { readonly awaitsSnapshot: boolean };
 
-/** Sets `catchUp` for the members that are behind, and that move or are known not to gain. */
+/** Marks the members that are behind, and sets `catchUp` for those that move or are known not to gain. */
 export function withCatchUp(
   members: readonly MemberSurvey[],
   prober: PositionProber,
@@ -46,8 +46,9 @@ export function withCatchUp(
   return Promise.all(
     members.map(async (member) => {
       const catchUp = await find(member);
-      const standsStill = catchUp?.entriesPerSecond === 0 && catchUp.problem === undefined;
-      return catchUp === undefined || standsStill ? member : { ...member, catchUp };
+      if (catchUp === undefined) return member;
+      const standsStill = catchUp.entriesPerSecond === 0 && catchUp.problem === undefined;
+      return { ...member, isBehind: true, ...(standsStill ? {} : { catchUp }) };
     }),
   );
 }

@@ -84,7 +84,9 @@ export function leaderIdOf(survey: Survey): string | undefined {
 /** Whether the member takes part in Raft. One that this machine cannot reach does, if its peers say so. */
 export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
   if (isResponding(member)) return isServing(member);
-  if (member.endpoint === undefined || isHung(member.endpoint) || isCatchingUp(member)) return false;
+  if (member.endpoint === undefined || isHung(member.endpoint)) return false;
+  // Its peer connections prove nothing: it cannot confirm a new entry before it has the older ones.
+  if (member.isBehind === true || member.catchUp !== undefined) return false;
   const serving = responding(survey).filter(isServing);
   // A stock follower keeps its connection to a frozen member after the leader has lost it.
   const isLost = serving.some((peer) => peer.state.isLeader && isConnected(peer, member) === false);

@@ -59,8 +59,8 @@ function memberRow(member: MemberReport, leaderId: string | undefined): string[]
   const ownRole = member.follow === undefined ? member.role : "standby";
   const role = isUpElsewhere(member) ? `${isLearner ? "learner" : voterRole}*` : ownRole;
   const sizes = [state?.sizeBytes, state?.sizeInUseBytes, state?.quotaBytes];
-  const isGaining = catchUp !== undefined && catchUp.problem === undefined;
-  const cells = [name, id, isGaining ? "catching up" : role, state?.version, lagEntries?.toString()];
+  const lagRole = catchUp && (catchUp.problem === undefined ? "catching up" : "behind");
+  const cells = [name, id, lagRole ?? role, state?.version, lagEntries?.toString()];
   return [...cells, ...sizes.map((bytes = 0) => bytes > 0 && humanBytes(bytes))].map((cell) =>
     terminalText(cell || "-"),
   );

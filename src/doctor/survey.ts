@@ -98,6 +98,8 @@ export interface MemberSurvey extends ListedMember {
   readonly lagEntries?: number | undefined;
   /** Only for a member that is behind, and either moves or is known not to gain. */
   readonly catchUp?: CatchUp | undefined;
+  /** It lacks committed entries, whether or not it is taking them. */
+  readonly isBehind?: boolean;
   /** Whether it responded to heartbeats during the survey; undefined if that was not observed. */
   readonly isHeardByLeader?: boolean | undefined;
   readonly hash?: Probe<KeyHash> | undefined;

@@ -42,7 +42,8 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
     yield { skipped: survey.hasMemberList ? "the state of some voters is unknown" : "the member list is unavailable" };
   if (quorum === undefined || quorum.tolerance > 0 || quorum.voters === 1) return;
   const missing = survey.members.filter((member) => !member.isLearner && !isAvailable(survey, member));
-  const advice = missing.length > 0 ? adviceOnMissing(missing) : "Add a third member with etcd --join.";
+  const awaited = missing.length > 0 ? missing : survey.members.filter(isCatchingUp);
+  const advice = awaited.length > 0 ? adviceOnMissing(awaited) : "Add a third member with etcd --join.";
   yield {
     code: "no-fault-tolerance",
     severity: missing.length > 0 ? "critical" : "warning",

@@ -22,9 +22,13 @@ import {
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type Survey } from "../survey.ts";
 
+const ASK_OTHERS: Step = {
+  text: "If other members run, give doctor their URLs first: a member that is catching up serves no clients yet.",
+};
+
 export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of survey.members) {
-    if (isResponding(member) || member.endpoint === undefined || isCatchingUp(member)) continue;
+    if (isResponding(member) || member.endpoint === undefined || member.catchUp !== undefined) continue;
     const mayBeUp = isAvailable(survey, member) || isAvailabilityUnknown(survey, member);
     const isNamed = survey.endpoints.includes(member.endpoint);
     if (survey.isForwarded && mayBeUp && !isNamed && !member.endpoint.port.isOpen)
@@ -46,7 +50,7 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
         severity,
         remedy: [
           ...finding.remedy,
-          ...(endpoint === firstHung ? [peerCertificateStep(etcdctl), movedMembersStep("")] : []),
+          ...(endpoint === firstHung ? [ASK_OTHERS, peerCertificateStep(etcdctl), movedMembersStep("")] : []),
         ],
       };
     } else if (isForeign(survey, endpoint)) yield foreignEndpoint(survey, endpoint, etcdctl);
