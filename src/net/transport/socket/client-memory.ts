@@ -22,6 +22,7 @@ import { TransientSet } from "../../../base/collections/transient-set.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { type Evictable, type LastingKind, MemoryAccount, type Newcomer, partBytes } from "./memory-account.ts";
+import { TLS_RECORD_BYTES } from "./tls-write-buffer.ts";
 
 /** From this share of the bound for bytes in transit on, memory is tight. */
 const TIGHT_SHARE = 5 / 8;
@@ -34,6 +35,8 @@ const FULL_SHARE = 7 / 8;
 const ADMITTED_SHARES: Readonly<Record<Newcomer, number>> = { any: 15 / 16, modest: 31 / 32, connection: 1 };
 /** Of the same bound, for what TLS keeps of large writes (`tls-write-buffer.ts`). */
 const LARGE_TLS_SHARE = 1 / 8;
+/** Near that bound. One page of memory for each connection. */
+const SMALL_TLS_WRITE_BYTES = 4096;
 const TURNOVER_BYTES = 2 << 20;
 const STALL_CHECK_MS = 500;
 const EVICTION_TOLD_EVERY_MS = 1000;
@@ -157,8 +160,11 @@ export class ClientMemory {
     return this.#transitBytes - uncountedBytes > share * this.#transitBytesMax;
   }
 
-  get allowsLargeTlsWrites(): boolean {
-    return this.#largeTlsBytes < LARGE_TLS_SHARE * this.#limits.lastingBytesMax;
+  /** Up to which size the write buffer of a TLS connection may grow now. */
+  get tlsWriteBytesMax(): number {
+    const { lastingBytesMax } = this.#limits;
+    if (this.#largeTlsBytes < LARGE_TLS_SHARE * lastingBytesMax) return Number.POSITIVE_INFINITY;
+    return this.lastingBytes < (1 - LARGE_TLS_SHARE) * lastingBytesMax ? TLS_RECORD_BYTES : SMALL_TLS_WRITE_BYTES;
   }
 
   /** To be closed with its connection. */

@@ -33,7 +33,7 @@ export type LastingKind = "connections" | "streams" | "watches";
 export interface SharedMemory {
   readonly isTight: boolean;
   readonly isFull: boolean;
-  readonly allowsLargeTlsWrites: boolean;
+  readonly tlsWriteBytesMax: number;
   readonly transitBytesMax: number;
   admits(newcomer: Newcomer, remoteAddress: string): boolean;
   refused(what: string, remoteAddress: string): void;

@@ -15,6 +15,8 @@ const SMALL_BUFFER_BYTES = 2048;
 export const BY_REFERENCE_BYTES = 4096;
 /** Smaller ones are copied all the same when the kernel will take all at once: one direct write costs less than several through the socket's stream. */
 const DIRECT_BYTES_MAX = 16384;
+/** The largest piece that is copied when memory is short. A few of them fit the small buffer. */
+const SPARING_COPY_BYTES_MAX = 512;
 /** More unsent bytes than this in the socket: DATA waits for the socket's drain. */
 const BLOCKED_BYTES = 262144;
 
@@ -93,7 +95,10 @@ export class SocketOutput {
 
   /** Appends bytes, by copy when small. They must not change until sent. */
   append(bytes: Uint8Array): void {
-    if (bytes.length >= BY_REFERENCE_BYTES && !this.#leavesAtOnce(bytes.length)) {
+    const { length } = bytes;
+    if (
+      this.isSparing ? length > SPARING_COPY_BYTES_MAX : length >= BY_REFERENCE_BYTES && !this.#leavesAtOnce(length)
+    ) {
       this.#seal();
       this.#sealed.push(bytes);
       return;
@@ -105,7 +110,7 @@ export class SocketOutput {
 
   /** Not for a peer that reads slowly: a whole buffer would wait for it with the bytes. */
   #leavesAtOnce(bytes: number): boolean {
-    return bytes < DIRECT_BYTES_MAX && this.#socket.writableLength === 0 && !this.isSparing;
+    return bytes < DIRECT_BYTES_MAX && this.#socket.writableLength === 0;
   }
 
   /** True when nothing waits for `flush`. */

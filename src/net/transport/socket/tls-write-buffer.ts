@@ -5,9 +5,10 @@
  */
 import type { MemoryAccount } from "./memory-account.ts";
 
-/** With its frame header and a few control frames, a piece fits the 16 KiB that Node allocates in any case. */
-export const TLS_PIECE_BYTES: number = 15 << 10;
+/** Node allocates so much in any case. Only the part that has been written to takes memory. */
 export const TLS_RECORD_BYTES: number = 16 << 10;
+/** Of a write, for frame headers and a few control frames. */
+const FRAMING_BYTES = 1024;
 /** The handshake has used as much, which is counted with the connection. */
 const HANDSHAKE_BYTES = 2048;
 
@@ -24,8 +25,7 @@ export class TlsWriteBuffer {
 
   /** How much DATA one write may have. Infinite while there is memory for a larger buffer. */
   get pieceBytesMax(): number {
-    if (this.#account.memory.allowsLargeTlsWrites) return Number.POSITIVE_INFINITY;
-    return Math.max(TLS_PIECE_BYTES, this.#largestBytes - (TLS_RECORD_BYTES - TLS_PIECE_BYTES));
+    return Math.max(this.#account.memory.tlsWriteBytesMax, this.#largestBytes) - FRAMING_BYTES;
   }
 
   /** The socket was given so many bytes at once. */
