@@ -92,12 +92,14 @@ test("etcd's Go client takes reads and writes past a damaged member", {
       await pause(200);
     }
     while ((await cluster.ready()) === victim) await pause(100);
-    for (let i = 0; i < 12; i++) {
+    const hasRefused = async (): Promise<boolean> =>
+      /grpc_code="Unavailable",grpc_method="Put".*\} [1-9]/.test(await (await fetch(`${victim.url}/metrics`)).text());
+    // Which member a new client asks first is chance.
+    for (let i = 0; i < 12 || !(await hasRefused()); i++) {
+      assert.ok(i < 100, "some writes came to it first");
       etcdctl(cluster.endpoints.join(), "put", `k${i}`, "written");
       assert.match(etcdctl(cluster.endpoints.join(), "get", "key"), /balance=1000/);
     }
-    const metrics = await (await fetch(`${victim.url}/metrics`)).text();
-    assert.match(metrics, /grpc_code="Unavailable",grpc_method="Put".*\} [1-9]/, "some writes came to it first");
   } finally {
     await cluster.close();
   }
