@@ -101,10 +101,8 @@ test("what TLS keeps of a large write counts, and beyond its share other connect
   assert.ok((await keptAfter(1_000_000)) > 200_000);
   const inPieces = await keptAfter(1_000_000);
   assert.ok(inPieces > 10_000 && inPieces < 16_384, `${inPieces}`);
-  const others = 900_000 - clientMemory.lastingBytes;
-  clientMemory.addLasting("watches", others);
+  clientMemory.resize({ ...UNLIMITED, lastingBytesMax: 1_000_000, arrivingBytesMax: () => 100_000 });
   assert.ok((await keptAfter(100_000)) < 2048);
-  clientMemory.addLasting("watches", -others);
   for (const channel of channels) channel.close();
   await until(() => clientMemory.lastingBytes === 0);
   assert.equal(clientMemory.tlsWriteBytesMax, Number.POSITIVE_INFINITY);

@@ -35,7 +35,7 @@ const FULL_SHARE = 7 / 8;
 const ADMITTED_SHARES: Readonly<Record<Newcomer, number>> = { any: 15 / 16, modest: 31 / 32, connection: 1 };
 /** Of the same bound, for what TLS keeps of large writes (`tls-write-buffer.ts`). */
 const LARGE_TLS_SHARE = 1 / 8;
-/** Near that bound. One page of memory for each connection. */
+/** One page, where the free memory does not hold a full record for each connection. */
 const SMALL_TLS_WRITE_BYTES = 4096;
 const TURNOVER_BYTES = 2 << 20;
 const STALL_CHECK_MS = 500;
@@ -162,9 +162,10 @@ export class ClientMemory {
 
   /** Up to which size the write buffer of a TLS connection may grow now. */
   get tlsWriteBytesMax(): number {
-    const { lastingBytesMax } = this.#limits;
-    if (this.#largeTlsBytes < LARGE_TLS_SHARE * lastingBytesMax) return Number.POSITIVE_INFINITY;
-    return this.lastingBytes < (1 - LARGE_TLS_SHARE) * lastingBytesMax ? TLS_RECORD_BYTES : SMALL_TLS_WRITE_BYTES;
+    if (this.#largeTlsBytes < LARGE_TLS_SHARE * this.#limits.lastingBytesMax) return Number.POSITIVE_INFINITY;
+    // A write leaves about as much garbage as its buffer keeps.
+    const roomBytes = this.#limits.arrivingBytesMax?.(this.lastingBytes) ?? this.#transitBytesMax;
+    return 2 * TLS_RECORD_BYTES * this.#accounts.size <= roomBytes ? TLS_RECORD_BYTES : SMALL_TLS_WRITE_BYTES;
   }
 
   /** To be closed with its connection. */
