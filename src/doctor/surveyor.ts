@@ -2,6 +2,7 @@
  * Takes surveys of a cluster. All members are probed concurrently, so unreachable ones cost one dial timeout
  * together. No probe writes to the cluster.
  */
+
 import { setTimeout as delay } from "node:timers/promises";
 import { idHex } from "../base/bytes.ts";
 import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
@@ -13,6 +14,7 @@ import { examined, withProxy } from "../net/transport/client/failure-evidence.ts
 import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../proto/follow-methods.ts";
 import type { StatusResponse } from "../proto/generated/rpc.ts";
 import { withCatchUp } from "./catch-up-survey.ts";
+import { hasManyClients } from "./checks/memory.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import { withLeaderContact } from "./leader-contact.ts";
 import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
@@ -54,6 +56,8 @@ interface Round extends SurveyOptions {
 }
 
 const CATCH_UP_MS = 500;
+const REDIALS_MAX = 10;
+const REDIAL_MS = 200;
 /** Several heartbeat intervals, also in a cluster that is tuned for a slow network. */
 const SILENCE_MS_MIN = 2000;
 const DENIALS: readonly ErrorKind[] = ["PermissionDenied", "UserEmpty", "AuthFailed", "InvalidAuthToken"];
@@ -152,7 +156,7 @@ export class Surveyor {
 
   async #probeEndpoint(url: string, round: Round): Promise<EndpointSurvey> {
     const sockets = Promise.all([this.metrics(url), probePort(url, this.#options)]);
-    const status = await this.#call(url, (client) => client.maintenance.status());
+    const status = await this.#status(url, sockets);
     const list = status.ok ? await this.#call(url, listMembers) : status;
     for (const member of list.ok ? list.value : []) this.#visitMember(member, round);
     // A damaged member refuses reads, although it takes part in Raft.
@@ -178,6 +182,17 @@ export class Surveyor {
       metrics,
       port,
     };
+  }
+
+  /** A member without memory for more clients closes some gRPC connections, but serves its metrics (ADR 0053). */
+  async #status(url: string, sockets: Promise<[Probe<Metrics>, PortSurvey]>): Promise<Probe<StatusResponse>> {
+    for (let redials = 0; ; redials++) {
+      const status = await this.#call(url, (client) => client.maintenance.status());
+      if (status.ok || status.kind !== "refused" || redials === REDIALS_MAX) return status;
+      const [metrics] = await sockets;
+      if (!metrics.ok || !hasManyClients(metrics.value)) return status;
+      await delay(REDIAL_MS);
+    }
   }
 
   /** Undefined if the member has just been promoted. */

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
+import { FIRST_BYTES } from "../../src/net/transport/socket/memory-account.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { HOARDERS } from "../support/hoarders.ts";
 import { hoard } from "../support/hoarding.ts";
@@ -59,7 +60,7 @@ async function smallMember(t: TestContext) {
 }
 
 test(
-  "at the bound, running watches and new keep-alives are served; new watches begin once there is memory",
+  "at the bound, running watches and new calls are served; new watches and keep-alives begin once there is memory",
   OPTIONS,
   async (t) => {
     const member = await smallMember(t);
@@ -71,7 +72,8 @@ test(
       String((await once(member.etcdctl("lease", "grant", "600").child.stdout, "data"))[0]),
     );
     const established = member.etcdctl("watch", "-i");
-    established.child.stdin.write("watch old --rev=1\n");
+    // The long key uses up what is admitted with a connection.
+    established.child.stdin.write(`watch ${"x".repeat(FIRST_BYTES)}\nwatch old --rev=1\n`);
     await until(() => established.out.includes("first"));
 
     await member.hoard("watches", { bytes: BUDGET_BYTES, connections: 1 });
@@ -81,7 +83,8 @@ test(
     established.child.stdin.write("watch second --rev=1\n");
     const newcomer = member.etcdctl("watch", "newcomer", "--rev=1");
     const keeper = member.etcdctl("lease", "keep-alive", lease![1]!);
-    await until(() => keeper.out.includes("keepalived"));
+    const operator = member.etcdctl("get", "old");
+    await until(() => operator.out.includes("first"));
     // The watches that wait on open streams ask only eight times a second.
     const { refusals } = await member.counted();
     await until(async () => (await member.counted()).refusals > refusals + 40);
@@ -91,6 +94,7 @@ test(
 
     member.release();
     await until(() => established.out.includes("waited") && newcomer.out.includes("retried"));
+    await until(() => keeper.out.includes("keepalived"));
     assert.equal(established.out.match(/first|served/g)?.length, 2);
     assert.equal((await member.counted()).closed_connections, 0);
   },

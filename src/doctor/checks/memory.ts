@@ -3,7 +3,7 @@
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { isFollower, metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Results } from "../finding.ts";
-import { metricValue } from "../metrics.ts";
+import { type Metrics, metricValue } from "../metrics.ts";
 import type { Survey } from "../survey.ts";
 import { missingMetrics } from "./latency.ts";
 
@@ -12,6 +12,12 @@ const LOW_SHARE = 0.9;
 /** The share that the advised limit would leave in use. */
 const ADVISED_SHARE = 0.6;
 const MIB = 2 ** 20;
+
+/** Whether connections and watches are near their bound. */
+export function hasManyClients(metrics: Metrics): boolean {
+  const limit = metricValue(metrics, "etcd_ts_memory_clients_limit_bytes") ?? Number.POSITIVE_INFINITY;
+  return (metricValue(metrics, "etcd_ts_memory_clients_bytes") ?? 0) > LOW_SHARE * limit;
+}
 
 export function* checkMemory(survey: Survey): Results {
   yield* missingMetrics(survey);
@@ -23,7 +29,7 @@ export function* checkMemory(survey: Survey): Results {
     if (limit === undefined || needed === undefined) continue;
     const clients = metricValue(metrics, "etcd_ts_memory_clients_bytes") ?? 0;
     const clientsLimit = metricValue(metrics, "etcd_ts_memory_clients_limit_bytes") ?? Number.POSITIVE_INFINITY;
-    const isCrowded = clients > LOW_SHARE * clientsLimit;
+    const isCrowded = hasManyClients(metrics);
     if (needed <= LOW_SHARE * limit && !isCrowded) continue;
     const data = metricValue(metrics, "etcd_ts_memory_data_bytes") ?? 0;
     const advised = Math.max(needed, isCrowded ? limit : 0) / ADVISED_SHARE;

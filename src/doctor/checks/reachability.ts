@@ -50,7 +50,9 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
         severity,
         remedy: [
           ...finding.remedy,
-          ...(endpoint === firstHung ? [ASK_OTHERS, peerCertificateStep(etcdctl), movedMembersStep("")] : []),
+          ...(endpoint === firstHung ? [ASK_OTHERS, peerCertificateStep(etcdctl)] : []),
+          // A healthy member that is full closes connections too, and must not be stopped for a recovery.
+          ...(endpoint === firstHung && isHung(endpoint) ? [movedMembersStep("")] : []),
         ],
       };
     } else if (isForeign(survey, endpoint)) yield foreignEndpoint(survey, endpoint, etcdctl);

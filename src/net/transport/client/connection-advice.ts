@@ -37,6 +37,8 @@ export const CLIENT_HOP: Hop = {
   usePlain: "Try http:// in --endpoints.",
   dropCauses:
     "The member may still be starting, which needs a quorum: read its log, and start stopped members. " +
+    'It may have no memory for more clients: it then logs "clients have used up the free memory". Try again, and ' +
+    "raise its memory limit. " +
     'It may have reached its limit on open files: it then logs "too many open connections" with the client that ' +
     `holds the most. Stop that client, or raise the limit (LimitNOFILE). Or ${NO_BACKEND}.`,
 };
@@ -287,7 +289,10 @@ function silenceAdvice({ reason, usesTls, behaviour }: ConnectionFailure, hop: H
     return "failed for a reason that only the error gives. Its log may say more.";
   const closed = "closed the connection without a response.";
   if (behaviour === "accepts")
-    return `${closed} It may not be a ${hop.port} port, or ${NO_BACKEND}. Its log may say why.`;
+    return (
+      `${closed} It may not be a ${hop.port} port, ${hop.port === "client" ? "or have no memory for more clients, " : ""}` +
+      `or ${NO_BACKEND}. Its log may say why.`
+    );
   const scheme = usesTls ? `It may not use TLS. ${hop.usePlain}` : `It may expect TLS. ${hop.useTls}`;
   return `${closed} ${scheme} If the scheme is right: ${hop.dropCauses}`;
 }

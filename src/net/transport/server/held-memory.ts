@@ -73,7 +73,8 @@ export class HeldMemory {
 
   /** Whether a gRPC call that was just {@link opened} may go on. */
   admits(head: RequestHead): boolean {
-    if (isLasting(head)) return this.#streams <= STREAMS_ALWAYS_ADMITTED || this.#account.admits();
+    if (isLasting(head))
+      return this.#streams <= STREAMS_ALWAYS_ADMITTED ? this.#account.admitsConnection() : this.#account.admits();
     return this.#calls <= CALLS_ALWAYS_ADMITTED || !this.#account.memory.isFull || this.#refuse("calls");
   }
 

@@ -5,11 +5,14 @@ import { createServer, type Server, type Socket } from "node:net";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 import { bindHost, LISTENING } from "../socket/bind-host.ts";
-import type { ClientMemory } from "../socket/client-memory.ts";
+import { type ClientMemory, UNLIMITED } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
+import { FIRST_BYTES } from "../socket/memory-account.ts";
+import { socketBelow } from "../socket/node-internals.ts";
 import { probeWhenSilent } from "../socket/tcp-keepalive.ts";
 import type { ListenerTls } from "../socket/tls-context.ts";
 import { ConnectionLimit } from "./connection-limit.ts";
+import { type Guest, Guests, looksLikeGrpc } from "./guests.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import { mayBePreface } from "./preface.ts";
 import { ProtocolSniffer } from "./protocol-sniffer.ts";
@@ -55,7 +58,7 @@ interface IncomingSocketsOptions {
   readonly logger: Logger;
   readonly limits: TransportLimits;
   readonly metrics: TransportMetrics;
-  /** Where connections count, and are refused when it is used up. */
+  /** Where connections count, and become guests when it is used up. */
   readonly memory?: ClientMemory | undefined;
 }
 
@@ -64,6 +67,8 @@ export class IncomingSockets {
   readonly #limits: TransportLimits;
   readonly #metrics: TransportMetrics;
   readonly #memory: ClientMemory | undefined;
+  readonly #guests: Guests;
+  readonly #guestsBySocket: WeakMap<Socket, Guest>;
   readonly #taker: SocketTaker;
   readonly #connectionLimit: ConnectionLimit;
   readonly #servers: Server[];
@@ -81,6 +86,8 @@ export class IncomingSockets {
     this.#limits = limits;
     this.#metrics = metrics;
     this.#memory = options.memory;
+    this.#guests = new Guests(clock, options.memory ?? UNLIMITED);
+    this.#guestsBySocket = new WeakMap();
     this.#taker = taker;
     this.#sockets = new Set();
     this.#connectionLimit = new ConnectionLimit(limits.connectionsMax, metrics, {
@@ -140,6 +147,7 @@ export class IncomingSockets {
     return (socket) => {
       if (!this.#track(socket, TLS_CONNECTION_BYTES)) return;
       this.#sniffer.sniff(socket, (bytes) => () => {
+        if (bytes[0] === TLS_HANDSHAKE && this.#refusesGuest(socket, bytes)) return;
         socket.pause();
         socket.unshift(bytes);
         if (bytes[0] === TLS_HANDSHAKE || !alsoPlain)
@@ -169,11 +177,15 @@ export class IncomingSockets {
 
   /** False when there is no memory for it: it is closed then. */
   #track(socket: Socket, bytes: number): boolean {
+    let guest: Guest | undefined;
     if (this.#memory?.admits("connection", socket.remoteAddress ?? "") === false) {
-      socket.destroy();
-      return false;
-    }
-    this.#memory?.addLasting("connections", bytes);
+      guest = this.#guests.enter(socket.remoteAddress ?? "", bytes, () => socket.destroy());
+      if (guest === undefined) {
+        socket.destroy();
+        return false;
+      }
+      this.#guestsBySocket.set(socket, guest);
+    } else this.#count(bytes, 1);
     probeWhenSilent(socket);
     this.#taker.connected();
     this.#sockets.add(socket);
@@ -181,7 +193,7 @@ export class IncomingSockets {
     this.#metrics.connectionsTotal++;
     this.#connectionLimit.check();
     socket.on("close", () => {
-      this.#memory?.addLasting("connections", -bytes);
+      if (guest === undefined || !this.#guests.remove(guest)) this.#count(bytes, -1);
       this.#sockets.delete(socket);
       this.#metrics.connections--;
       this.#connectionLimit.check();
@@ -192,11 +204,42 @@ export class IncomingSockets {
     return true;
   }
 
+  #count(bytes: number, sign: 1 | -1): void {
+    this.#memory?.promise(sign * FIRST_BYTES);
+    this.#memory?.addLasting("connections", sign * bytes);
+  }
+
+  /** True when it is a guest whose first bytes show a client that must back off: it is closed then. */
+  #refusesGuest(socket: Socket, first: Uint8Array): boolean {
+    const guest = this.#guestsBySocket.get(socket);
+    if (guest === undefined || !looksLikeGrpc(first) || this.#guests.takesGrpc(guest)) return false;
+    socket.destroy();
+    return true;
+  }
+
+  /** For `MemoryAccount.admitGuest`, if the socket that was taken over is a guest's. `end` ends it gracefully. */
+  guestAdmission(socket: Socket, end: () => void): (() => boolean) | undefined {
+    const guest = this.#guestsBySocket.get(socketBelow(socket) ?? socket);
+    if (guest === undefined) return undefined;
+    guest.end = end;
+    return () => {
+      if (guest.isLeaving || this.#memory?.admits("connection", guest.host) === false) {
+        this.#guests.sendAway(guest);
+        return false;
+      }
+      if (this.#guests.remove(guest)) this.#count(guest.bytes, 1);
+      return true;
+    };
+  }
+
   /** Reads until HTTP/1.1 and HTTP/2 can be told apart, then hands the socket over. */
   #accept(socket: Socket, onSilentEnd?: () => void): void {
     const decide = (bytes: Uint8Array): (() => void) | undefined => {
       if (!mayBePreface(bytes)) return () => this.#taker.acceptHttp1(socket, bytes);
-      return bytes.length >= PREFACE_BYTES ? () => this.#taker.acceptHttp2(socket, bytes) : undefined;
+      if (bytes.length < PREFACE_BYTES) return undefined;
+      return () => {
+        if (!this.#refusesGuest(socket, bytes)) this.#taker.acceptHttp2(socket, bytes);
+      };
     };
     this.#sniffer.sniff(socket, decide, () => {
       if (!this.#isClosing) onSilentEnd?.();

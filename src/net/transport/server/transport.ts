@@ -173,6 +173,10 @@ export class Transport {
       },
     );
     this.#connections.add(connection);
+    // In a later turn: the refusal of the call must be sent first.
+    connection.account.admitGuest = this.#incoming.guestAdmission(socket, () =>
+      this.#clock.nextTurn(() => connection.drain()),
+    );
     // No Buffer, as later reads: code that reads bytes stays made for one kind of array.
     connection.receive(new Uint8Array(first), first.length);
     if (this.#incoming.isClosing) connection.drain();

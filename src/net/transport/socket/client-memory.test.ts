@@ -5,7 +5,7 @@ import { liveBytes } from "../../../../test/support/garbage.ts";
 import { type LogFields, SILENT_LOGGER } from "../../../io/logger.ts";
 import { Charge } from "./charge.ts";
 import { ClientMemory, UNLIMITED } from "./client-memory.ts";
-import type { MemoryAccount, Progress } from "./memory-account.ts";
+import { FIRST_BYTES, type MemoryAccount, type Progress } from "./memory-account.ts";
 
 const STANDSTILL: Progress = { movedBytes: 0, waitingBytes: 0 };
 
@@ -54,18 +54,21 @@ test("who has held much since the last eviction goes before one that holds a lit
   assert.deepEqual(evicted, ["hoarder", "hoarder", "hoarder"]);
 });
 
-test("watches close nobody: at their bound the largest client is refused first, and connections last", () => {
+test("watches close nobody: at their bound the largest client is refused first, and nobody its first ones", () => {
   const { memory, clock, evicted, open } = world();
   const [large, modest] = [new Charge(open("large")), new Charge(open("modest"))];
+  modest.set("watches", FIRST_BYTES);
   const admittedAt = (bytes: number): boolean[] => {
-    large.set("watches", bytes);
+    large.set("watches", bytes - FIRST_BYTES);
     clock.advance(10_000);
     return [large.admits(), modest.admits(), memory.admits("connection", "")];
   };
   assert.deepEqual(admittedAt(29_999_999), [true, true, true]);
   assert.deepEqual(admittedAt(30_000_000), [false, true, true]);
-  assert.deepEqual(admittedAt(31_000_000), [false, false, true]);
+  assert.deepEqual(admittedAt(31_000_000), [false, false, false]);
   assert.deepEqual(admittedAt(99_000_000), [false, false, false]);
+  assert.equal(open("without watches").admits(), true);
+  modest.end();
   large.end();
   assert.deepEqual([evicted, memory.lastingBytes, modest.admits()], [[], 0, true]);
 });

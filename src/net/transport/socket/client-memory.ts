@@ -30,9 +30,9 @@ const TIGHT_SHARE = 5 / 8;
 const FULL_SHARE = 7 / 8;
 /**
  * Of the bound for lasting bytes. A client with very many watches leaves a reserve for the watches and streams of
- * others, and those leave one for connections, such as an operator's.
+ * others, and those leave one for guests (`../server/guests.ts`).
  */
-const ADMITTED_SHARES: Readonly<Record<Newcomer, number>> = { any: 15 / 16, modest: 31 / 32, connection: 1 };
+const ADMITTED_SHARES: Readonly<Record<Newcomer, number>> = { any: 15 / 16, modest: 31 / 32, connection: 31 / 32 };
 /** Of the same bound, for what TLS keeps of large writes (`tls-write-buffer.ts`). */
 const LARGE_TLS_SHARE = 1 / 8;
 /** One page, where the free memory does not hold a full record for each connection. */
@@ -74,6 +74,8 @@ export class ClientMemory {
   /** Reads that go on when memory is no longer tight. */
   readonly #waiting: Fifo<() => void>;
   #limits: ClientMemoryLimits;
+  /** What admitted connections have not used yet of their first bytes. */
+  #promisedBytes: number;
   #turnoverBytes: number;
   #transitBytes: number;
   #transitBytesMax: number;
@@ -101,6 +103,7 @@ export class ClientMemory {
     this.#lasting = { connections: 0, streams: 0, watches: 0 };
     this.#waiting = new Fifo();
     this.#limits = limits;
+    this.#promisedBytes = 0;
     this.#transitBytes = 0;
     this.#transitBytesMax = limits.transitBytesMax(0);
     this.#arrivingBytes = 0;
@@ -130,7 +133,7 @@ export class ClientMemory {
 
   get lastingBytes(): number {
     const { connections, streams, watches } = this.#lasting;
-    return connections + streams + watches;
+    return connections + streams + watches + Math.max(0, this.#promisedBytes);
   }
 
   get lastingBytesMax(): number {
@@ -206,6 +209,11 @@ export class ClientMemory {
   addLasting(kind: LastingKind, bytes: number): void {
     this.#lasting[kind] += bytes;
     this.resize(this.#limits);
+  }
+
+  /** So many more bytes are set aside for the first streams and watches of connections, or fewer. */
+  promise(bytes: number): void {
+    this.#promisedBytes += bytes;
   }
 
   // ---- for accounts --------------------------------------------------------------------------------------------------

@@ -2,6 +2,8 @@
 
 /** An array and its place in a queue, beside its bytes: one of 45 bytes takes 290 on the heap. */
 const PART_OVERHEAD_BYTES = 256;
+/** Set aside when a connection is admitted: two streams and a few watches. So the order of arrival does not matter. */
+export const FIRST_BYTES: number = 8 << 10;
 /** A connection with fewer lasting bytes may use the reserve. */
 const MODEST_BYTES = 64 << 10;
 /** With less in transit, a connection is not worth closing. */
@@ -39,6 +41,7 @@ export interface SharedMemory {
   refused(what: string, remoteAddress: string): void;
   afterTightness(goOn: () => void): void;
   addLasting(kind: LastingKind, bytes: number): void;
+  promise(bytes: number): void;
   add(bytes: number): void;
   markArriving(bytes: number): void;
   addLargeTlsBuffers(bytes: number): void;
@@ -55,6 +58,8 @@ export function partBytes(part: Uint8Array): number {
 export class MemoryAccount {
   readonly memory: SharedMemory;
   readonly connection: Evictable;
+  /** Set while the connection is a guest. Admits it if there is memory by now, and otherwise ends it. */
+  admitGuest: (() => boolean) | undefined;
   #lastingBytes: number;
   /** Of those. */
   #watchBytes: number;
@@ -74,6 +79,7 @@ export class MemoryAccount {
   constructor(memory: SharedMemory, connection: Evictable) {
     this.memory = memory;
     this.connection = connection;
+    this.admitGuest = undefined;
     this.#lastingBytes = 0;
     this.#watchBytes = 0;
     this.#ownBytes = 0;
@@ -92,7 +98,16 @@ export class MemoryAccount {
 
   /** Whether the connection may begin something that lasts: a stream, a watch, the wait for a lock. */
   admits(): boolean {
+    if (!this.admitsConnection()) return false;
+    if (this.#lastingBytes < FIRST_BYTES) return true;
     return this.memory.admits(this.#lastingBytes < MODEST_BYTES ? "modest" : "any", this.connection.remoteAddress);
+  }
+
+  /** Whether the connection itself may last. */
+  admitsConnection(): boolean {
+    if (this.admitGuest?.() === false) return false;
+    this.admitGuest = undefined;
+    return true;
   }
 
   /** Whether bytes have waited for the client for some time, in which it has hardly moved any. */
@@ -119,7 +134,9 @@ export class MemoryAccount {
   /** So many more lasting bytes, or fewer. */
   addLasting(kind: "streams" | "watches", bytes: number): void {
     if (this.#isClosed || bytes === 0) return;
+    const usedBytes = Math.min(this.#lastingBytes, FIRST_BYTES);
     this.#lastingBytes += bytes;
+    this.memory.promise(usedBytes - Math.min(this.#lastingBytes, FIRST_BYTES));
     if (kind === "watches") this.#watchBytes += bytes;
     this.memory.addLasting(kind, bytes);
   }

@@ -10,7 +10,7 @@
  * | `_handle.getSession`               | certificates are read with `getPeerX509Certificate()`         |
  * | `_handle.verifyError`              | OpenSSL's rejection of a chain stands                         |
  * | `_sharedCreds`                     | OpenSSL requires a client's chain to end in a root            |
- * | `_parent`                          | TLS connections are cut at shutdown instead of drained        |
+ * | `_parent`                          | TLS connections are cut, not drained; TLS guests get watches  |
  * | `_httpMessage`, `parser`           | an HTTP upgrade that is pipelined or has a body may stall     |
  */
 import type { EventEmitter } from "node:events";
