@@ -40,7 +40,7 @@ export class TlsWriteBuffer {
     this.#keep(keptBytes);
   }
 
-  /** Before the account is closed. */
+  /** When the connection has closed. */
   close(): void {
     this.#largestBytes = Number.POSITIVE_INFINITY;
     this.#keep(0);
@@ -49,7 +49,8 @@ export class TlsWriteBuffer {
   #keep(bytes: number): void {
     const large = (keptBytes: number): number => Math.max(0, keptBytes - TLS_RECORD_BYTES);
     this.#account.memory.addLargeTlsBuffers(large(bytes) - large(this.#keptBytes));
-    this.#account.addLasting("streams", bytes - this.#keptBytes);
+    // Past the account: a large response must not use up what is set aside for the first watches.
+    this.#account.memory.addLasting("streams", bytes - this.#keptBytes);
     this.#keptBytes = bytes;
   }
 }
