@@ -1,4 +1,5 @@
 /** Defragments this member when `core/space` says so, it is its turn, and the disk has room. */
+
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { NONE } from "../../../core/raft/types.ts";
@@ -10,10 +11,10 @@ import {
   threatensReserve,
 } from "../../../core/space/space-policy.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
+import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
 import type { Member } from "../../member.ts";
 import { spaceUsage } from "./space-usage.ts";
 
-const WAL_SEGMENT_BYTES = 64_000_000;
 /** The copy also takes the writes that arrive meanwhile. */
 const COPY_GROWTH = 1.2;
 
@@ -133,7 +134,7 @@ export class AutoDefragmentation {
   async #defragment(reason: string): Promise<void> {
     const { clock, config, logger, metrics, defragmentation, state } = this.#member;
     const before = spaceUsage(state);
-    const neededBytes = Math.ceil(COPY_GROWTH * before.inUseBytes) + (config.walSegmentBytes ?? WAL_SEGMENT_BYTES);
+    const neededBytes = Math.ceil(COPY_GROWTH * before.inUseBytes) + (config.walSegmentBytes ?? SEGMENT_BYTES);
     const freeBytes = await this.#freeDiskBytes();
     if (freeBytes < neededBytes)
       throw new Error(

@@ -1,13 +1,14 @@
 /** Tells the quota guard what it cannot see itself (time, the disk, other members), and logs and saves its decisions. */
+
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { GUARD_OFF } from "../../../base/text/quota-guard-off.ts";
 import type { GuardConditions, QuotaGuard } from "../../../core/space/quota-guard.ts";
+import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
 import type { Member } from "../../member.ts";
 import type { PeerRequests } from "../../peer-transport.ts";
 import type { BlameFile } from "./blame-file.ts";
 import { MemberKinds } from "./member-kinds.ts";
 
-const WAL_SEGMENT_BYTES = 64_000_000;
 /** The reserve leaves the disk space for so many more WAL segments. */
 const SPARE_WAL_SEGMENTS = 2;
 
@@ -76,7 +77,7 @@ export class GuardKeeper {
     if (admission?.guard?.applies !== true || backend.defragmentsInFlight > 0) return;
     const freeBytes = await this.#freeDiskBytes();
     if (backend.defragmentsInFlight > 0) return;
-    const spareBytes = SPARE_WAL_SEGMENTS * (config.walSegmentBytes ?? WAL_SEGMENT_BYTES);
+    const spareBytes = SPARE_WAL_SEGMENTS * (config.walSegmentBytes ?? SEGMENT_BYTES);
     const diskBytes = freeBytes - spareBytes + backend.sizeBytes - quota.bytesMax;
     if (diskBytes <= 0 && this.#conditions.diskBytes > 0)
       logger.warn("the quota guard is off: the disk has no space for a reserve above the quota", {

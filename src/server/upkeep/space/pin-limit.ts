@@ -2,11 +2,12 @@
  * Keeps snapshots of the database (for a follower, a client or a backup) from filling the disk. The quota does not count
  * the replaced pages that they keep from reuse, so the oldest snapshot is cancelled when those become too many.
  */
+
 import { humanBytes } from "../../../base/text/human-bytes.ts";
+import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
 import type { MemberHost } from "../../member-host.ts";
 import { type Job, periodicJob } from "../job.ts";
 
-const WAL_SEGMENT_BYTES = 64_000_000;
 const CHECK_MS = 500;
 
 export interface PinnedSpace {
@@ -47,7 +48,7 @@ export function pinLimitJob(member: MemberHost, freeDiskBytes: () => Promise<num
       replacedFileBytes: [...replacedFiles].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
       availableBytes: freeBytes + backend.sizeBytes - backend.sizeInUseBytes,
       ceilingBytes: quota.ceilingBytes,
-      segmentBytes: member.config.walSegmentBytes ?? WAL_SEGMENT_BYTES,
+      segmentBytes: member.config.walSegmentBytes ?? SEGMENT_BYTES,
     });
     if (reason === undefined || snapshots[0] === undefined) return;
     member.logger.warn("cancelled the oldest snapshot of the database that is being sent", { reason });

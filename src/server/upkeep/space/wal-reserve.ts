@@ -3,11 +3,12 @@
  * defragments on a full disk (`SnapshotFiles.makeRoom`), but only once a snapshot has released them, and a full disk
  * takes no snapshot. So while space is short, each new segment brings one.
  */
+
 import { passFileError } from "../../../io/discard.ts";
+import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
 import type { MemberHost } from "../../member-host.ts";
 import type { Job } from "../job.ts";
 
-const WAL_SEGMENT_BYTES = 64_000_000;
 /** The writes of one segment take another one, and up to twice as much in the database. */
 const SHORT_SEGMENTS = 3;
 
@@ -19,7 +20,7 @@ export interface WalReserveParts {
 
 export function walReserveJob({ config, onApplied }: MemberHost, parts: WalReserveParts): Job | undefined {
   if (!config.autoMaintenance) return undefined;
-  const shortBytes = SHORT_SEGMENTS * (config.walSegmentBytes ?? WAL_SEGMENT_BYTES);
+  const shortBytes = SHORT_SEGMENTS * (config.walSegmentBytes ?? SEGMENT_BYTES);
   let tail = parts.wal.tailFile;
   const measure = async (): Promise<void> => {
     if (((await parts.freeDiskBytes()) ?? shortBytes) < shortBytes) parts.snapshots.force();
