@@ -22,10 +22,6 @@ import {
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type Survey } from "../survey.ts";
 
-const ASK_OTHERS: Step = {
-  text: "If other members run, give doctor their URLs first: a member that is catching up serves no clients yet.",
-};
-
 export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of survey.members) {
     if (isResponding(member) || member.endpoint === undefined || member.catchUp !== undefined) continue;
@@ -48,16 +44,18 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
       yield {
         ...finding,
         severity,
-        remedy: [
-          ...finding.remedy,
-          ...(endpoint === firstHung ? [ASK_OTHERS, peerCertificateStep(etcdctl)] : []),
-          // A healthy member that is full closes connections too, and must not be stopped for a recovery.
-          ...(endpoint === firstHung && isHung(endpoint) ? [movedMembersStep("")] : []),
-        ],
+        remedy: [...finding.remedy, ...(endpoint === firstHung ? noQuorumSteps(etcdctl) : [])],
       };
     } else if (isForeign(survey, endpoint)) yield foreignEndpoint(survey, endpoint, etcdctl);
   }
   yield* failedCalls(survey, etcdctl);
+}
+
+function noQuorumSteps(etcdctl: Etcdctl): Step[] {
+  const askOthers =
+    "If other members run, give doctor their URLs first: one that is catching up serves no clients yet.";
+  const certificate = peerCertificateStep(etcdctl);
+  return [{ ...certificate, text: `${askOthers} ${certificate.text}` }, movedMembersStep("")];
 }
 
 function isForeign({ clusterId, members }: Survey, { state }: EndpointSurvey): boolean {
