@@ -8,6 +8,7 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
@@ -17,6 +18,7 @@ import type { WalOptions } from "../../src/storage/wal/wal-options.ts";
 import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";
 import { readWal, validSnapshotEntries, type WholeContents } from "../../src/storage/wal/wal-reader.ts";
 import { withEntries } from "../support/simulated-wal.ts";
+import { until } from "../support/until.ts";
 import { missing, mustRun, reference, repository, startMember, temporaryFolder } from "./reference.ts";
 
 const VOTE = 0x8899aabbccddeeffn;
@@ -151,6 +153,9 @@ describe("etcd's WAL package", { skip: noGo }, () => {
     const directory = join(folder.path, "unnamed");
     const wal = await Wal.create(optionsOf(directory, 3000), METADATA);
     t.mock.method(fileSystem, "rename", () => Promise.reject(new Error("killed")));
+    // With the next segment ready, the cut comes at the same entry in every run, and so both heads have the same length.
+    await until(() => readdirSync(directory).some((name) => name.endsWith(".tmp")));
+    await pause(300);
     await assert.rejects(async () => {
       for (let index = 1; ; index++)
         await wal.save({ term: 1, vote: VOTE, commit: index - 1 }, [{ type: 0, term: 1, index, data: data(6) }]);
