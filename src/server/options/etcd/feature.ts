@@ -69,7 +69,7 @@ export const FEATURE_OPTIONS: EtcdOptions = {
     kind: "uint64",
     default: "5000",
     shown: false,
-    help: "A follower that lags by at most so many entries gets no snapshot. From 5000 on, nor does one that lags by less than the size of the database.",
+    help: "A follower that lags by at most so many entries gets no snapshot. From 5000 on, nor does one that lags by less than the size of the database, unless the quota is near.",
   },
 };
 
