@@ -26,6 +26,8 @@ export interface ResourceContents {
   readonly listedKeys: number;
   /** The resource has further keys. */
   readonly isPartial: boolean;
+  /** Sampled Kubernetes values that could not be read, and what the first of them is, such as `encrypted`. */
+  readonly unreadable?: { readonly values: number; readonly sampled: number; readonly reason: string } | undefined;
 }
 
 /** Counters, hashes, parts of UUIDs, and the suffixes of `generateName`, which have no vowels. */

@@ -2,6 +2,7 @@
 import { rawBytes, rawText } from "../base/text/raw-text.ts";
 import type { EtcdClient } from "../client/etcd-client.ts";
 import { confirmedObject } from "../kubernetes/confirmed-object.ts";
+import { decodeValue, hasKubernetesHeader, unreadableReason } from "../kubernetes/decode.ts";
 import { keyGroups, type ResourceContents, type SampledKey } from "./key-groups.ts";
 
 const KEYS_MAX = 200_000;
@@ -17,11 +18,22 @@ export async function readContents(client: EtcdClient, prefix: string): Promise<
   const spread = (_: unknown, i: number): string => keys[Math.floor(((i * GOLDEN_RATIO) % 1) * keys.length)]!;
   const chosen = keys.length <= SAMPLES_MAX ? [...keys] : [...new Set(Array.from({ length: SAMPLES_MAX }, spread))];
   const samples: SampledKey[] = [];
+  const reasons: string[] = [];
   const sample = async (key: string): Promise<void> => {
     const value = (await client.get(rawBytes(key), { serializable: true }))?.valueBytes;
     if (value === undefined) return;
-    samples.push({ key, bytes: key.length + value.length, object: confirmedObject(key, value) });
+    const object = confirmedObject(key, value);
+    samples.push({ key, bytes: key.length + value.length, object });
+    const reason = object === undefined && hasKubernetesHeader(value) && unreadableReason(decodeValue(value));
+    if (reason) reasons.push(reason);
   };
   while (chosen.length > 0) await Promise.all(chosen.splice(0, CONCURRENT_READS).map(sample));
-  return { groups: keyGroups(prefix, keys, samples), listedKeys: keys.length, isPartial: keys.length === KEYS_MAX };
+  const unreadable =
+    reasons.length === 0 ? undefined : { values: reasons.length, sampled: samples.length, reason: reasons[0]! };
+  return {
+    groups: keyGroups(prefix, keys, samples),
+    listedKeys: keys.length,
+    isPartial: keys.length === KEYS_MAX,
+    unreadable,
+  };
 }

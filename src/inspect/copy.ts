@@ -7,7 +7,7 @@ import { EtcdError } from "../client/errors.ts";
 import type { EtcdClient } from "../client/etcd-client.ts";
 import { op } from "../client/kv/operation.ts";
 import { compare } from "../client/kv/transaction.ts";
-import { decodeValue, isKubernetesObject } from "../kubernetes/decode.ts";
+import { decodeValue, hasKubernetesHeader, isKubernetesObject } from "../kubernetes/decode.ts";
 import { ConflictError } from "./guarded-writes.ts";
 import { separatorWarning } from "./prefix-move.ts";
 import { coveredParts, type KeySpan, keySpan, prefixSpan } from "./source/key-span.ts";
@@ -82,8 +82,7 @@ function verdict(
   { before, after }: Pick<CopyItem, "before" | "after">,
   isRename: boolean,
 ): Pick<CopyItem, "action" | "reason"> {
-  const { format, object } = decodeValue(after.value);
-  if (format === "encrypted" || isKubernetesObject(object))
+  if (hasKubernetesHeader(after.value) || isKubernetesObject(decodeValue(after.value).object))
     return { action: "refuse", reason: "a Kubernetes object is tied to its key; use kubectl" };
   if (before === undefined) return { action: "add" };
   return !isRename && equalBytes(before.value, after.value) && before.lease === after.lease

@@ -29,8 +29,9 @@ export function displayedValue(
   return value === undefined || isPlainJson(value) ? textOrHex(bytes, []) : value;
 }
 
-export function isPlainJson({ format, object }: DecodedValue): boolean {
-  return format === "json" && !isKubernetesObject(object);
+/** Whether the stored bytes are JSON that is no Kubernetes object. */
+export function isPlainJson({ format, object, isCompressed }: DecodedValue): boolean {
+  return format === "json" && !isCompressed && !isKubernetesObject(object);
 }
 
 /** YAML, text or hex, after the notes as comments. It is safe for a terminal and ends with a line feed. */

@@ -1,6 +1,8 @@
 /** Recognises the format of a stored value and decodes it. */
 import { latin1, utf8Text, utf8TextStrict } from "../base/bytes.ts";
 import { isJsonObject } from "../base/text/big-json.ts";
+import { isFrame, unframe } from "../codec/kubernetes-frame.ts";
+import { inflateBounded } from "../io/node/inflate.ts";
 import { ProtoError } from "../proto/proto-error.ts";
 import { Budget, DECODE_LIMITS, DecodeError, type Document, textAt, valueAt } from "./document.ts";
 import { decodeJsonOrCbor, isCbor } from "./json-cbor.ts";
@@ -15,7 +17,11 @@ export interface Encryption {
 }
 
 /** A value, by its format. `notes` name unknown fields, or say why the value was not decoded. */
-export type DecodedValue = { readonly notes: readonly string[] } & (
+export type DecodedValue = {
+  readonly notes: readonly string[];
+  /** The API server stored it in a compression frame. The other fields describe the frame's contents. */
+  readonly isCompressed?: true;
+} & (
   | { readonly format: "protobuf" | "json" | "cbor"; readonly object: Document }
   | ({ readonly format: "encrypted"; readonly object?: undefined } & Encryption)
   | { readonly format: "text"; readonly object?: undefined; readonly text: string }
@@ -32,8 +38,8 @@ const OVERSIZED_SHOWN_BYTES = 256;
 const ENCRYPTION_HEADER_BYTES_MAX = 512;
 
 /**
- * Decodes any value. It does not throw: a damaged value, or one beyond {@link DECODE_LIMITS}, is returned as text or
- * hex with a note.
+ * Decodes any value, also a compressed one. It does not throw: a damaged value, or one beyond {@link DECODE_LIMITS}, is
+ * returned as text or hex with a note.
  *
  * ```ts
  * const { object } = decodeValue(kv.valueBytes, { modRevision: kv.modRevision });
@@ -42,6 +48,13 @@ const ENCRYPTION_HEADER_BYTES_MAX = 512;
 export function decodeValue(bytes: Uint8Array, options: DecodeOptions = {}): DecodedValue {
   const encryption = encryptionOf(bytes);
   if (encryption !== undefined) return { format: "encrypted", ...encryption, notes: [] };
+  if (!isFrame(bytes) || bytes.length > DECODE_LIMITS.bytes) return decodeUnframed(bytes, options);
+  const contents = unframe(bytes, inflateBounded);
+  if (!contents.ok) return textOrHex(bytes, [`not decoded: ${contents.reason}`]);
+  return { ...decodeUnframed(contents.bytes, options), isCompressed: true };
+}
+
+function decodeUnframed(bytes: Uint8Array, options: DecodeOptions): DecodedValue {
   if (bytes.length > DECODE_LIMITS.bytes) {
     const note = `not decoded: ${bytes.length} bytes exceed the limit of ${DECODE_LIMITS.bytes}; only the start is shown`;
     return textOrHex(bytes.subarray(0, OVERSIZED_SHOWN_BYTES), [note]);
@@ -62,6 +75,29 @@ export function encryptionOf(bytes: Uint8Array): Encryption | undefined {
   if (latin1(bytes.subarray(0, 8)) !== "k8s:enc:") return undefined;
   const match = /^(\w+:v\d+):([^:]*):/.exec(utf8Text(bytes.subarray(8, ENCRYPTION_HEADER_BYTES_MAX)));
   return match === null ? undefined : { provider: match[1]!, keyName: match[2]! };
+}
+
+/** Whether the value begins in a way that only the API server writes. The rest may be unreadable. */
+export function hasKubernetesHeader(bytes: Uint8Array): boolean {
+  return isFrame(bytes) || isProtobufObject(bytes) || encryptionOf(bytes) !== undefined;
+}
+
+/** Why the API server cannot read this compression frame; undefined if it can, or if the value is no frame. */
+export function frameDamage(bytes: Uint8Array): string | undefined {
+  const contents = isFrame(bytes) ? unframe(bytes, inflateBounded) : undefined;
+  return contents?.ok === false ? contents.reason : undefined;
+}
+
+/**
+ * Why nothing is known of the Kubernetes object that a value may hold, to follow "the value is". Undefined for a readable
+ * object, and for text and documents, which are evidently something else.
+ */
+export function unreadableReason({ format, object, notes }: DecodedValue): string | undefined {
+  if (format === "encrypted") return "encrypted";
+  if (format === "protobuf") return isKubernetesObject(object) ? undefined : "of an unknown kind";
+  if (object !== undefined) return undefined;
+  if (notes.length > 0) return `unreadable (${notes[0]!.replace("not decoded: ", "")})`;
+  return format === "binary" ? "in an unknown format" : undefined;
 }
 
 /** Whether a document has an API version, a kind and metadata. */

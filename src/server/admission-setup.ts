@@ -5,6 +5,7 @@ import { Admission } from "../core/space/admission.ts";
 import { type PrefixLimit, PrefixQuota, parsePrefixLimits } from "../core/space/prefix-quota.ts";
 import { QuotaGuard } from "../core/space/quota-guard.ts";
 import type { UsageTrend } from "../core/space/usage-trend.ts";
+import { inflateBounded } from "../io/node/inflate.ts";
 import type { MemberConfig } from "./member-config.ts";
 
 export function prefixLimits({ prefixQuota }: MemberConfig): readonly PrefixLimit[] {
@@ -23,5 +24,5 @@ export function createAdmission(config: MemberConfig, store: Store, trend: Usage
   const prefixQuotas = prefixLimits(config).map(({ limitBytes }, i) => new PrefixQuota(watched[i]!, limitBytes));
   if (guard === undefined && prefixQuotas.length === 0) return undefined;
   const enforcesPrefixQuotas = config.prefixQuotaMode === "enforce";
-  return new Admission({ store, guard, prefixQuotas, enforcesPrefixQuotas });
+  return new Admission({ store, guard, prefixQuotas, enforcesPrefixQuotas, inflate: inflateBounded });
 }

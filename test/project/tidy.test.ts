@@ -26,7 +26,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   server: [...FOUNDATION, "storage", "net", "api", "tls", "backup"],
   proxy: [...FOUNDATION, "net", "api", "tls", "server", "client"],
   doctor: ["base", "proto", "net", "client", "kubernetes"],
-  kubernetes: ["base", "proto"],
+  kubernetes: ["base", "proto", "codec", "io/node"],
   inspect: [...FOUNDATION, "storage", "backup", "client", "kubernetes"],
   console: ["base", "io/node", "backup", "client", "doctor", "kubernetes", "inspect"],
   cli: [

@@ -1,4 +1,6 @@
 /** Values as the API server stores them, for tests that run without one. */
+import { deflateRawSync } from "node:zlib";
+import { crc32c } from "../../src/codec/crc32c.ts";
 
 type FieldValue = number | bigint | string | Uint8Array;
 
@@ -27,6 +29,18 @@ export function protobufValue(type: { readonly apiVersion: string; readonly kind
     Buffer.from("k8s\0"),
     message({ 1: message({ 1: type.apiVersion, 2: type.kind }), 2: body, 3: "", 4: "" }),
   ]);
+}
+
+/** A compression frame with a correct checksum around any body. */
+export function frame(algorithm: number, ...body: Uint8Array[]): Buffer {
+  const bytes = Buffer.concat([Buffer.from("\0k8s"), Uint8Array.of(algorithm, 0, 0, 0, 0), ...body]);
+  bytes.writeUInt32LE(crc32c(bytes.subarray(9), crc32c(bytes.subarray(0, 5))), 5);
+  return bytes;
+}
+
+/** As with `--storage-compression-config`. */
+export function compressed(value: string | Uint8Array, declaredLength: number = Buffer.byteLength(value)): Buffer {
+  return frame(1, varint(declaredLength), deflateRawSync(value));
 }
 
 /** As with `--storage-media-type=application/json`. The UID is `KIND/NAME` unless the metadata has one. */

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { mock, test } from "node:test";
+import { compressed, frame } from "../../../test/support/kubernetes-values.ts";
 import { NoLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { compactAll, putKey } from "../../../test/support/store-steps.ts";
-import { latin1Bytes } from "../../base/bytes.ts";
+import { latin1, latin1Bytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { crc32c } from "../../codec/crc32c.ts";
+import { inflateBounded } from "../../io/node/inflate.ts";
 import { PutRequest, TxnRequest } from "../../proto/generated/rpc.ts";
 import { RequestField } from "../apply/raft-request.ts";
 import { Store } from "../mvcc/store.ts";
@@ -34,7 +36,8 @@ function member({ enforcesPrefixQuotas = true } = {}) {
   const trend = new UsageTrend(store.usage);
   const guard = new QuotaGuard(store, trend, { mode: "kubernetes", quotaBytes: QUOTA, reserveBytes: QUOTA / 4 });
   const prefixQuota = new PrefixQuota(store.usage.watched[0]!, 10_000);
-  const admission = new Admission({ store, guard, prefixQuotas: [prefixQuota], enforcesPrefixQuotas });
+  const inflate = mock.fn(inflateBounded);
+  const admission = new Admission({ store, guard, prefixQuotas: [prefixQuota], enforcesPrefixQuotas, inflate });
   const ask = (field: RequestField, request: Uint8Array, isPermitted = true) =>
     admission.concerns(field, request.length)
       ? admission.refusal({ field, request, isPermitted: () => isPermitted }, 0)
@@ -53,7 +56,7 @@ function member({ enforcesPrefixQuotas = true } = {}) {
     guard.review(0);
     return guard.culprits.map(({ name }) => name);
   };
-  return { file, store, trend, guard, prefixQuota, admission, ask, put, fill, culprits };
+  return { file, store, trend, guard, prefixQuota, admission, inflate, ask, put, fill, culprits };
 }
 
 test("a restriction begins where the alarm would be raised, and ends below the quota", () => {
@@ -171,6 +174,28 @@ test("a refused resource may mark its objects and shrink them, but a writer of o
   assert.equal(put(key, x(10_000, MARKED)), "ok");
   compactAll(store, store.revision);
   assert.equal(put(key, x(9000)), "ok");
+});
+
+test("a compressed object of a refused resource can be marked, and only such a single update is inflated", () => {
+  const { store, inflate, ask, put, fill, culprits } = member();
+  const key = `${WIDGETS}a`;
+  const packed = (start: string): string => latin1(compressed(x(50_000, start)));
+  fill(WIDGETS, 98);
+  assert.equal(put(key, packed("{")), "ok");
+  culprits();
+  assert.equal(put("/registry/pods/a", packed("{")), "ok");
+  assert.notEqual(put(`${WIDGETS}new`, packed(MARKED)), "ok");
+  const success = Array.from({ length: 100 }, () => ({ requestPut: putOf(key, packed(MARKED)) }));
+  assert.notEqual(ask(RequestField.Txn, TxnRequest.encode({ success })), undefined);
+  assert.equal(inflate.mock.callCount(), 0);
+  putKey(store, "compact_rev_key", "1");
+  compactAll(store, store.revision);
+  assert.notEqual(put(key, packed('{"spec":"grown"}')), "ok");
+  assert.equal(inflate.mock.callCount(), 1);
+  assert.equal(put(key, packed(MARKED)), "ok");
+  // As if it were encrypted.
+  assert.equal(put(key, latin1(frame(7, new Uint8Array(200)))), "ok");
+  assert.notEqual(put(key, latin1(frame(7, new Uint8Array(600)))), "ok");
 });
 
 test("a deletion timestamp is found in protobuf, and an encrypted object may grow a little", () => {

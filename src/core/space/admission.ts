@@ -4,6 +4,7 @@
  */
 import { latin1 } from "../../base/bytes.ts";
 import { ETCD_ERRORS, EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
+import type { Inflate } from "../../codec/kubernetes-frame.ts";
 import { PutRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { KEY_VALUE_OVERHEAD_BYTES, txnCostBytes } from "../apply/quota-cost.ts";
 import { RequestField } from "../apply/raft-request.ts";
@@ -21,6 +22,7 @@ export interface AdmissionParts {
   readonly prefixQuotas: readonly PrefixQuota[];
   /** If false, writes beyond a prefix quota are only counted. */
   readonly enforcesPrefixQuotas: boolean;
+  readonly inflate: Inflate;
 }
 
 export interface Write {
@@ -59,7 +61,10 @@ export class Admission {
     const txn = field === RequestField.Put ? txnOf(PutRequest.decode(request)) : TxnRequest.decode(request);
     const costBytes = txnCostBytes(txn);
     if (costBytes === 0) return undefined;
-    const branches = [txn.success, txn.failure].map((ops) => putsOf(ops).map((put) => keyUpdate(store, put)));
+    const puts = [txn.success, txn.failure].map(putsOf);
+    // The API server sends one put at a time. Inflating many would let a small request hold the event loop.
+    const inflate = puts.flat().length === 1 ? this.#parts.inflate : undefined;
+    const branches = puts.map((branch) => branch.map((put) => keyUpdate(store, put, inflate)));
     const updates = branches.flat();
     guard?.prepare(costBytes, nowMs);
     const exceeded = prefixQuotas.filter((quota) => branches.some((branch) => quota.isExceededBy(branch)));

@@ -4,7 +4,7 @@
  *
  * Two kinds of updates have separate allowances, so that a runaway writer of one cannot starve the other.
  */
-import { isSmallEncryptedUpdate, isTerminating, type KeyUpdate } from "./key-update.ts";
+import { isSmallUnreadableUpdate, isTerminating, type KeyUpdate } from "./key-update.ts";
 
 /** Each member grants this share of the reserve to each kind, however much of the reserve is in use. */
 const ASSURED_SHARE = 1 / 32;
@@ -54,7 +54,7 @@ export class CureAllowance {
   /** Whether the update is admitted; it is then counted. */
   take(update: KeyUpdate, reserve: ReserveState): boolean {
     if (isTerminating(update)) return this.#terminating.take(update, reserve);
-    const mayCure = update.growthBytes < 0 || isSmallEncryptedUpdate(update);
+    const mayCure = update.growthBytes < 0 || isSmallUnreadableUpdate(update);
     return mayCure && this.#shrinking.take(update, reserve);
   }
 }

@@ -1,5 +1,6 @@
 /** What a put would do to its key, as far as quotas care: its growth, and whether it is part of deleting an object. */
 import { latin1, latin1Between } from "../../base/bytes.ts";
+import { type Inflate, isFrame, unframe } from "../../codec/kubernetes-frame.ts";
 import { fieldEnd, tagAt, varintLengthAt } from "../../proto/field.ts";
 import type { PutRequest } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
@@ -9,6 +10,8 @@ import type { Store } from "../mvcc/store.ts";
 export interface KeyUpdate {
   readonly key: string;
   readonly value: Uint8Array;
+  /** The value without its compression frame, inflated on first use. Undefined if it is encrypted or unreadable. */
+  readonly contents: () => Uint8Array | undefined;
   readonly isNew: boolean;
   /** Of the live bytes. */
   readonly growthBytes: number;
@@ -24,22 +27,42 @@ const DELETION_PATH = [2, 1, 9];
 const PROTOBUF_MAGIC = "k8s\0";
 const ENCRYPTED_MAGIC = "k8s:enc:";
 
-export function keyUpdate(store: Pick<Store, "index" | "revision">, put: PutRequest): KeyUpdate {
+/** Without `inflate`, a compressed value counts as unreadable. */
+export function keyUpdate(store: Pick<Store, "index" | "revision">, put: PutRequest, inflate?: Inflate): KeyUpdate {
   const { value, lease } = put;
+  let read: { readonly bytes: Uint8Array | undefined } | undefined;
+  const contents = (): Uint8Array | undefined => {
+    read ??= { bytes: contentsOf(value, inflate) };
+    return read.bytes;
+  };
   const key = latin1(put.key);
   const entry = store.index.get(key);
   if (entry?.isLive !== true) {
     const next = store.revision + 1;
-    return { key, value, isNew: true, growthBytes: keyValueSize(key.length, next, next, 1, value.length, lease) };
+    return {
+      key,
+      value,
+      contents,
+      isNew: true,
+      growthBytes: keyValueSize(key.length, next, next, 1, value.length, lease),
+    };
   }
   // With the old revisions, so that a value of the same length never counts as growth.
   const bytes = keyValueSize(key.length, entry.created, entry.modMain, entry.version, value.length, lease);
-  return { key, value, isNew: false, growthBytes: put.ignoreValue ? 0 : bytes - entry.newestBytes };
+  return { key, value, contents, isNew: false, growthBytes: put.ignoreValue ? 0 : bytes - entry.newestBytes };
+}
+
+function contentsOf(value: Uint8Array, inflate: Inflate | undefined): Uint8Array | undefined {
+  if (!isFrame(value)) return startsWith(value, ENCRYPTED_MAGIC) ? undefined : value;
+  const unframed = inflate && unframe(value, inflate);
+  return unframed?.ok ? unframed.bytes : undefined;
 }
 
 /** Whether it marks a Kubernetes object for deletion, or updates one that is marked, without adding much. */
-export function isTerminating({ value, isNew, growthBytes }: KeyUpdate): boolean {
+export function isTerminating({ contents, isNew, growthBytes }: KeyUpdate): boolean {
   if (isNew || growthBytes > DELETION_GROWTH_BYTES_MAX) return false;
+  const value = contents();
+  if (value === undefined) return false;
   if (!startsWith(value, PROTOBUF_MAGIC)) return DELETION_FIELD.test(latin1(value));
   try {
     return hasField(value, { start: PROTOBUF_MAGIC.length, end: value.length }, DELETION_PATH);
@@ -49,14 +72,16 @@ export function isTerminating({ value, isNew, growthBytes }: KeyUpdate): boolean
   }
 }
 
-/** Whether it may be part of a deletion that cannot be seen, because the API server encrypts the object. */
-export function isSmallEncryptedUpdate(update: KeyUpdate): boolean {
-  return isSmall(update) && startsWith(update.value, ENCRYPTED_MAGIC);
+/** Whether it may be part of a deletion that cannot be seen, because the object is encrypted or otherwise unreadable. */
+export function isSmallUnreadableUpdate(update: KeyUpdate): boolean {
+  return isSmall(update) && update.contents() === undefined;
 }
 
 /** Whether it adds little to a built-in Kubernetes object. The size of a Lease varies with its renewal time. */
 export function isSmallObjectUpdate(update: KeyUpdate): boolean {
-  return isSmall(update) && (startsWith(update.value, PROTOBUF_MAGIC) || startsWith(update.value, ENCRYPTED_MAGIC));
+  if (!isSmall(update)) return false;
+  const value = update.contents();
+  return value === undefined || startsWith(value, PROTOBUF_MAGIC);
 }
 
 function isSmall({ isNew, growthBytes }: KeyUpdate): boolean {

@@ -25,7 +25,7 @@ const HELM_RELEASE = "helm.sh/release.v1";
 export function groupEvidence({ name, contents }: Culprit): string[] {
   if (contents === undefined) return [];
   if (!contents.ok) return [`the keys of ${name} could not be read: ${contents.reason}`];
-  const { groups, listedKeys, isPartial } = contents.value;
+  const { groups, listedKeys, isPartial, unreadable } = contents.value;
   const lines = groups.slice(0, GROUPS_SHOWN).map((group) => {
     const names = group.prefix.slice(group.prefix.lastIndexOf("/") + 1);
     const { resource, namespace, secretType } = group.object ?? {};
@@ -36,6 +36,11 @@ export function groupEvidence({ name, contents }: Culprit): string[] {
     const type = secretType === undefined ? "" : `, type ${secretType}`;
     return `about ${humanBytes(group.bytes)}: ${group.keys} ${parts.filter(Boolean).join(" ")}${type}`;
   });
+  if (unreadable !== undefined)
+    lines.push(
+      `the check of kinds and Secret types could not run for ${unreadable.values} of ${unreadable.sampled} sampled ` +
+        `values; the first is ${unreadable.reason}`,
+    );
   return isPartial ? [...lines, `these groups cover only the first ${listedKeys} keys of ${name}`] : lines;
 }
 

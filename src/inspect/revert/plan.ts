@@ -99,7 +99,7 @@ async function collect(differences: AsyncIterable<KeyDifference>): Promise<KeyDi
 function mayBeObject({ before, after }: KeyDifference): boolean {
   return [before, after].some((entry) => {
     const object = entry && storedObject(entry, []);
-    return object !== undefined && (object.isReadable || (object.encryption ?? object.damage) !== undefined);
+    return object !== undefined && (object.isReadable || object.isFromApiServer || object.damage !== undefined);
   });
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { jsonValue, ownedBy, TERMINATING } from "../../../test/support/kubernetes-values.ts";
+import { compressed, frame, jsonValue, ownedBy, TERMINATING } from "../../../test/support/kubernetes-values.ts";
 import { servedClient } from "../../../test/support/served-client.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { ConflictError } from "../guarded-writes.ts";
@@ -98,3 +98,22 @@ for (const [name, [earlier, current, reason]] of Object.entries(CASES)) {
     assert.equal((await client.get(key))?.value, reason ? current : earlier);
   });
 }
+
+test("compressed objects are checked, and an unreadable one is replaced only if it was not created again", async () => {
+  const key = "/registry/minions/a";
+  const earlier = compressed(jsonValue("Node/a"));
+  const { revision } = (await client.put(key, earlier)).header;
+  const verdict = async (): Promise<string> => {
+    const { action, reason } = (await plan({ revision })).items[0]!;
+    return `${action}: ${reason}`;
+  };
+  await client.put(key, compressed(jsonValue("Node/a", { uid: "new" })));
+  assert.match(await verdict(), /^refuse: .*another UID/);
+  await client.put(key, frame(7));
+  assert.match(await verdict(), /^change: not checked whether it is being deleted, .*algorithm 7/);
+  await applyRevert(client, await plan({ revision }));
+  assert.deepEqual(Buffer.from((await client.get(key))!.valueBytes), earlier);
+  await client.delete(key);
+  await client.put(key, frame(7));
+  assert.match(await verdict(), /^refuse: .*UID cannot be compared/);
+});

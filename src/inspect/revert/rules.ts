@@ -39,7 +39,7 @@ export function decideRevert(
     const reason = current && overwriteRefusal({ object, current });
     if (reason !== undefined) vetoes.set(object, reason);
   }
-  const decided = decide([...earlier.keys()], { ...live, vetoes }, rules.sourceDamage);
+  const decided = decide([...earlier.keys()], { ...live, vetoes, replaced: earlier }, rules.sourceDamage);
   const items = decided.map(({ action, reason, object }): RevertItem => {
     const before = earlier.get(object)?.entry;
     const write = before === undefined ? "add" : "change";
@@ -63,12 +63,17 @@ export function decideRevert(
 
 function overwriteRefusal({ object, current }: Record<"object" | "current", StoredObject>): string | undefined {
   if (current.path === undefined) return undefined;
-  if (current.encryption !== undefined || object.encryption !== undefined) {
+  const unreadable = current.unreadable ?? (object.path && object.unreadable);
+  if (unreadable !== undefined) {
     if (current.entry.createRevision !== object.entry.createRevision)
-      return "it was created again, and its encrypted UID cannot be compared";
+      return `it was created again, and its UID cannot be compared, as a value is ${unreadable}`;
   } else if (current.isReadable && current.uid !== object.uid) return "it was created again with another UID";
   if (current.isTerminating) return "it is being deleted";
-  if (current.isReadable && !isDeepStrictEqual(new Set(current.allocations), new Set(object.allocations)))
+  if (
+    unreadable === undefined &&
+    current.isReadable &&
+    !isDeepStrictEqual(new Set(current.allocations), new Set(object.allocations))
+  )
     return "its cluster IP or node ports would change without the allocator's knowledge; use kubectl";
   return undefined;
 }
@@ -77,7 +82,9 @@ function deletionVerdict(object: StoredObject, rules: RevertRules): Pick<RevertI
   if (!rules.deletesNew) return { action: "skip", reason: CREATED_SINCE };
   if (skipReason(object) !== undefined)
     return { action: "skip", reason: "it belongs to a lease, a controller or the API server" };
-  if (object.path !== undefined || object.uid !== "" || object.encryption !== undefined)
+  if (object.path !== undefined || object.isFromApiServer)
     return { action: "refuse", reason: "deleting it here would bypass its finalizers; use kubectl delete" };
-  return rules.sourceDamage === undefined ? { action: "delete" } : { action: "refuse", reason: rules.sourceDamage };
+  if (rules.sourceDamage !== undefined) return { action: "refuse", reason: rules.sourceDamage };
+  if (object.unreadable === undefined) return { action: "delete" };
+  return { action: "delete", reason: `not checked for finalizers, as the value is ${object.unreadable}` };
 }

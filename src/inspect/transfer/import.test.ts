@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import fc from "fast-check";
+import { compressed, frame, jsonValue } from "../../../test/support/kubernetes-values.ts";
 import { repository } from "../../../test/support/repository.ts";
 import { collect } from "../../../test/support/source-contract.ts";
 import { concatBytes, latin1, utf8 } from "../../base/bytes.ts";
@@ -162,4 +163,15 @@ test("the plan warns if it writes the API server's own records", async () => {
     (await plan(record(ranges, value) + record(compactor, value))).warnings.join();
   assert.match(await warnings("1"), /compact_rev_key is written.*1 allocation record/);
   assert.equal(await warnings("9"), "");
+});
+
+test("an export shows a compressed object, and an import names the frames that cannot be read", async () => {
+  await client.put("/packed/good", compressed(jsonValue("Pod/good")));
+  await client.put("/packed/newer", frame(7));
+  const text = await exported("/packed/", "yaml");
+  assert.match(text, /# kind: Pod/);
+  await client.delete({ prefix: "/packed/" });
+  const warnings = (await plan(text)).warnings.join("\n");
+  assert.match(warnings, /^1 compressed value\(s\) cannot be read, .* \/packed\/newer .*algorithm 7/m);
+  assert.match(warnings, /without the checks of undelete/);
 });

@@ -7,6 +7,7 @@ import { equalBytes } from "../../base/bytes.ts";
 import { rawText } from "../../base/text/raw-text.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { op } from "../../client/kv/operation.ts";
+import { frameDamage } from "../../kubernetes/decode.ts";
 import {
   ConflictError,
   type GuardedWrite,
@@ -145,6 +146,8 @@ class Tally {
   #hasObjects = false;
   #hasCompactorKey = false;
   #allocations = 0;
+  #damagedFrames = 0;
+  #firstDamage = "";
 
   add(item: ImportItem): void {
     this.counts[item.action]++;
@@ -156,9 +159,9 @@ class Tally {
     const key = rawText(item.key);
     if (key === "compact_rev_key") this.#hasCompactorKey = true;
     if (item.action === "change" && /\/ranges\/\w*service(ips|nodeports)$/.test(key)) this.#allocations++;
-    if (this.#hasObjects) return;
-    const { uid, encryption } = storedObject(item.after, []);
-    this.#hasObjects = uid !== "" || encryption !== undefined;
+    const damage = frameDamage(item.after.value);
+    if (damage !== undefined && this.#damagedFrames++ === 0) this.#firstDamage = `${key} (${damage})`;
+    this.#hasObjects ||= storedObject(item.after, []).isFromApiServer;
   }
 
   warnings({ fileRevision, clusterRevision }: Record<"fileRevision" | "clusterRevision", number>): string[] {
@@ -174,6 +177,10 @@ class Tally {
       [
         this.#allocations > 0,
         `${this.#allocations} allocation record(s) under ranges/ are overwritten: until the API server has repaired them, it may hand out Service IPs and node ports that are in use`,
+      ],
+      [
+        this.#damagedFrames > 0,
+        `${this.#damagedFrames} compressed value(s) cannot be read, and could break listing their resource, such as ${this.#firstDamage}`,
       ],
       [
         this.#hasObjects,

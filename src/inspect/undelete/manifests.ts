@@ -47,11 +47,11 @@ export function manifestsOf(plan: UndeletePlan): Manifests {
   const objects: Document[] = [];
   const failures: { key: string; reason: string }[] = [];
   for (const item of items) {
-    const { key, isReadable, encryption, damage, owners } = item.object;
+    const { key, isReadable, unreadable, owners } = item.object;
     if (!isReadable)
       failures.push({
         key,
-        reason: encryption ? "it is encrypted" : (damage ?? "it is not a known Kubernetes object"),
+        reason: `it is ${unreadable ?? "not a known Kubernetes object"}`,
       });
     else if (!owners.some(({ uid, isController }) => isController && uids.has(uid))) objects.push(manifestOf(item));
   }

@@ -1,5 +1,5 @@
 /** Decides which deleted keys may be written back, and in which order. No I/O: the cluster's state is an argument. */
-import { containersOf, encryptionId, type StoredObject, skipReason } from "./stored-object.ts";
+import { containersOf, encryptionId, type Owner, type StoredObject, skipReason } from "./stored-object.ts";
 
 /** The parts of the live cluster that the decisions depend on. */
 export interface LiveState {
@@ -10,11 +10,14 @@ export interface LiveState {
   readonly encryptions: ReadonlySet<string>;
   /** For a revert: the candidates that must not replace their live version, with the reason. */
   readonly vetoes?: ReadonlyMap<StoredObject, string>;
+  /** For a revert: the live version that each candidate would replace. */
+  readonly replaced?: ReadonlyMap<StoredObject, StoredObject | undefined>;
 }
 
 export interface Verdict {
   /** `skip`: there is no need to restore it. `refuse`: restoring it is unsafe. */
   readonly action: "restore" | "skip" | "refuse";
+  /** With `restore`: the checks that could not run. */
   readonly reason?: string;
 }
 
@@ -79,6 +82,8 @@ class Judge {
   readonly #byUid: ReadonlyMap<string, StoredObject>;
   readonly #liveByUid: ReadonlyMap<string, StoredObject>;
   readonly #holders: ReadonlyMap<string, StoredObject>;
+  /** The live and absent objects whose UID cannot be read, by name. */
+  readonly #unreadableByName = new Map<string, StoredObject[]>();
   readonly #undecided = new Set<StoredObject>();
 
   constructor(absent: readonly StoredObject[], live: LiveState) {
@@ -89,6 +94,12 @@ class Judge {
     this.#byUid = byUid(absent);
     this.#liveByUid = byUid([...live.objects.values()]);
     this.#holders = new Map(live.services.flatMap((service) => service.allocations.map((each) => [each, service])));
+    for (const object of [...live.objects.values(), ...absent]) {
+      if (object.path === undefined || object.unreadable === undefined) continue;
+      const namesakes = this.#unreadableByName.get(object.path.name) ?? [];
+      namesakes.push(object);
+      this.#unreadableByName.set(object.path.name, namesakes);
+    }
   }
 
   verdict(object: StoredObject): Verdict {
@@ -96,7 +107,7 @@ class Judge {
     if (known !== undefined) return known;
     if (this.#undecided.has(object) || this.#undecided.size > OWNER_DEPTH_MAX) return refuse("circular ownership");
     this.#undecided.add(object);
-    const verdict = this.#check(object) ?? { action: "restore" };
+    const verdict = this.#check(object) ?? this.#restore(object);
     this.#undecided.delete(object);
     const hasTakenAllocation = object.allocations.some((each) => this.#holders.has(each));
     this.items.set(object, { ...verdict, object, hasTakenAllocation });
@@ -118,11 +129,23 @@ class Judge {
     );
   }
 
-  #checkValue({ path, encryption, damage, uid, isTerminating }: StoredObject): Verdict | undefined {
+  /** No check has refused the object. Those that lacked a readable value are named, so that none passes silently. */
+  #restore(object: StoredObject): Verdict {
+    const questions: [string, StoredObject | undefined, string][] = [
+      ["for owners or a deletionTimestamp", object, "the value"],
+      ["whether it is being deleted", this.#live.replaced?.get(object), "the current value"],
+    ];
+    for (const [name, key] of containersOf(object))
+      questions.push([`whether its ${name} is being deleted`, this.#live.objects.get(key), "that object"]);
+    const unchecked = questions.flatMap(([question, needed, subject]) =>
+      needed?.unreadable === undefined ? [] : `not checked ${question}, as ${subject} is ${needed.unreadable}`,
+    );
+    return unchecked.length === 0 ? { action: "restore" } : { action: "restore", reason: unchecked.join("; ") };
+  }
+
+  #checkValue({ path, damage, isFromApiServer, isTerminating }: StoredObject): Verdict | undefined {
     if (path === undefined) {
-      // A manifest that another program stored has no UID.
-      const isObject = uid !== "" || encryption !== undefined;
-      return isObject
+      return isFromApiServer
         ? refuse("it is a Kubernetes object under an unknown prefix; give --kubernetes-prefix")
         : undefined;
     }
@@ -149,14 +172,23 @@ class Judge {
   }
 
   /** The garbage collector keeps an object as long as one of its owners exists. */
-  #checkOwners({ owners }: StoredObject): Verdict | undefined {
-    const verdicts = owners.map(({ kind, name, uid }) =>
-      this.#checkDependency(`owner ${kind} ${name} (UID ${uid})`, {
-        live: this.#liveByUid.get(uid),
-        planned: this.#byUid.get(uid),
-      }),
-    );
+  #checkOwners(object: StoredObject): Verdict | undefined {
+    const verdicts = object.owners.map((owner) => {
+      const name = `owner ${owner.kind} ${owner.name} (UID ${owner.uid})`;
+      const found = { live: this.#liveByUid.get(owner.uid), planned: this.#byUid.get(owner.uid) };
+      const hidden = (found.live ?? found.planned) ? undefined : this.#unreadableOwner(object, owner);
+      if (hidden === undefined) return this.#checkDependency(name, found);
+      return refuse(`its ${name} cannot be checked, as ${hidden.key} is ${hidden.unreadable}`);
+    });
     return verdicts.includes(undefined) ? undefined : verdicts[0];
+  }
+
+  /** An unreadable object that may be this owner. A resource begins like its kind: NetworkPolicy, networkpolicies. */
+  #unreadableOwner(object: StoredObject, { kind, name }: Owner): StoredObject | undefined {
+    const stem = kind.toLowerCase().slice(0, -1);
+    const namespaces = [undefined, object.path?.namespace];
+    const namesakes = this.#unreadableByName.get(name);
+    return namesakes?.find(({ path }) => path!.resource.startsWith(stem) && namespaces.includes(path!.namespace));
   }
 
   #checkDependency(
@@ -169,17 +201,18 @@ class Judge {
     return action === "restore" ? undefined : { action, reason: `its ${name} is not restored` };
   }
 
-  #checkService({ key, path, allocations, isReadable }: StoredObject): Verdict | undefined {
+  #checkService(object: StoredObject): Verdict | undefined {
+    const { key, path, allocations } = object;
     if (path?.resource !== "services") return undefined;
     const taken = allocations.find((each) => (this.#holders.get(each)?.key ?? key) !== key);
     if (taken !== undefined) {
       const holder = this.#holders.get(taken)!.path!;
       return refuse(`its ${taken} is taken by Service ${holder.namespace}/${holder.name}`);
     }
-    const canCheck = isReadable && this.#live.services.every((service) => service.isReadable);
-    return canCheck
-      ? undefined
-      : refuse("Services are encrypted or damaged, so its cluster IP and node ports cannot be checked");
+    const unknown = object.isReadable ? this.#live.services.find((service) => !service.isReadable) : object;
+    if (unknown === undefined) return undefined;
+    const cause = `${unknown.key} is ${unknown.unreadable ?? "not a Service"}`;
+    return refuse(`its cluster IP and node ports cannot be checked, as ${cause}`);
   }
 }
 
@@ -200,10 +233,13 @@ export function warningsFor(items: readonly PlanItem[]): string[] {
       "load balancers do not return; new ones may get other addresses",
     ],
     [has(/^(cron)?jobs$/), "Jobs may run again"],
-    [
-      objects.some((each) => !each.isReadable),
-      "encrypted objects and unknown kinds were not checked for owners or a deletionTimestamp",
-    ],
   ];
-  return warnings.filter(([applies]) => applies).map(([, text]) => text);
+  return [...warnings.filter(([applies]) => applies).map(([, text]) => text), ...uncheckedWarning(items)];
+}
+
+function uncheckedWarning(items: readonly PlanItem[]): string[] {
+  const unchecked = items.filter(({ action, reason }) => action === "restore" && reason !== undefined);
+  if (unchecked.length === 0) return [];
+  const { object, reason } = unchecked[0]!;
+  return [`some checks could not run for ${unchecked.length} key(s), such as ${object.key}: ${reason}`];
 }

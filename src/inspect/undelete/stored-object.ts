@@ -1,6 +1,12 @@
 /** The facts about one stored key that decide whether it can be written back. */
 import { rawText } from "../../base/text/raw-text.ts";
-import { decodeValue, type Encryption, isKubernetesObject } from "../../kubernetes/decode.ts";
+import {
+  decodeValue,
+  type Encryption,
+  hasKubernetesHeader,
+  isKubernetesObject,
+  unreadableReason,
+} from "../../kubernetes/decode.ts";
 import { type Document, listAt, textAt, valueAt } from "../../kubernetes/document.ts";
 import { type ObjectKey, parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
 import type { Entry } from "../source/source.ts";
@@ -18,6 +24,10 @@ export interface StoredObject {
   /** Undefined for a key that does not belong to Kubernetes. */
   readonly path: ObjectKey | undefined;
   readonly encryption: Encryption | undefined;
+  /** The API server wrote the value, whatever its key. A manifest that another program stored has no UID. */
+  readonly isFromApiServer: boolean;
+  /** Why the checks cannot look into what may be a Kubernetes object, to follow "the value is". */
+  readonly unreadable: string | undefined;
   /** The value is a Kubernetes object of a known kind. Otherwise the fields below are empty. */
   readonly isReadable: boolean;
   /** Why decoding failed; undefined if it did not. */
@@ -37,9 +47,12 @@ export function storedObject(entry: Entry, roots: readonly string[]): StoredObje
   const value = decodeValue(entry.value);
   const isReadable = isKubernetesObject(value.object);
   const damage = value.object === undefined ? value.notes[0] : undefined;
-  // Other programs use /registry too. Their plain text and JSON need no checks.
-  const isForeign = !isReadable && damage === undefined && value.format !== "protobuf" && value.format !== "encrypted";
-  const path = isForeign ? undefined : parseObjectKey(key, roots);
+  const hasHeader = hasKubernetesHeader(entry.value);
+  const keyPath = parseObjectKey(key, roots);
+  const unreadable = keyPath !== undefined || hasHeader ? unreadableReason(value) : undefined;
+  // Other programs use /registry too, and their values need no checks. A Service in an unknown format is not one of them.
+  const isService = unreadable !== undefined && keyPath?.resourcePrefix.endsWith("/services/specs/") === true;
+  const path = isReadable || hasHeader || damage !== undefined || isService ? keyPath : undefined;
   const metadata = isReadable ? valueAt(value.object, "metadata") : undefined;
   const service = path?.resource === "services" ? valueAt(value.object, "spec") : undefined;
   return {
@@ -47,6 +60,8 @@ export function storedObject(entry: Entry, roots: readonly string[]): StoredObje
     key,
     path,
     encryption: value.format === "encrypted" ? value : undefined,
+    isFromApiServer: hasHeader || textAt(metadata, "uid") !== "",
+    unreadable,
     isReadable,
     damage,
     uid: textAt(metadata, "uid"),

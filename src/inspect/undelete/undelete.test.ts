@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { jsonValue, ownedBy, TERMINATING } from "../../../test/support/kubernetes-values.ts";
+import { compressed, frame, jsonValue, ownedBy, TERMINATING } from "../../../test/support/kubernetes-values.ts";
 import { servedClient } from "../../../test/support/served-client.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { op } from "../../client/kv/operation.ts";
@@ -17,7 +17,7 @@ const actions = ({ items }: UndeletePlan): string[] =>
   items.map(({ action, object }) => `${action} ${object.key.replace("/registry/", "")}`);
 const service = (spec: object): string => jsonValue("Service/web", {}, { spec });
 
-type Values = Readonly<Record<string, string>>;
+type Values = Readonly<Record<string, string | Uint8Array>>;
 
 async function put(values: Values, root = "/registry/"): Promise<number> {
   const puts = Object.entries(values).map(([key, value]) => op.put(root + key, value));
@@ -77,6 +77,9 @@ const SECRET = { "secrets/shop/a": "k8s:enc:aesgcm:v1:old:x" };
 const SERVICE = {
   "services/specs/shop/web": service({ clusterIP: "10.0.0.7", ports: [{ port: 80, nodePort: 30080 }] }),
 };
+const ENCRYPTED = "k8s:enc:aesgcm:v1:old:y";
+const packedService = (clusterIP: string): Uint8Array => compressed(service({ clusterIP }));
+const PACKED_SERVICE = { "services/specs/shop/web": packedService("10.0.0.7") };
 /** What was deleted, what the cluster has now, and the reason for the refusal. */
 const CASES: Record<string, [Values, Values, RegExp?]> = {
   "a terminating namespace": [{ "namespaces/old": jsonValue("Namespace/old", TERMINATING) }, {}, /deletionTimestamp/],
@@ -127,7 +130,31 @@ const CASES: Record<string, [Values, Values, RegExp?]> = {
     { "secrets/x/y": "k8s:enc:aesgcm:v1:new:x", "configmaps/x/y": "k8s:enc:aesgcm:v1:old:x" },
     /encryption key old/,
   ],
-  "an encryption key in use": [SECRET, { "secrets/x/y": "k8s:enc:aesgcm:v1:old:y" }],
+  "a compressed Service whose cluster IP is free": [
+    PACKED_SERVICE,
+    { "services/specs/x/y": packedService("10.0.0.8") },
+  ],
+  "a compressed Service whose cluster IP is taken": [
+    PACKED_SERVICE,
+    { "services/specs/x/y": packedService("10.0.0.7") },
+    /IP 10.0.0.7 is taken/,
+  ],
+  "a Service beside one with an unknown algorithm": [
+    SERVICE,
+    { "services/specs/x/y": frame(7) },
+    /cannot be checked, as \S+x\/y is unreadable .*algorithm 7/,
+  ],
+  "a Service in an unknown format": [{ "services/specs/shop/a": "\0k9s" }, {}, /cannot be checked, .* unknown format/],
+  "a compressed object that was terminating": [
+    { "pods/shop/a": compressed(jsonValue("Pod/a", TERMINATING)) },
+    {},
+    /deletionTimestamp/,
+  ],
+  "an object whose owner is compressed": [CHILD, { "deployments/shop/web": compressed(jsonValue("Deployment/web")) }],
+  "an object whose owner is encrypted": [CHILD, { "deployments/shop/web": ENCRYPTED }, /owner .* cannot be checked/],
+  "an object with an encrypted namesake of its owner": [CHILD, { "secrets/shop/web": ENCRYPTED }, /is missing/],
+  "a damaged frame": [{ "pods/shop/a": compressed("{}").subarray(0, -1) }, {}, /could break listing pods .*checksum/],
+  "a damaged frame under a key that is no object's": [{ other: frame(7) }, {}, /unknown prefix/],
   "a damaged value": [{ "pods/shop/a": "k8s\0\n\x7f" }, {}, /could break listing pods/],
 };
 for (const [name, [deleted, live, reason]] of Object.entries(CASES)) {
@@ -141,6 +168,24 @@ for (const [name, [deleted, live, reason]] of Object.entries(CASES)) {
     if (reason) await assert.rejects(applyUndelete(client, planned), /nothing was written/);
     await applyUndelete(client, planned, { skipRefused: true });
     assert.equal(await client.count(key), reason ? 0 : 1);
+  });
+}
+
+/** What was deleted, what the cluster has now, and the check that cannot run. */
+const UNCHECKED: Record<string, [Values, Values, RegExp]> = {
+  "an encrypted Secret": [SECRET, { "secrets/x/y": ENCRYPTED }, /not checked for owners .* is encrypted/],
+  "an object in an encrypted namespace": [SERVICE, { "namespaces/shop": ENCRYPTED }, /namespace shop .* encrypted/],
+  "a binary value under an object's key": [{ "a/b/c": "\0\x01" }, {}, /not checked .* in an unknown format/],
+};
+for (const [name, [deleted, live, check]] of Object.entries(UNCHECKED)) {
+  test(`${name} is restored, and the plan and a warning name the check that could not run`, async () => {
+    const revision = await put(deleted);
+    await remove(deleted);
+    await put(live);
+    const planned = await plan({ key: utf8(`/registry/${Object.keys(deleted)[0]}`) }, revision);
+    assert.match(planned.items[0]!.reason!, check);
+    assert.match(planned.warnings.at(-1)!, /^some checks could not run for 1 key/);
+    assert.equal((await applyUndelete(client, planned)).restored, 1);
   });
 }
 

@@ -80,6 +80,7 @@ function fieldsJson(entry: Entry, value: DecodedValue | undefined): object {
     version: entry.version,
     lease: entry.lease || undefined,
     format: value?.format,
+    compressed: value?.isCompressed,
     notes: value?.notes.length ? value.notes : undefined,
     value: value && (isPlainJson(value) ? new StoredJson(utf8Text(entry.value)) : valueJson(value)),
   };

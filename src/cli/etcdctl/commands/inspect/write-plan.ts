@@ -38,7 +38,7 @@ export class PlanPrinter {
 
   item(item: RevertItem): void {
     const { action, reason, key } = item;
-    const showsValues = reason === undefined && !this.#flags.bool("keys-only");
+    const showsValues = action !== "skip" && action !== "refuse" && !this.#flags.bool("keys-only");
     if (this.#isJson) {
       const [before, after] = showsValues
         ? [item.before, item.after].map((entry) => shownJson(entry, this.#flags))
