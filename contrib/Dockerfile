@@ -12,6 +12,8 @@ WORKDIR /source
 COPY package.json package-lock.json tsconfig*.json README.md CHANGELOG.md LICENSE ./
 COPY scripts scripts
 COPY src src
+# For `etcd --version`: --build-arg SOURCE_COMMIT=$(git rev-parse HEAD)
+ARG SOURCE_COMMIT=
 # Installs the versions in package-lock.json, which an install of the packed package would ignore.
 RUN node scripts/setup.mjs && node scripts/build.mjs --no-types \
  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { buildConsoleAssets } from "./console-assets.mjs";
 import { root, runOrExit } from "./repository.mjs";
+import { sourceCommit } from "./source-commit.mjs";
 
 const dist = join(root, "dist");
 const execute = promisify(execFile);
@@ -47,6 +48,7 @@ bundle(
   AS_COMMONJS,
 );
 for (const name of PROGRAMS) chmodSync(join(dist, `cli/${name}.js`), 0o755);
+writeFileSync(join(dist, "cli/COMMIT"), `${sourceCommit(root)}\n`);
 bundle(["backup-worker=src/backup/writer/worker.ts"], AS_COMMONJS);
 buildConsoleAssets();
 // White space stays in what others import: traces of errors lead there.

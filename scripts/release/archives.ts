@@ -1,13 +1,12 @@
 /** Builds the files of a release into the directory `out`. Each function returns their names. */
 import { execFileSync } from "node:child_process";
-import { createHash } from "node:crypto";
 import { linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repository } from "../../test/support/repository.ts";
 import { licensesText, listComponents, readManifest, sbomText } from "./components.ts";
 import { buildExecutable, PROGRAM_NAMES } from "./executable.ts";
-import { releaseNode } from "./release-node.ts";
+import { releaseNode, sha256Of, verifyNode } from "./release-node.ts";
 import { ARCHITECTURES, downloadTarget, nativeTarget } from "./target.ts";
 
 const DOCUMENTS = ["README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "docs", "contrib"];
@@ -22,8 +21,11 @@ export async function buildTarball({ out, goArch }: Record<"out" | "goArch", str
     const directory = join(stage, name);
     mkdirSync(directory);
     const node = releaseNode()!;
+    // It runs the build, also for another processor.
+    verifyNode({ arch: process.arch, node });
     const arch = ARCHITECTURES[goArch] ?? process.arch;
     const target = arch === process.arch ? nativeTarget(node) : downloadTarget({ arch, directory: join(stage, arch) });
+    if (target.node !== node) verifyNode(target);
     const output = join(directory, "etcd");
     const sources = await buildExecutable({ node, stage, output }, target);
     const components = listComponents({ node: target.node, stage, sources });
@@ -32,8 +34,10 @@ export async function buildTarball({ out, goArch }: Record<"out" | "goArch", str
     execFileSync("cp", ["-RL", ...DOCUMENTS, directory], { cwd: repository });
     symlinkSync("docs", join(directory, "Documentation"));
     writeFileSync(join(directory, "THIRD-PARTY-LICENSES.txt"), licensesText(components));
+    const commit = readFileSync(join(stage, "dist/cli/COMMIT"), "utf8");
+    writeFileSync(join(directory, "COMMIT"), commit);
     for (const path of [join(directory, "sbom.cdx.json"), join(out, `${name}.cdx.json`)])
-      writeFileSync(path, sbomText(product, components));
+      writeFileSync(path, sbomText(product, components, commit.trim()));
     execFileSync("tar", ["-czf", join(out, `${name}.tar.gz`), ...ANONYMOUS, name], { cwd: stage });
     return [`${name}.tar.gz`, `${name}.cdx.json`];
   } finally {
@@ -59,9 +63,5 @@ export function buildChart(out: string): string {
 }
 
 export function writeChecksums(out: string, files: readonly string[]): void {
-  const digest = (file: string): string =>
-    createHash("sha256")
-      .update(readFileSync(join(out, file)))
-      .digest("hex");
-  writeFileSync(join(out, "SHA256SUMS"), files.map((file) => `${digest(file)}  ${file}\n`).join(""));
+  writeFileSync(join(out, "SHA256SUMS"), files.map((file) => `${sha256Of(join(out, file))}  ${file}\n`).join(""));
 }

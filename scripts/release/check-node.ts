@@ -10,6 +10,10 @@ if (newer.length === 0) {
   console.log(`Node.js ${RELEASE_NODE_VERSION} is current`);
 } else {
   console.error(`The executable embeds Node.js ${RELEASE_NODE_VERSION}. Newer: ${newer.join(", ")}.`);
-  console.error("Update node-26 in test/real/programs.ts.");
+  console.error(`To update (docs/internals/executable.md):
+1. Raise node-26 in test/real/programs.ts.
+2. Download that release's archives for linux-x64 and linux-arm64 from nodejs.org, and verify them with its signed
+   SHASUMS256.txt.
+3. Put the SHA-256 of each archive's bin/node into NODE_SHA256 in scripts/release/release-node.ts.`);
   process.exitCode = 1;
 }

@@ -5,6 +5,7 @@ import { pathToFileURL } from "node:url";
 import { gunzipSync } from "node:zlib";
 import { loadBundle } from "../../src/io/node/compiled-code.ts";
 import { repository } from "../../test/support/repository.ts";
+import { sha256Of } from "./release-node.ts";
 
 export interface Manifest {
   readonly name: string;
@@ -15,6 +16,7 @@ export interface Manifest {
 export interface Component extends Manifest {
   readonly purl: string;
   readonly licenseText: string;
+  readonly sha256?: string;
 }
 
 /** Development dependencies that scripts/build.mjs bundles into the programs. */
@@ -46,7 +48,14 @@ function consolePackages(stage: string): string[] {
 function nodeComponent(node: string): Component {
   const { version } = readManifest(join(node, "../.."));
   const licenseText = licenseFiles(join(node, "../.."));
-  return { name: "node", version, license: "MIT", purl: `pkg:generic/node@${version}`, licenseText };
+  return {
+    name: "node",
+    version,
+    license: "MIT",
+    purl: `pkg:generic/node@${version}`,
+    licenseText,
+    sha256: sha256Of(node),
+  };
 }
 
 function npmComponent(directory: string): Component {
@@ -72,7 +81,7 @@ export function licensesText(components: readonly Component[]): string {
     .join(SEPARATOR);
 }
 
-export function sbomText(product: Manifest, components: readonly Component[]): string {
+export function sbomText(product: Manifest, components: readonly Component[], commit: string): string {
   const fields = ({ name, version, license }: Manifest): object => ({
     name,
     version,
@@ -82,8 +91,15 @@ export function sbomText(product: Manifest, components: readonly Component[]): s
     bomFormat: "CycloneDX",
     specVersion: "1.5",
     version: 1,
-    metadata: { component: { type: "application", ...fields(product) } },
-    components: components.map((each) => ({ type: "library", ...fields(each), purl: each.purl })),
+    metadata: {
+      component: { type: "application", ...fields(product), properties: [{ name: "etcd-ts:commit", value: commit }] },
+    },
+    components: components.map((each) => ({
+      type: "library",
+      ...fields(each),
+      purl: each.purl,
+      hashes: each.sha256 && [{ alg: "SHA-256", content: each.sha256 }],
+    })),
   };
   return `${JSON.stringify(sbom, null, 2)}\n`;
 }

@@ -31,6 +31,12 @@ if (process.platform !== "linux") {
 if (version !== undefined) {
   for (const file of setVersion(repository, version)) console.error(`set ${version} in ${file}`);
 }
+// Determined once and passed to every build: the executable's runs in a copy without git.
+const { sourceCommit } = (await import(join(repository, "scripts/source-commit.mjs"))) as {
+  sourceCommit: (root: string) => string;
+};
+const commit = sourceCommit(repository);
+process.env["SOURCE_COMMIT"] = commit;
 mkdirSync(out, { recursive: true });
 // Written last, so that a failed build does not look complete.
 rmSync(join(out, "SHA256SUMS"), { force: true });
@@ -44,6 +50,8 @@ writeChecksums(out, files);
 for (const file of files.filter((each) => each.endsWith("gz"))) console.log(join(out, file));
 if (version !== undefined && !readFileSync(join(repository, "CHANGELOG.md"), "utf8").includes(`\n## ${version}`))
   console.error(`warning: CHANGELOG.md has no section ${version}. Add it, and build again.`);
+if (!/^[0-9a-f]+$/.test(commit))
+  console.error(`warning: these files record the commit "${commit}". Publish only a build of a clean checkout.`);
 
 function readArguments(): { version: string | undefined; isAll: boolean; goArchs: string[]; out: string } {
   try {

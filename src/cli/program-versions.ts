@@ -21,6 +21,18 @@ function packageVersion(): string {
   return "unknown";
 }
 
+/** The commit that scripts/build.mjs recorded beside the programs. */
+function builtCommit(): string {
+  try {
+    return readPackageFile(new URL("COMMIT", import.meta.url))
+      .toString()
+      .trim();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+    return "Not provided (run from the sources)";
+  }
+}
+
 /** Lines of `etcd --version`. */
 export function programVersions(): ProgramVersions {
   return {
@@ -29,7 +41,7 @@ export function programVersions(): ProgramVersions {
     node: process.version,
     platform: process.platform,
     arch: process.arch,
-    gitSha: "Not provided (etcd-ts is compiled from TypeScript)",
+    gitSha: builtCommit(),
   };
 }
 

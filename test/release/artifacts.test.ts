@@ -13,7 +13,10 @@ process.chdir(folder.path);
 after(folder.remove);
 
 async function servesPut({ directory, command }: Unpacked): Promise<void> {
-  assert.ok(must([...command("etcd"), "--version"]).endsWith(`etcd-ts: ${VERSION}\n`));
+  const versions = must([...command("etcd"), "--version"]);
+  assert.ok(versions.endsWith(`etcd-ts: ${VERSION}\n`));
+  const sbom = JSON.parse(readFileSync(files.amd64.replace(/tar\.gz$/, "cdx.json"), "utf8"));
+  assert.equal(/^Git SHA: (.*)$/m.exec(versions)?.[1], sbom.metadata.component.properties[0].value);
   const member = await startMember({ command: command("etcd"), dataDir: join(directory, "data") });
   try {
     const etcdctl = [

@@ -100,6 +100,9 @@ describe("the release", { skip }, () => {
     const { stdout, stderr } = run([etcd, "--version"]);
     assert.equal(stdout.split("\n")[0], mustRun("etcd", "--version").split("\n")[0]);
     assert.match(stdout, /v26\./);
+    assert.ok(stdout.includes(`\nGit SHA: ${shipped("COMMIT")}`), stdout);
+    assert.equal(JSON.parse(shipped("sbom.cdx.json")).metadata.component.properties[0].value, shipped("COMMIT").trim());
+    if (existsSync(join(repository, ".git"))) assert.match(shipped("COMMIT"), /^[0-9a-f]{40}(-dirty)?\n$/);
     assert.equal(stderr, "");
     assert.match(must([`${etcd}ctl`, "version"]), /^etcdctl version/);
     assert.match(must([`${etcd}utl`, "version"]), /^etcdutl version/);
