@@ -47,6 +47,11 @@ function real(...args: string[]): Ran {
   return { code, stdout, stderr: lines.join("\n") };
 }
 
+/** The help of etcd's etcdutl has no description above the usage, and no examples. */
+function withoutOurHelp(text: string): string {
+  return text.replace(/^(?!Error)(?:.+\n)+\n(?=Usage:)/, "").replace(/\n\nExamples:(?:\n .*)+/, "");
+}
+
 async function fill(command: readonly string[], name: string): Promise<void> {
   const member: Member = await startMember({ command, dataDir: at(name) });
   const ctl = (...args: string[]): string => mustRun("etcdctl", `--endpoints=${member.endpoint}`, ...args);
@@ -176,7 +181,10 @@ for (const command of COMMANDS) {
         const real_ = args.map((word) => words[word]?.() ?? word);
         const ran = side === "ours" ? await ours(...real_) : real(...real_);
         const mask = (text: string): string =>
-          real_.reduce((t, word, i) => t.replaceAll(word.length > 20 ? word : "\0", args[i]!), etcdPart(text));
+          real_.reduce(
+            (t, word, i) => t.replaceAll(word.length > 20 ? word : "\0", args[i]!),
+            withoutOurHelp(etcdPart(text)),
+          );
         results.push({ code: ran.code, stdout: mask(ran.stdout), stderr: mask(ran.stderr) });
       }
       assert.deepEqual(results[0], results[1], name);

@@ -7,8 +7,9 @@ import { MEMBER_FLAGS } from "../etcdutl/member-flags.ts";
 import { RESTORE_FLAGS } from "../etcdutl/snapshot-commands.ts";
 import { ARCHIVE_FLAGS } from "./archive-flags.ts";
 
-const URL_HELP = `URL is /directory, file:///directory or s3://bucket/prefix. An S3 URL takes the options endpoint, region, path-style,
-ca-file, instance-metadata, sse and sse-kms-key-id, as in 's3://bucket/prefix?endpoint=https://minio.example:9000'.
+const URL_HELP = `URL is a directory, file:///directory or s3://bucket/prefix. An S3 URL takes the options endpoint, region,
+path-style, ca-file, instance-metadata, sse and sse-kms-key-id, as in
+'s3://bucket/prefix?endpoint=https://minio.example:9000'.
 For Azure it is 'azblob://container/prefix?account=NAME', with the options endpoint, ca-file and instance-metadata.
 `;
 
@@ -30,11 +31,18 @@ export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
   const list: CommandSpec = {
     use: "list <URL>",
     short: "Shows the histories, restorable periods, gaps and sizes of a backup",
+    long: "Shows the histories of a backup, with their restorable periods, gaps and sizes. Changes nothing, and needs no key.",
+    example: `  etcdutl backup list /var/backups/etcd
+  etcdutl backup list 's3://bucket/etcd?region=eu-west-1' --write-out json`,
     run: async (invocation) => (await import("./list.ts")).list(surroundings, invocation),
   };
   const verify: CommandSpec = {
     use: "verify <URL>",
     short: "Checks every object of a backup; fails if any part of it cannot be restored",
+    long: `Reads every object of a backup and checks its checksum. With --identity it also decrypts them. Changes nothing.
+Exits with status 1 if any part cannot be restored.`,
+    example: `  etcdutl backup verify /var/backups/etcd
+  etcdutl backup verify s3://bucket/etcd --identity backup.key --replay`,
     flags: [
       {
         name: "replay",
@@ -48,6 +56,15 @@ export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
   const restore: CommandSpec = {
     use: "restore <URL> --data-dir {output dir} [options]",
     short: "Restores a backup to its newest state, a time or a revision",
+    long: `Restores a backup to its newest state, a time or a revision, as a new cluster. Stop all members first.
+With --member, the members and their addresses come from the backup, the old data is set aside, and the command
+for each other member is printed. With --output it only writes a snapshot file, and the members may run.`,
+    example: `  # Restore the first member, then run the printed line on each other machine
+  etcdutl backup restore /var/backups/etcd --member m1 --data-dir /var/lib/etcd
+  # An encrypted backup, as it was before a mistake
+  etcdutl backup restore s3://bucket/etcd --member m1 --data-dir /var/lib/etcd --identity backup.key --to-time '10m ago'
+  # Only a snapshot file
+  etcdutl backup restore /var/backups/etcd --output snapshot.db`,
     flags: [
       ...RESTORE_FLAGS.map((flag) => ({ ...flag, ...RESTORE_CHANGES[flag.name] })),
       ...MEMBER_FLAGS,
@@ -76,16 +93,26 @@ export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
   const choose: CommandSpec = {
     use: "choose <URL> --history {ID}",
     short: "Records which history holds the newest state, where several do not continue each other",
+    long: `Records in the archive which history holds the newest state, where several do not continue each other.
+Later restores use it without --history. Removes nothing. 'etcdutl backup list' shows the IDs.`,
+    example: "  etcdutl backup choose /var/backups/etcd --history ID",
     run: async (invocation) => (await import("./choose.ts")).choose(surroundings, invocation),
   };
   const check: CommandSpec = {
     use: "check <URL>",
     short: "Tests whether a store has the permissions and behaviour that backups and restores need",
+    long: `Tests whether a store has the permissions and behaviour that backups and restores need. It writes, reads and
+removes objects in a folder of its own. Run it as the member's user, with the member's credentials.`,
+    example: `  etcdutl backup check /var/backups/etcd
+  etcdutl backup check 'azblob://container/etcd?account=NAME'`,
     run: async (invocation) => (await import("./check.ts")).check(surroundings, invocation),
   };
   const prune: CommandSpec = {
     use: "prune <URL>",
     short: "Removes superseded histories; prints only the plan unless --yes is given",
+    long: "Removes superseded histories, such as those from before a restore. Prints only the plan unless --yes is given.",
+    example: `  etcdutl backup prune /var/backups/etcd --older-than 30d
+  etcdutl backup prune /var/backups/etcd --older-than 30d --yes`,
     flags: [
       {
         name: "older-than",
@@ -99,7 +126,7 @@ export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
   };
   const commands = [list, verify, restore, choose, check, prune].map((command) => ({
     ...command,
-    long: URL_HELP,
+    long: `${command.long}\n\n${URL_HELP}`,
     checkArgs: exactArgs(1),
   }));
   return {
@@ -108,6 +135,9 @@ export function etcdutlBackup(surroundings: CommandSurroundings): Extension {
         use: "backup <subcommand>",
         formats: () => ["simple", "json"],
         short: "Lists, verifies and restores backup archives",
+        long: `Lists, verifies and restores the archives that --backup-url and 'etcdctl backup run' write.\n\n${URL_HELP}`,
+        example: `  etcdutl backup list /var/backups/etcd
+  etcdutl backup restore /var/backups/etcd --member m1 --data-dir /var/lib/etcd`,
         persistentFlags: ARCHIVE_FLAGS,
         commands,
       },

@@ -51,8 +51,6 @@ export interface ProgramSpec extends CommandSpec {
   readonly helpGroup?: string;
   /** The root declares `-h, --help` itself, and hides it in its usage. */
   readonly hideRootHelpFlag?: boolean;
-  /** Help is the usage alone, without the description (etcdutl). */
-  readonly helpIsUsage?: boolean;
   /** A refusal of the command line is printed once more after the usage (etcdutl). */
   readonly repeatsRefusal?: boolean;
   /** As {@link repeatsRefusal}, but bare: without `Error:` and without a newline (the sub-commands of etcd). */

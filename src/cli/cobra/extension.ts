@@ -8,6 +8,9 @@ export interface Extension {
   readonly under?: string;
   readonly commands?: readonly CommandSpec[];
   readonly flags?: readonly FlagSpec[];
+  /** The description and the examples in the help of the extended command. */
+  readonly long?: string;
+  readonly example?: string;
   readonly formats?: NonNullable<CommandSpec["formats"]>;
   /** Runs instead of the extended command when one of {@link flags} is given. */
   readonly run?: NonNullable<CommandSpec["run"]>;
@@ -25,10 +28,12 @@ function extend<Spec extends CommandSpec>(spec: Spec, [name, ...rest]: readonly 
     assert(target !== undefined, `no command "${extension.under}" to extend`);
     return { ...spec, commands: children.map((child) => (child === target ? extend(child, rest, extension) : child)) };
   }
-  const { commands = [], flags = [], formats, run } = extension;
+  const { commands = [], flags = [], formats, long, example, run } = extension;
   const extended = {
     ...spec,
     ...(formats && { formats }),
+    ...(long && { long }),
+    ...(example && { example }),
     commands: [...children, ...commands.map((command) => ({ ...command, isExtension: true }))],
     flags: [...(spec.flags ?? []), ...flags.map((flag) => ({ ...flag, isExtension: true }))],
   };

@@ -101,8 +101,7 @@ export function reportExit({ code, reason, hint }: CommandExit, output: ProgramO
 }
 
 function writeHelp(command: Command, output: ProgramOutput): void {
-  const text = command.program.helpIsUsage === true ? usageText(command) : helpText(command);
-  output.stdout(text + (command.program.helpFooter ?? ""));
+  output.stdout(helpText(command) + (command.program.helpFooter ?? ""));
 }
 
 function helpCommand(program: ProgramSpec, output: ProgramOutput): CommandSpec {

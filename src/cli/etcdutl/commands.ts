@@ -18,7 +18,6 @@ export function etcdutlProgram(surroundings: CommandSurroundings): ProgramSpec {
     use: "etcdutl",
     short: "An administrative command line tool for etcd3.",
     prefixMatching: true,
-    helpIsUsage: true,
     repeatsRefusal: true,
     ...RELATED_TO_ETCDUTL,
     persistentFlags: [

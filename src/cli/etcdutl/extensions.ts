@@ -1,7 +1,9 @@
 /** The commands and flags that etcd's etcdutl lacks: one spec file and one line here for each feature. */
+
 import type { CommandSurroundings } from "../../backup/tool-environment.ts";
 import { etcdutlBackup } from "../backup/backup-commands.ts";
 import type { Extension } from "../cobra/extension.ts";
+import { COMMAND_HELP } from "./command-help.ts";
 import { recoverCommand } from "./recover-command.ts";
 import { verifyCommand } from "./verify-command.ts";
 
@@ -11,4 +13,5 @@ export const ETCDUTL_EXTENSIONS: readonly ((surroundings: CommandSurroundings) =
     etcdutlBackup,
     recoverCommand,
     verifyCommand,
+    () => COMMAND_HELP,
   ];

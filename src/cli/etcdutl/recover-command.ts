@@ -19,6 +19,10 @@ export function recoverCommand(surroundings: CommandSurroundings): Extension {
 may be lost. With --yes and --member it restores that member of a new cluster with the same members, and prints
 the command for each other one. With --name it writes a cluster of one, and never changes the inputs.
 `,
+        example: `  # Print the plan, from this member's directory and a copy of another survivor's
+  etcdutl recover /var/lib/etcd m2-copy --member m1 --data-dir /var/lib/etcd
+  # Carry it out, then run the printed line on each other machine
+  etcdutl recover /var/lib/etcd m2-copy --member m1 --data-dir /var/lib/etcd --yes`,
         flags: [
           { ...text("data-dir", "Path to the output data directory"), isDirectory: true },
           { ...text("wal-dir", "Path to the output WAL directory (use --data-dir if none given)"), isDirectory: true },

@@ -12,6 +12,8 @@ export function verifyCommand(surroundings: CommandSurroundings): Extension {
 structure. For a data directory it says what a start would do. Changes nothing.
 Exits with status 1 if anything is damaged.
 `,
+        example: `  etcdutl verify /var/lib/etcd
+  etcdutl verify snapshot.db`,
         flags: [
           { name: "wal-dir", kind: "string", default: "", usage: "The member's --wal-dir, if any", isDirectory: true },
         ],
