@@ -1,16 +1,17 @@
 /**
  * TLS from the flags --cert, --key, --cacert of etcdctl, and their like of discovery. Source of behaviour: client/v3/config.go (newTLSConfig), client/pkg/transport (TLSInfo).
  */
-import { readFileSync } from "node:fs";
+
 import { createSecureContext, type PeerCertificate, type SecureContext } from "node:tls";
 import type { Clock } from "../io/clock.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
-import { readErrorText } from "../io/node/file-error.ts";
 import { alternativeNames, hostMismatch, matchesHost } from "../net/transport/socket/certificate-names.ts";
 import type { DialTls } from "../net/transport/socket/second-opinion.ts";
+import { TlsFileError } from "./followed-files.ts";
 import { permittedGoTrust } from "./go-trust.ts";
 import { keyPairRefusal } from "./key-pair-check.ts";
-import { missingBlock, pemCertificates, plainAuthorities, plainPem } from "./pem-blocks.ts";
+import { missingBlock, pemCertificates, plainAuthorities } from "./pem-blocks.ts";
+import { readKeyFile, readPemFile } from "./pem-file.ts";
 import type { SecondOpinionPolicy } from "./second-opinion-policy.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 import { FollowedValue } from "./tls-material.ts";
@@ -79,16 +80,16 @@ function refuseName(host: string, { subjectaltname }: PeerCertificate): Error | 
 }
 
 function keyPair(certFile: string, keyFile: string): { cert: string; key: string } {
-  const pair = { cert: read(certFile), key: read(keyFile) };
+  const pair = { cert: read(certFile), key: read(keyFile, readKeyFile) };
   const reason = keyPairRefusal(pair.cert, pair.key);
   if (reason !== undefined) throw new TlsSettingsError(reason);
   return pair;
 }
 
-function read(path: string): string {
+function read(path: string, readFile = readPemFile): string {
   try {
-    return plainPem(readFileSync(path, "utf8"));
+    return readFile(path);
   } catch (error) {
-    throw new TlsSettingsError(readErrorText(path, error));
+    throw error instanceof TlsFileError ? new TlsSettingsError(error.message) : error;
   }
 }

@@ -1,4 +1,5 @@
 /** PEM files that etcd takes and OpenSSL alone would not, as a member and as etcdctl read them. */
+
 import assert from "node:assert/strict";
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -6,12 +7,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { CertificateAuthority } from "../../test/support/certificate-authority.ts";
+import { SAVED_PEM_FORMS } from "../../test/support/saved-forms.ts";
+import { EtcdClient } from "../client/etcd-client.ts";
+import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "../codec/der.ts";
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeRandom } from "../io/node/random.ts";
+import { loadKeys } from "../server/auth/jwt-keys.ts";
 import { DEFAULT_SERVER_CONFIG } from "../server/default-config.ts";
 import { clientTls } from "./client-tls.ts";
-import { plainPem } from "./pem-blocks.ts";
+import { pemText, plainPem } from "./pem-blocks.ts";
+import { pemOf } from "./pem-file.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 import { serverMaterial } from "./tls-material.ts";
 import { tlsSettings } from "./tls-settings.ts";
@@ -22,14 +28,20 @@ const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILE
 const [authority, retired] = [new CertificateAuthority("the CA"), new CertificateAuthority("the retired CA")];
 const { cert, key } = authority.issue();
 const old = retired.issue();
+const RSA = generateKeyPairSync("rsa", { modulusLength: 1024 });
+const REVOCATION_LIST = derSequence(
+  derSequence(derSequence(), derSequence(), der(DerTag.UtcTime, Buffer.from("270101000000Z"))),
+  derSequence(),
+  derBitString(Uint8Array.of(1)),
+);
 
-function write(name: string, content: string): string {
+function write(name: string, content: string | Uint8Array): string {
   writeFileSync(join(folder, name), content);
   return join(folder, name);
 }
 
 /** Throws when one of the two programs cannot use the files. Returns the authorities that the member trusts. */
-function use(texts: { cert?: string; key?: string; ca?: string }): string[] {
+function use(texts: Partial<Record<"cert" | "key" | "ca", string | Uint8Array>>): string[] {
   const certFile = write("cert", texts.cert ?? cert);
   const keyFile = write("key", texts.key ?? key);
   const trustedCaFile = write("ca", texts.ca ?? authority.cert);
@@ -75,6 +87,45 @@ test("a key is what its bytes say, whatever its label", () => {
   for (const type of ["spki", "pkcs1"] as const) {
     const pem = publicKey.export({ type, format: "pem" }).toString();
     for (const label of ["PUBLIC KEY", "RSA PUBLIC KEY"]) assert.equal(plainPem(labelled(pem, label)), pem);
+  }
+});
+
+for (const [name, save] of Object.entries(SAVED_PEM_FORMS))
+  test(`certificates, keys and revocation lists work as ${name}`, () => {
+    assert.deepEqual(use({ cert: save(cert), key: save(key), ca: save(authority.cert) }), [authority.cert]);
+    assert.deepEqual(use({ ca: Buffer.concat([save(retired.cert), save(authority.cert)]) }), [
+      retired.cert,
+      authority.cert,
+    ]);
+    const named = { SSL_CERT_FILE: write("bundle", save(authority.cert)), SSL_CERT_DIR: join(folder, "none") };
+    assert.deepEqual(systemAuthorities(named), [authority.cert]);
+    const { privateKey, publicKey } = RSA;
+    const pems = [
+      ...(["pkcs1", "pkcs8"] as const).map((type) => privateKey.export({ type, format: "pem" })),
+      ...(["pkcs1", "spki"] as const).map((type) => publicKey.export({ type, format: "pem" })),
+      createPrivateKey(key).export({ type: "sec1", format: "pem" }),
+      pemText("X509 CRL", REVOCATION_LIST),
+    ];
+    for (const pem of pems.map(String)) assert.equal(pemOf(save(pem)), pem);
+  });
+
+test("a format that is not taken is named", () => {
+  const encrypted = { type: "pkcs8", cipher: "aes-128-cbc", passphrase: "word" } as const;
+  const data = derObjectId("1.2.840.113549.1.7.1");
+  const cases: readonly (readonly [string | Uint8Array, RegExp])[] = [
+    [createPrivateKey(key).export({ ...encrypted, format: "pem" }), /is encrypted/],
+    [createPrivateKey(key).export({ ...encrypted, format: "der" }), /is encrypted/],
+    [derSequence(derInteger(Uint8Array.of(3)), derSequence(data, der(0xa0, new Uint8Array(900)))), /PKCS #12/],
+    [derSequence(data, der(0xa0, new Uint8Array(900))), /PKCS #7/],
+    [Buffer.from("feedfeed00000002", "hex"), /Java keystore/],
+    [pemText("OPENSSH PRIVATE KEY", Buffer.from("openssh-key-v1\0")), /an SSH key/],
+    [btoa(key), /once more in base64/],
+    [key.replace(/-----.*/g, ""), /without the BEGIN and END lines/],
+  ];
+  for (const [content, cause] of cases) {
+    assert.throws(() => use({ key: content }), cause);
+    assert.throws(() => loadKeys("ec", new Uint8Array(0), Buffer.from(content)), cause);
+    assert.throws(() => new EtcdClient({ tls: { key: Buffer.from(content) } }), cause);
   }
 });
 

@@ -9,15 +9,17 @@
  * As in etcd (client/pkg/transport, checkCRL) a listed serial is refused whoever issued it, and neither the list's signature nor its dates are
  * looked at: the file is the operator's word. PEM is taken too, with any number of lists; etcd takes DER only.
  */
+
 import { DerTag, readDer } from "../codec/der.ts";
 import { pemBlocks } from "./pem-blocks.ts";
+import { pemSource } from "./pem-file.ts";
 
 const EXTENSIONS_TAG = 0xa0;
 
 /** Serial numbers in lowercase hex without leading zeros; undefined when the bytes are no revocation list. */
 export function revokedSerials(bytes: Uint8Array): ReadonlySet<string> | undefined {
-  if (bytes[0] === DerTag.Sequence) return serialsIn(bytes);
-  const lists = pemBlocks(Buffer.from(bytes).toString("latin1"), "X509 CRL").map(serialsIn);
+  if (bytes[0] === DerTag.Sequence && readDer(bytes) !== undefined) return serialsIn(bytes);
+  const lists = pemBlocks(pemSource(bytes), "X509 CRL").map(serialsIn);
   if (lists.length === 0 || !lists.every((list) => list !== undefined)) return undefined;
   return new Set(lists.flatMap((list) => [...list]));
 }

@@ -1,8 +1,10 @@
 /** The authorities that the machine's administrator trusts, found where Go finds them. Node has its own list, which lacks those of a company. */
+
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { rootCertificates } from "node:tls";
 import { plainPem } from "./pem-blocks.ts";
+import { pemSource } from "./pem-file.ts";
 
 /** The first that is there counts. */
 const BUNDLES = [
@@ -20,8 +22,8 @@ const FOLDERS = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 export function systemAuthorities(environment: NodeJS.ProcessEnv = process.env): string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: folders } = environment;
   let bundle = "";
-  for (const path of file ? [file] : BUNDLES) bundle ||= textOf(path);
-  const others = (folders ? folders.split(delimiter) : FOLDERS).flatMap(pathsIn).map(textOf);
+  for (const path of file ? [file] : BUNDLES) bundle ||= textOf(path, pemSource);
+  const others = (folders ? folders.split(delimiter) : FOLDERS).flatMap(pathsIn).map((path) => textOf(path));
   // Most of them are in the bundle too, and parsing takes longer than looking.
   const found = new Set([bundle, ...others.filter((text) => !bundle.includes(text))]);
   const texts = [...found].filter((text) => text.includes("-----BEGIN CERTIFICATE-----"));
@@ -36,10 +38,10 @@ function pathsIn(folder: string): string[] {
   }
 }
 
-/** Empty for what cannot be read, or is no file. */
-function textOf(path: string): string {
+/** Empty for what cannot be read, or is no file. Of the files in a folder only PEM counts: Go trusts no others. */
+function textOf(path: string, decode = (bytes: Buffer): string => bytes.toString("latin1")): string {
   try {
-    return statSync(path).isFile() ? readFileSync(path, "latin1") : "";
+    return statSync(path).isFile() ? decode(readFileSync(path)) : "";
   } catch {
     return "";
   }

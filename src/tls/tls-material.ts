@@ -2,6 +2,7 @@
  * Certificates, keys, CA bundles and revocation lists as they are in their files now. What cannot be used is told and the last good one stays
  * in use; a revocation list that cannot be read lets nobody with a certificate in (etcd reads only certificates again, and the list).
  */
+
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { reasonOf } from "../base/errors/failure-reason.ts";
@@ -10,7 +11,8 @@ import type { WithSecondOpinion } from "../net/transport/socket/second-opinion.t
 import type { TlsMaterial } from "../net/transport/socket/tls-context.ts";
 import { FollowedFiles, readTlsFile, TlsFileError } from "./followed-files.ts";
 import { type Purpose, permittedGoTrust } from "./go-trust.ts";
-import { missingBlock, pemCertificates, plainAuthorities, plainPem } from "./pem-blocks.ts";
+import { missingBlock, pemCertificates, plainAuthorities } from "./pem-blocks.ts";
+import { readKeyFile, readPemFile } from "./pem-file.ts";
 import { revokedSerials, serialKey } from "./revocation-list.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 import type { TlsOutside, TlsSettings } from "./tls-settings.ts";
@@ -106,21 +108,16 @@ function versionsOf(settings: TlsSettings): SecureContextOptions {
   };
 }
 
-/** PKCS #8, and the older form of OpenSSL. */
-const ENCRYPTED_KEY = /^-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m;
-
 /** No client of etcd takes a certificate of another one, and etcd itself does not start with it. */
 const GO_CURVES: ReadonlySet<string> = new Set(["secp224r1", "prime256v1", "secp384r1", "secp521r1"]);
 
 function keyPair(certFile: string, keyFile: string, { clock, logger }: TlsOutside): SecureContextOptions {
-  const pem = readPem(certFile);
-  const key = readPem(keyFile);
+  const pem = readPemFile(certFile);
+  const key = readKeyFile(keyFile);
   requireBlock(certFile, pem, "certificate");
   requireBlock(keyFile, key, "key");
   const cert = pemCertificates(pem).join("\n");
   const certificate = parsed(certFile, () => new X509Certificate(cert));
-  if (ENCRYPTED_KEY.test(key))
-    throw new TlsFileError(`the private key ${keyFile} is encrypted; only keys without a passphrase can be used`);
   const privateKey = parsed(keyFile, () => createPrivateKey(key));
   const curve = privateKey.asymmetricKeyDetails?.namedCurve;
   if (curve !== undefined && !GO_CURVES.has(curve))
@@ -130,10 +127,6 @@ function keyPair(certFile: string, keyFile: string, { clock, logger }: TlsOutsid
   if (Date.parse(certificate.validTo) < clock.wallNow())
     logger.warn("the certificate has expired", { "cert-file": certFile, "not-after": certificate.validTo });
   return { cert, key };
-}
-
-function readPem(path: string): string {
-  return plainPem(readTlsFile(path).toString("latin1"));
 }
 
 function requireBlock(path: string, pem: string, wanted: "certificate" | "key"): void {
@@ -151,7 +144,7 @@ function parsed<T>(path: string, parse: () => T): T {
 
 function authorities(path: string, purpose: Purpose, { clock, secondOpinions }: TlsOutside): TlsMaterial {
   if (path === "") return { ca: systemAuthorities(), allowPartialTrustChain: true };
-  const certificates = pemCertificates(plainAuthorities(readPem(path)));
+  const certificates = pemCertificates(plainAuthorities(readPemFile(path)));
   // Node would take its own list of authorities in place of none.
   if (certificates.length === 0) throw new TlsFileError(`${path} holds no PEM certificate`);
   for (const certificate of certificates) parsed(path, () => new X509Certificate(certificate));

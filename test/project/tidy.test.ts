@@ -22,7 +22,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   api: ["base", "proto", "codec", "core", "io", "net"],
   tls: [...FOUNDATION, "net"],
   client: ["base", "proto", "codec", "io", "io/node", "net", "tls"],
-  backup: [...FOUNDATION, "storage", "net"],
+  backup: [...FOUNDATION, "storage", "net", "tls"],
   server: [...FOUNDATION, "storage", "net", "api", "tls", "backup"],
   proxy: [...FOUNDATION, "net", "api", "tls", "server", "client"],
   doctor: ["base", "proto", "net", "client", "kubernetes"],

@@ -5,6 +5,12 @@ import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { markedEncoding } from "../../base/text/byte-order-mark.ts";
 
+const FOREIGN_IDENTITIES: readonly (readonly [RegExp, string])[] = [
+  [/^\s*(age-encryption\.org\/|-----BEGIN AGE ENCRYPTED)/, "is encrypted; decrypt it first, with `age -d`"],
+  [/^\s*-----BEGIN [A-Z ]*PRIVATE KEY/, "is an SSH or TLS key, not an age private key (AGE-SECRET-KEY-1...)"],
+  [/^\s*age1\w+\s*$/, "holds the public key, not an age private key (AGE-SECRET-KEY-1...)"],
+];
+
 /** Undefined without recipients. */
 export async function loadEncrypter(recipients: readonly string[]): Promise<Encrypter | undefined> {
   if (recipients.length === 0) return undefined;
@@ -26,7 +32,10 @@ export async function loadDecrypter(paths: readonly string[]): Promise<Decrypter
     throw new ToolError("give the path of an identity file, not the key itself");
   const decrypter = new (await import("age-encryption")).Decrypter();
   for (const path of paths) {
-    const lines = (await readText(path)).split(/\r\n?|\n/).map((line) => line.trim());
+    const text = await readText(path);
+    const format = FOREIGN_IDENTITIES.find(([pattern]) => pattern.test(text))?.[1];
+    if (format !== undefined) throw new ToolError(`identity file ${path} ${format}`);
+    const lines = text.split(/\r\n?|\n/).map((line) => line.trim());
     const keys = lines.filter((line) => line !== "" && !line.startsWith("#"));
     if (keys.length === 0) throw new ToolError(`identity file ${path} holds no key`);
     for (const key of keys) {

@@ -1,5 +1,5 @@
 /** How connections to a store are made: with a private CA, and through the proxy that the environment names. */
-import { readFileSync } from "node:fs";
+
 import { Agent, type ClientRequest } from "node:http";
 import type { Socket } from "node:net";
 import tls, { type ConnectionOptions, connect, createSecureContext } from "node:tls";
@@ -7,6 +7,8 @@ import type { AgentConnectOpts } from "agent-base";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { exclusions } from "../../net/transport/client/proxy-from-environment.ts";
+import { plainAuthorities } from "../../tls/pem-blocks.ts";
+import { readPemFile } from "../../tls/pem-file.ts";
 
 export const IDLE_TIMEOUT_MS = 20_000;
 const POOL = { keepAlive: true, timeout: IDLE_TIMEOUT_MS } as const;
@@ -111,7 +113,7 @@ function proxyUrl(env: NodeJS.ProcessEnv, name: string): URL {
 
 function readAuthorities(path: string): string {
   try {
-    const pem = readFileSync(path, "utf8").trim();
+    const pem = plainAuthorities(readPemFile(path)).trim();
     if (!pem.includes("-----BEGIN CERTIFICATE-----")) throw new Error("it holds no PEM certificate");
     return pem;
   } catch (error) {

@@ -2,12 +2,13 @@
  * Finds certificates of a member that load, but that the other end of a connection will reject. A file that cannot be
  * read or parsed is passed over: the start and `--check-config` report it as an error.
  */
+
 import { X509Certificate } from "node:crypto";
-import { latin1 } from "../../base/bytes.ts";
 import { type GoUrl, isSecure } from "../../base/go/go-url.ts";
 import { alternativeNames, matchesHost, printedNames } from "../../net/transport/socket/certificate-names.ts";
 import type { ServerConfig } from "../../server/config.ts";
-import { pemCertificates, plainAuthorities, plainPem } from "../../tls/pem-blocks.ts";
+import { pemCertificates, plainAuthorities } from "../../tls/pem-blocks.ts";
+import { pemOf } from "../../tls/pem-file.ts";
 import type { SettingWarning } from "./setting-warnings.ts";
 
 export interface CertificateSources {
@@ -71,7 +72,7 @@ export function certificateWarnings(config: ServerConfig, sources: CertificateSo
 function readChain(path: string, { readFile }: CertificateSources): Chain {
   if (path === "") return [];
   try {
-    return pemCertificates(plainAuthorities(plainPem(latin1(readFile(path))))).map((pem) => new X509Certificate(pem));
+    return pemCertificates(plainAuthorities(pemOf(readFile(path)))).map((pem) => new X509Certificate(pem));
   } catch {
     return [];
   }

@@ -2,8 +2,8 @@
  * TLS of the gRPC proxy: towards its clients (--cert-file, --key-file, --trusted-ca-file, --auto-tls), and towards the cluster (--cert, --key,
  * --cacert). Refusals carry etcd's texts (client/pkg/transport).
  */
+
 import { X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
 import { hostUrl } from "../../base/go/go-url.ts";
@@ -14,7 +14,7 @@ import type { TlsConfig } from "../../server/config.ts";
 import { NO_TLS } from "../../server/default-config.ts";
 import { chooseCiphers } from "../../tls/cipher-suites.ts";
 import { readTlsFile } from "../../tls/followed-files.ts";
-import { plainPem } from "../../tls/pem-blocks.ts";
+import { readPemFile } from "../../tls/pem-file.ts";
 import { selfSignedCertificate } from "../../tls/self-signed.ts";
 import { dialTls, listenerTls } from "../../tls/server-tls.ts";
 import { type TlsOutside, type TlsSettings, TlsSettingsError, tlsText } from "../../tls/tls-settings.ts";
@@ -119,7 +119,7 @@ function clusterSettings(files: TlsConfig, skipsVerification: boolean): TlsSetti
 
 /** The cluster would take the name for a user, and every client of the proxy for that one. */
 function requireNoCommonName(certFile: string): void {
-  const name = commonName(new X509Certificate(plainPem(readFileSync(certFile, "latin1"))).raw);
+  const name = commonName(new X509Certificate(readPemFile(certFile)).raw);
   if (name !== "") throw new TlsSettingsError(`cert has non empty Common Name (${name}): ${certFile}`);
 }
 

@@ -2,6 +2,7 @@
  * One connection to each endpoint: calls go round those that are up; one that broke is dialled again when calls ask for a connection, at most
  * once per backoff time. While none is up a caller waits for the first dial to succeed, or for all to have failed.
  */
+
 import type { ConnectionOptions } from "node:tls";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -10,6 +11,7 @@ import { type ChannelOptions, GrpcChannel } from "../../net/transport/client/grp
 import { type ProxyChoice, proxyOf } from "../../net/transport/client/proxy-from-environment.ts";
 import { closedError, EtcdError } from "../errors.ts";
 import type { Endpoint } from "./endpoint.ts";
+import { withPlainPem } from "./tls-options.ts";
 
 /** What a program takes from the machine that it runs on, and a library does not. */
 export interface MachineSettings {
@@ -19,6 +21,8 @@ export interface MachineSettings {
   readonly proxyFor?: ProxyChoice | undefined;
   /** A token that was issued elsewhere (`etcdctl --auth-jwt-token`). Absent or empty: none. */
   readonly token?: string | undefined;
+  /** Tried in turn if the password, which came from a file or a pipe, is wrong. */
+  readonly otherPasswords?: readonly string[] | undefined;
 }
 
 export interface PoolOptions {
@@ -236,7 +240,7 @@ export class ConnectionPool {
         clock,
         address,
         proxy: proxyOf(address, machine?.proxyFor),
-        tls: endpoint.tls ? (tls ?? machine?.schemeTls?.() ?? {}) : undefined,
+        tls: endpoint.tls ? withPlainPem(tls ?? machine?.schemeTls?.() ?? {}) : undefined,
         userAgent,
         metadata: this.#metadata,
         dialTimeoutMs,

@@ -41,8 +41,7 @@ function encodingOf(start: Uint8Array): string {
     throw new ToolError("the file is not text").withHint(
       "export the keys of a snapshot with: etcdctl export PREFIX --from FILE",
     );
-  if (second === 0) return "utf-16le";
-  return first === 0 ? "utf-16be" : markedEncoding(start);
+  return markedEncoding(start);
 }
 
 class FileDecoder {

@@ -1,0 +1,34 @@
+/** The client's `tls` option takes certificates and keys in the same forms as the programs' files. */
+import type { ConnectionOptions } from "node:tls";
+import { foreignFormat, isEncryptedKey, pemOf } from "../../tls/pem-file.ts";
+
+const PEM_OPTIONS = ["ca", "cert", "key", "crl"] as const;
+
+/** Throws TypeError for a format that can never work. */
+export function checkTlsOptions(tls: ConnectionOptions): void {
+  if (tls.secureContext !== undefined) return;
+  for (const name of PEM_OPTIONS)
+    for (const bytes of [tls[name]].flat().flatMap((each) => bytesOf(each) ?? [])) {
+      const format = foreignFormat(bytes);
+      if (format !== undefined) throw new TypeError(`tls.${name} is ${format}`);
+      if (name === "key" && tls.passphrase === undefined && isEncryptedKey(pemOf(bytes)))
+        throw new TypeError("tls.key is encrypted; give tls.passphrase too");
+    }
+}
+
+/** The options with plain PEM. Call it for each connection: the caller may have replaced a certificate. */
+export function withPlainPem(tls: ConnectionOptions): ConnectionOptions {
+  // Node ignores the other options beside a context.
+  if (tls.secureContext !== undefined) return tls;
+  const plain = (value: unknown): unknown => {
+    const bytes = bytesOf(value);
+    return Array.isArray(value) ? value.map(plain) : (bytes && pemOf(bytes)) || value;
+  };
+  const given = PEM_OPTIONS.filter((name) => tls[name] !== undefined);
+  return { ...tls, ...Object.fromEntries(given.map((name) => [name, plain(tls[name])])) };
+}
+
+function bytesOf(value: unknown): Uint8Array | undefined {
+  if (typeof value === "string") return Buffer.from(value);
+  return value instanceof Uint8Array ? value : undefined;
+}

@@ -1,0 +1,92 @@
+/**
+ * The one reader of certificates, keys and revocation lists as people save them: PEM in UTF-8 or UTF-16, with any text
+ * around it, or DER. For other formats it names the format and the way to convert it. DIVERGES: etcd takes only PEM in
+ * ASCII (ADR 0020).
+ */
+import { markedEncoding } from "../base/text/byte-order-mark.ts";
+import { type DerElement, DerTag, readDer } from "../codec/der.ts";
+import { readTlsFile, TlsFileError } from "./followed-files.ts";
+import { pemText, plainPem } from "./pem-blocks.ts";
+
+/** The label of a DER structure, by the tags of its first fields. `plainPem()` corrects the label of a key. */
+const DER_LABELS: readonly (readonly [label: string, tags: readonly number[]])[] = [
+  ["CERTIFICATE", [DerTag.Sequence, DerTag.Sequence, DerTag.BitString]],
+  ["ENCRYPTED PRIVATE KEY", [DerTag.Sequence, DerTag.OctetString]],
+  ["PUBLIC KEY", [DerTag.Sequence, DerTag.BitString]],
+  ["PKCS7", [DerTag.ObjectId]],
+  ["PRIVATE KEY", [DerTag.Integer]],
+];
+/** The content type of PKCS #7, 1.2.840.113549.1.7, after the version 3 of PKCS #12. Its lengths may be BER's. */
+const PKCS12 = /^30(?:80|81..|82.{4}|83.{6}|..)02010330.{2,8}06092a864886f70d0107/;
+const JAVA_KEYSTORE = /^(?:feedfeed|cececece)/;
+const USABLE_BLOCK = /^-----BEGIN (?!OPENSSH)[A-Z0-9 ]*(?:CERTIFICATE|KEY)-----/m;
+/** PKCS #8, and the older form of OpenSSL. */
+const ENCRYPTED_KEY = /^-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m;
+
+/** The blocks of a file as `plainPem()` gives them. Throws TlsFileError if it is unreadable or in another format. */
+export function readPemFile(path: string): string {
+  const bytes = readTlsFile(path);
+  const format = foreignFormat(bytes);
+  if (format !== undefined) throw new TlsFileError(`${path} is ${format}`);
+  return pemOf(bytes);
+}
+
+/** As {@link readPemFile}, and refuses a key that has a passphrase. */
+export function readKeyFile(path: string): string {
+  const pem = readPemFile(path);
+  if (isEncryptedKey(pem))
+    throw new TlsFileError(`the private key ${path} is encrypted; only keys without a passphrase can be used`);
+  return pem;
+}
+
+export function isEncryptedKey(pem: string): boolean {
+  return ENCRYPTED_KEY.test(pem);
+}
+
+/** The blocks of a file's content as `plainPem()` gives them; empty if it has none. */
+export function pemOf(bytes: Uint8Array): string {
+  return plainPem(pemSource(bytes));
+}
+
+/** A file's content as text, with DER as PEM blocks. Broken blocks stay. */
+export function pemSource(bytes: Uint8Array): string {
+  const elements = bytes[0] === DerTag.Sequence ? (readDer(bytes) ?? []) : [];
+  const labels = elements.map(derLabel);
+  if (labels.length === 0 || labels.includes(undefined)) return new TextDecoder(markedEncoding(bytes)).decode(bytes);
+  let start = 0;
+  const blocks = elements.map(({ contents }, at) => {
+    const end = contents.byteOffset - bytes.byteOffset + contents.length;
+    const block = pemText(labels[at]!, bytes.subarray(start, end));
+    start = end;
+    return block;
+  });
+  return blocks.join("");
+}
+
+function derLabel({ tag, contents }: DerElement): string | undefined {
+  const fields = (tag === DerTag.Sequence ? readDer(contents) : undefined) ?? [];
+  const label = DER_LABELS.find(([, tags]) => tags.every((each, at) => fields[at]?.tag === each))?.[0];
+  if (label === "PRIVATE KEY" && fields.length === 2 && fields[1]!.tag === DerTag.Integer) return "RSA PUBLIC KEY";
+  if (label !== "CERTIFICATE") return label;
+  // All three are signed in the same way. Only a list has a time among its fields, and a request has at most four.
+  const signed = readDer(fields[0]!.contents) ?? [];
+  if (signed.some((each) => each.tag === DerTag.UtcTime || each.tag === DerTag.GeneralizedTime)) return "X509 CRL";
+  return signed.length <= 4 ? "CERTIFICATE REQUEST" : label;
+}
+
+/** Completes "FILE is ...", for a format that holds certificates or keys and that we do not read. */
+export function foreignFormat(bytes: Uint8Array): string | undefined {
+  const start = Buffer.from(bytes.subarray(0, 32)).toString("hex");
+  if (PKCS12.test(start)) return "a PKCS #12 bundle (.p12, .pfx); convert it to PEM with `openssl pkcs12 -nodes`";
+  if (JAVA_KEYSTORE.test(start)) return "a Java keystore; export its certificates and key as PEM";
+  const text = pemSource(bytes);
+  if (USABLE_BLOCK.test(plainPem(text))) return undefined;
+  if (text.includes("-----BEGIN PKCS7-----"))
+    return "a PKCS #7 bundle (.p7b); convert it to PEM with `openssl pkcs7 -print_certs`";
+  if (/BEGIN OPENSSH PRIVATE KEY|^(?:PuTTY-User-Key|ssh-\w+ AAAA|ecdsa-sha2-)/.test(text))
+    return "an SSH key; convert it to PEM";
+  if (/^\s*LS0tLS1CRUdJT/.test(text))
+    return "PEM encoded once more in base64, as in a Kubernetes Secret; decode it with `base64 -d`";
+  if (/^\s*M[A-Za-z0-9+/=\s]{60,}$/.test(text)) return "base64 without the BEGIN and END lines of PEM; add them";
+  return undefined;
+}

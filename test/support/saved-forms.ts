@@ -1,0 +1,20 @@
+/** Text files as editors, PowerShell and other tools save them. */
+
+type Save = (text: string) => Buffer;
+
+const withCrlf = (text: string): string => text.replaceAll("\n", "\r\n");
+
+export const SAVED_TEXT_FORMS: Readonly<Record<string, Save>> = {
+  "plain text": (text) => Buffer.from(text),
+  "UTF-8 with a byte order mark and CRLF": (text) => Buffer.from(`\ufeff${withCrlf(text)}`),
+  "UTF-16 LE": (text) => Buffer.from(`\ufeff${withCrlf(text)}`, "utf16le"),
+  "UTF-16 BE": (text) => Buffer.from(`\ufeff${text}`, "utf16le").swap16(),
+  "UTF-16 without a byte order mark": (text) => Buffer.from(text, "utf16le"),
+};
+
+/** Each takes one PEM block. */
+export const SAVED_PEM_FORMS: Readonly<Record<string, Save>> = {
+  ...SAVED_TEXT_FORMS,
+  "PEM within other text": (pem) => Buffer.from(`0 Bag Attributes: é\n${pem.replace(/^(?=.)/gm, "  ")}the end\n`),
+  DER: (pem) => Buffer.from(pem.replace(/-----.*/g, ""), "base64"),
+};
