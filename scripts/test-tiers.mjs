@@ -36,6 +36,7 @@ export const LONG = [
   "test/cli/one-step-restore.test.ts",
   "test/cli/operator-commands.test.ts",
   "test/cli/quotas.test.ts",
+  "test/cli/saved-credentials.test.ts",
   "test/client/client-survival.test.ts",
   "test/client/lagging-endpoint.test.ts",
   "test/client/refusing-endpoint.test.ts",

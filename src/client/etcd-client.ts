@@ -8,6 +8,7 @@
  * Nothing is connected until the first call. `close()` ends everything: open calls, watches and waiting readers reject with kind
  * `ClientClosed`; leases are left to end by themselves.
  */
+
 import type { ConnectionOptions } from "node:tls";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import { splitUrlList } from "../base/text/url-list.ts";
@@ -21,6 +22,7 @@ import type { CallOptions } from "./connection/call-options.ts";
 import { Caller } from "./connection/caller.ts";
 import { ConnectionPool, type MachineSettings } from "./connection/connection-pool.ts";
 import { type Endpoint, parseEndpoint } from "./connection/endpoint.ts";
+import { checkTlsOptions } from "./connection/tls-options.ts";
 import { type Credentials, TokenKeeper } from "./connection/token-keeper.ts";
 import { asEtcdError, type EtcdError } from "./errors.ts";
 import { KeySpace } from "./key-space.ts";
@@ -102,6 +104,7 @@ function checkOptions(options: EtcdClientOptions): void {
   }
   for (const [name, min] of Object.entries(MINIMA))
     checkedNumber(name, options[name as keyof typeof MINIMA] ?? min, min);
+  if (options.tls) checkTlsOptions(options.tls);
 }
 
 /**
@@ -140,7 +143,8 @@ export class EtcdClient extends KeySpace {
       parseEndpoints(options.endpoints ?? "127.0.0.1:2379", tlsGiven),
     );
     if (options.machine?.token) pool.setMetadata({ token: options.machine.token });
-    const tokens = options.auth === undefined ? undefined : new TokenKeeper(pool, options.auth);
+    const tokens =
+      options.auth === undefined ? undefined : new TokenKeeper(pool, options.auth, options.machine?.otherPasswords);
     const caller = new Caller({
       clock,
       pool,

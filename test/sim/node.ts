@@ -154,7 +154,7 @@ const NOBODY: Pick<RepairEnvironment, Ways> = {
   withPeerDatabase: unreachable,
   archive: undefined,
   backup: undefined,
-  sourceDialer: { dial: unreachable, password: () => "" },
+  sourceDialer: { dial: unreachable, passwords: () => [""] as const },
 };
 
 export class SimulatedNode {

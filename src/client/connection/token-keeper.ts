@@ -1,7 +1,10 @@
 /** The token that a user's name and password are exchanged for; fetched when first needed and again when the server no longer takes it. */
+
+import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { logInWithAny } from "../../net/transport/client/password-login.ts";
 import { AuthenticateRequest, AuthenticateResponse, AuthService } from "../../proto/generated/rpc.ts";
 import { checkedText } from "../argument-checks.ts";
 import { asEtcdError, EtcdError, errorOfStatus } from "../errors.ts";
@@ -22,15 +25,17 @@ export const RENEWALS_MAX = 2;
 export class TokenKeeper {
   readonly #pool: ConnectionPool;
   readonly #credentials: Credentials;
+  readonly #otherPasswords: readonly string[];
   #token: string | undefined;
   #issuer: GrpcChannel | undefined;
   #renewing: Promise<void> | undefined;
 
-  constructor(pool: ConnectionPool, credentials: Credentials) {
+  constructor(pool: ConnectionPool, credentials: Credentials, otherPasswords: readonly string[] = []) {
     checkedText("auth.username", credentials.username);
     checkedText("auth.password", credentials.password);
     this.#pool = pool;
     this.#credentials = credentials;
+    this.#otherPasswords = otherPasswords;
     this.#token = undefined;
     this.#issuer = undefined;
     this.#renewing = undefined;
@@ -87,9 +92,15 @@ export class TokenKeeper {
     const channel = at ?? (await this.#nextChannel());
     const { username, password } = this.#credentials;
     try {
-      const request = AuthenticateRequest.encode({ name: username, password });
       const timeoutMs = Math.max(TIMEOUT_MS_MIN, this.#pool.dialTimeoutMs);
-      const reply = await channel.unary(AuthService.authenticate.path, request, { timeoutMs });
+      const reply = await logInWithAny(
+        [password, ...this.#otherPasswords],
+        (each) => {
+          const request = AuthenticateRequest.encode({ name: username, password: each });
+          return channel.unary(AuthService.authenticate.path, request, { timeoutMs });
+        },
+        (error) => error instanceof GrpcError && error.details === ETCD_ERRORS.AuthFailed.message,
+      );
       const response = decodedReply(AuthenticateResponse, reply);
       if (response instanceof EtcdError) throw response;
       const { token } = response;

@@ -1,17 +1,26 @@
 /** Files that hold a password. */
 import { readFileSync } from "node:fs";
 import { markedEncoding } from "../../base/text/byte-order-mark.ts";
+import { type Passwords, possiblePasswords, visibleLine } from "../../base/text/saved-password.ts";
 import { readErrorText } from "./file-error.ts";
 
-/** The first line, in the encoding that a byte order mark names. Throws what `refusal` makes of the reason. */
-export function readPasswordFile(path: string, refusal: (reason: string) => Error): string {
+/**
+ * The first line, then the other passwords that a login should try for it. Throws what `refusal` makes of the reason.
+ */
+export function readPasswordFile(path: string, refusal: (reason: string) => Error): Passwords {
   let bytes: Buffer;
   try {
     bytes = readFileSync(path);
   } catch (error) {
     throw refusal(readErrorText(path, error));
   }
-  const [password] = new TextDecoder(markedEncoding(bytes)).decode(bytes).split(/[\r\n]/, 1);
-  if (!password) throw refusal(`the first line of ${path} is empty`);
-  return password;
+  const encoding = markedEncoding(bytes);
+  // etcdctl keeps the byte order mark of UTF-8.
+  const text = new TextDecoder(encoding, { ignoreBOM: encoding === "utf-8" }).decode(bytes);
+  const password = visibleLine(text);
+  if (password === "") throw refusal(`the first line of ${path} is empty`);
+  // Without a mark, UTF-16 is also valid UTF-8, and other programs store it with its zero bytes.
+  const decodings = bytes[0]! < 0xfe ? [text, bytes.toString()] : [text];
+  const lines = decodings.map((each) => each.split("\n", 1)[0]!);
+  return possiblePasswords(password, lines);
 }

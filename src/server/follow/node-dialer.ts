@@ -1,6 +1,6 @@
 /** Real connections to the source, with the --join-* credentials. Files are read for each, so they may be renewed. */
 import { memberAsClient } from "../../net/transport/client/connection-advice.ts";
-import { dialWithJoinTls, readPassword } from "../join/grpc-cluster-admin.ts";
+import { dialWithJoinTls, readPasswords } from "../join/grpc-cluster-admin.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
 import type { SourceDialer } from "./source-link.ts";
@@ -9,6 +9,6 @@ export function nodeSourceDialer(config: MemberConfig, { clock, secondOpinions }
   const purpose = { verb: "follow", hop: memberAsClient({ address: "--follow", prefix: "--join-" }) };
   return {
     dial: (endpoint) => dialWithJoinTls(endpoint, { config, clock, secondOpinions }, purpose),
-    password: () => readPassword(config.joinPasswordFile),
+    passwords: () => readPasswords(config.joinPasswordFile),
   };
 }

@@ -1,25 +1,38 @@
 /** How a standby reads the errors of its source, in the words of each release. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
-import { AuthenticateResponse, AuthService, HashKVResponse, MaintenanceService } from "../../proto/generated/rpc.ts";
+import {
+  AuthenticateRequest,
+  AuthenticateResponse,
+  AuthService,
+  HashKVResponse,
+  MaintenanceService,
+} from "../../proto/generated/rpc.ts";
 import { SourceCalls } from "./source-calls.ts";
 import type { SourceLink } from "./source-link.ts";
 
-/** Refuses calls with `details` until it has given out a token. */
+/** Refuses calls with `details` until it has given out a token, for the first word of the password file. */
 function sourceThatSays(details: string): SourceCalls {
   const link: SourceLink = {
-    async unary(path, _request, { metadata }) {
-      if (path === AuthService.authenticate.path) return AuthenticateResponse.encode({ token: "new" });
+    async unary(path, request, { metadata }) {
+      if (path === AuthService.authenticate.path) {
+        if (AuthenticateRequest.decode(request).password === "secret")
+          return AuthenticateResponse.encode({ token: "new" });
+        const { message } = ETCD_ERRORS.AuthFailed;
+        throw new GrpcError({ code: GrpcCode.InvalidArgument, message, trailers: [], unprocessed: false });
+      }
       if (metadata?.["token"] === "new") return HashKVResponse.encode({ hash: 7 });
       throw new GrpcError({ code: GrpcCode.Unknown, message: details, trailers: [], unprocessed: false });
     },
     open: () => assert.fail("no stream is expected"),
     close: () => undefined,
   };
-  const dialer = { dial: async () => link, password: () => "secret" };
+  const dialer = { dial: async () => link, passwords: () => ["secret word", "secret"] as const };
   return new SourceCalls("http://source:2379", link, { clock: new NodeClock(), dialer, user: "standby" });
 }
 
@@ -55,7 +68,7 @@ function sourceBehindQueue(delayMs: number, bytesPerMs: number): { calls: Source
     open: () => assert.fail("no stream is expected"),
     close: () => undefined,
   } satisfies SourceLink;
-  const dialer = { dial: async () => link, password: () => "" };
+  const dialer = { dial: async () => link, passwords: () => [""] as const };
   return { calls: new SourceCalls("http://source:2379", link, { clock: new NodeClock(), dialer, user: "" }), timeouts };
 }
 

@@ -6,6 +6,7 @@ import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { STALL_MS } from "../../core/follow/source-budget.ts";
 import type { Clock } from "../../io/clock.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { logInWithAny } from "../../net/transport/client/password-login.ts";
 import { type BodyRequest, responseBody } from "../../net/transport/client/response-body.ts";
 import { AuthService, type ResponseHeader } from "../../proto/generated/rpc.ts";
 import type { Init, MethodInfo } from "../../proto/message-codec.ts";
@@ -86,8 +87,11 @@ export class SourceCalls {
     const { dialer, user } = this.#parts;
     if (user === "") return;
     try {
-      const request = { name: user, password: dialer.password() };
-      const { token } = await this.#send(AuthService.authenticate, request, { login: {} });
+      const { token } = await logInWithAny(
+        dialer.passwords(),
+        (password) => this.#send(AuthService.authenticate, { name: user, password }, { login: {} }),
+        (error) => isError(error, ["AuthFailed"]),
+      );
       this.#login = { token };
     } catch (error) {
       if (!isError(error, ["AuthNotEnabled"])) throw this.#explained(error);

@@ -1,5 +1,6 @@
 /** A connection to one member of the source. The real one is a GrpcChannel; the simulator has its own. */
 
+import type { Passwords } from "../../base/text/saved-password.ts";
 import type { CallOptions } from "../../net/transport/client/grpc-channel.ts";
 import type { BodyLink } from "../../net/transport/client/response-body.ts";
 
@@ -14,5 +15,5 @@ export interface SourceDialer {
   /** Rejects with GrpcError, or with BootstrapError for unusable TLS files. */
   dial(endpoint: string): Promise<SourceLink>;
   /** Of --join-user. Throws BootstrapError. */
-  password(): string;
+  passwords(): Passwords;
 }

@@ -1,6 +1,7 @@
 /** Membership requests over gRPC, with the --join-* credentials. They are rare, so each has its own connection. */
 
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
+import type { Passwords } from "../../base/text/saved-password.ts";
 import { createMember } from "../../core/membership/member.ts";
 import type { Clock } from "../../io/clock.ts";
 import { readPasswordFile } from "../../io/node/password-file.ts";
@@ -8,6 +9,7 @@ import type { Hop } from "../../net/transport/client/connection-advice.ts";
 import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";
 import type { GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import { logInWithAny } from "../../net/transport/client/password-login.ts";
 import * as rpc from "../../proto/generated/rpc.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
@@ -57,8 +59,11 @@ export async function withJoinChannel<T>(
   const channel = await dialWithJoinTls(endpoint, options, { verb: "join" });
   try {
     if (config.joinUser !== "") {
-      const user = { name: config.joinUser, password: readPassword(config.joinPasswordFile) };
-      await logIn(channel, user, requestTimeoutMs(config));
+      await logInWithAny(
+        readPasswords(config.joinPasswordFile),
+        (password) => logIn(channel, { name: config.joinUser, password }, requestTimeoutMs(config)),
+        (error) => error instanceof GrpcError && error.details === ETCD_ERRORS.AuthFailed.message,
+      );
     }
     return await use(channel);
   } catch (error) {
@@ -90,7 +95,7 @@ export function dialWithJoinTls(
   );
 }
 
-/** The first line, in the encoding that a byte order mark names. Throws BootstrapError. */
-export function readPassword(path: string): string {
+/** Throws BootstrapError. */
+export function readPasswords(path: string): Passwords {
   return readPasswordFile(path, (reason) => new BootstrapError(`--join-password-file: ${reason}`));
 }

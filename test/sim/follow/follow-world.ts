@@ -206,7 +206,7 @@ export class FollowWorld implements LinkWorld {
           throw unavailable("connection refused");
         return new SimulatedLink(this, process, node);
       };
-      return { ...usual, sourceDialer: { dial, password: () => this.password } };
+      return { ...usual, sourceDialer: { dial, passwords: () => [this.password] as const } };
     };
     follower.start({ config, ports: { environment, isDialed: async () => false } }).catch((error: Error) => {
       follower.end = error;

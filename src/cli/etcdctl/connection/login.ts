@@ -1,8 +1,10 @@
 /** The auth token of a connection: when etcdctl logs in, and when it does so again. Source of behaviour: clientv3 (client.go, retry_interceptor.go). */
+
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { settlement } from "../../../base/settlement.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
 import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
+import { logInWithAny } from "../../../net/transport/client/password-login.ts";
 import { type ClientError, isKind } from "./client-error.ts";
 import type { Deadline } from "./deadline.ts";
 
@@ -10,6 +12,8 @@ export interface LoginConfig {
   readonly dialTimeoutMs: number;
   readonly username: string;
   readonly password: string;
+  /** Tried in turn if `password` is wrong. */
+  readonly otherPasswords?: readonly string[];
   readonly token: string;
 }
 
@@ -80,8 +84,12 @@ export class Login {
   /** Other calls keep the old token meanwhile: they know what to do when that is refused, and without one they would be somebody else's. */
   async #authenticate(deadline: Deadline): Promise<void> {
     try {
-      const { username: name, password } = this.#config;
-      const reply = await this.#send({ name, password }, deadline);
+      const { username: name, password, otherPasswords = [] } = this.#config;
+      const reply = await logInWithAny(
+        [password, ...otherPasswords],
+        (each) => this.#send({ name, password: each }, deadline),
+        (error) => isKind(error, "AuthFailed"),
+      );
       this.#token = reply.token;
     } catch (error) {
       if (!isKind(error, "AuthNotEnabled")) throw error;

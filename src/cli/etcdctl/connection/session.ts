@@ -2,7 +2,9 @@
  * From flags and environment to a configured, connected client with a printer: what every command begins with.
  * Source of behaviour: etcdctl/ctlv3/command/global.go, pkg/flags (environment).
  */
+
 import { goQuote } from "../../../base/go/go-quote.ts";
+import { type Passwords, withoutMark } from "../../../base/text/saved-password.ts";
 import { splitUrlList } from "../../../base/text/url-list.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import { examined, withProxy } from "../../../net/transport/client/failure-evidence.ts";
@@ -254,27 +256,38 @@ export function usesTls(flags: SecureFlags): boolean {
 interface AuthFlags {
   readonly username: string;
   readonly password: string;
+  readonly otherPasswords: readonly string[];
   readonly token: string;
 }
 
 async function authFromFlags(invocation: Invocation): Promise<AuthFlags> {
   const { flags } = invocation;
   const token = flags.text("auth-jwt-token");
-  if (token !== "") return { username: "", password: "", token };
+  if (token !== "") return { ...login("", [""]), token };
   const path = environmentVariable(ROOT_PASSWORD_FILE);
   if (path && flags.text("password") === "" && (!flags.changed("user") || flags.text("user") === "root")) {
     const { readPasswordFile } = await import("../../../io/node/password-file.ts");
-    const password = readPasswordFile(path, (reason) => badArgs(`${ROOT_PASSWORD_FILE}: ${reason}`));
-    return { username: "root", password, token: "" };
+    const passwords = readPasswordFile(path, (reason) => badArgs(`${ROOT_PASSWORD_FILE}: ${reason}`));
+    return login("root", passwords);
   }
   return userAndPassword(flags.text("user"), flags.text("password"), "Password: ");
 }
 
 /** `name:password`, or the password from its own flag, or from a prompt. */
 export async function userAndPassword(user: string, password: string, prompt: string): Promise<AuthFlags> {
-  if (user === "") return { username: "", password: "", token: "" };
-  if (password !== "") return { username: user, password, token: "" };
+  if (user === "") return login("", [""]);
+  if (password !== "") return login(user, givenPasswords(password));
   const colon = user.indexOf(":");
-  if (colon >= 0) return { username: user.slice(0, colon), password: user.slice(colon + 1), token: "" };
-  return { username: user, password: await askPassword(prompt), token: "" };
+  if (colon >= 0) return login(user.slice(0, colon), givenPasswords(user.slice(colon + 1)));
+  return login(user, await askPassword(prompt));
+}
+
+/** `$(cat FILE)` keeps the file's byte order mark and carriage return, which the stored password may lack. */
+function givenPasswords(given: string): Passwords {
+  const line = given.replace(/\r$/, "");
+  return [given, ...new Set([line, withoutMark(line)].filter((each) => each !== given && each !== ""))];
+}
+
+function login(username: string, [password, ...otherPasswords]: Passwords): AuthFlags {
+  return { username, password, otherPasswords, token: "" };
 }

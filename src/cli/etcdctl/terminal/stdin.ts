@@ -1,7 +1,9 @@
 /** Reading the program's standard input: whole, by lines, and passwords without echo. */
 
 import { readSync } from "node:fs";
-import { rawText } from "../../../base/text/raw-text.ts";
+import { markedEncoding } from "../../../base/text/byte-order-mark.ts";
+import { hasRawBytes, rawText } from "../../../base/text/raw-text.ts";
+import { type Passwords, possiblePasswords, trimmedLine } from "../../../base/text/saved-password.ts";
 import { writeError, writeOut } from "../../print/output.ts";
 
 /** Blocks until some bytes of stdin are there; 0 at its end. */
@@ -77,13 +79,31 @@ export async function* arrivingLines(): AsyncGenerator<string> {
   }
 }
 
-/** One line up to a newline or the end of stdin. */
-function readPlainLine(): string {
+/** A line as text. UTF-16 without a byte order mark has a second decoding, as UTF-8, which etcd's etcdctl uses. */
+export type LineDecodings = readonly [string, ...string[]];
+
+/** Known from the first line that has two bytes. */
+let pipedEncoding: ReturnType<typeof markedEncoding> | undefined;
+
+/** One line up to a newline or the end of stdin, and no byte more. The byte order mark of UTF-8 stays. */
+export function readPipedLine(): LineDecodings {
   const bytes: number[] = [];
   const byte = new Uint8Array(1);
-  while (readSome(byte) > 0 && byte[0] !== 10) bytes.push(byte[0]!);
-  return rawText(Uint8Array.from(bytes));
+  while (readSome(byte) > 0) {
+    bytes.push(byte[0]!);
+    if (bytes.length === 2) pipedEncoding ??= markedEncoding(Uint8Array.from(bytes));
+    const newline = NEWLINES[pipedEncoding ?? "utf-8"];
+    const isWholeUnit = bytes.length % newline.length === 0;
+    if (isWholeUnit && newline.every((each, at) => bytes.at(at - newline.length) === each)) break;
+  }
+  const line = Uint8Array.from(bytes);
+  const raw = rawText(line).split("\n", 1)[0]!;
+  if (pipedEncoding === undefined || pipedEncoding === "utf-8") return [raw];
+  const text = new TextDecoder(pipedEncoding).decode(line).split("\n", 1)[0]!;
+  return hasRawBytes(raw) ? [text] : [text, raw];
 }
+
+const NEWLINES = { "utf-8": [10], "utf-16le": [10, 0], "utf-16be": [0, 10] } as const;
 
 /** One line of a terminal. Unlike the other reads here it lets signals through while it waits. */
 async function readTerminalLine(): Promise<string> {
@@ -97,9 +117,6 @@ async function readTerminalLine(): Promise<string> {
   return rawText(Buffer.concat(pieces)).split("\n", 1)[0]!;
 }
 
-/** Go's spaces. `trim()` and `\s` would take a byte order mark too, which is part of a password that the original read from the same file. */
-const OUTER_SPACE = /^\p{White_Space}+|\p{White_Space}+$/gu;
-
 const ENDING_SIGNALS = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
 
 let writePrompt: (text: string) => void = writeOut;
@@ -110,7 +127,7 @@ export function promptOnStderr(): void {
 }
 
 /** Turns the terminal's echo off, shows the prompt and reads one line. A signal meanwhile ends the program, with the echo on again. */
-export async function askPassword(prompt: string): Promise<string> {
+export async function askPassword(prompt: string): Promise<Passwords> {
   // Loaded where they are needed, as few calls ask for a password.
   const { spawnSync } = process.getBuiltinModule("node:child_process");
   const { isatty } = process.getBuiltinModule("node:tty");
@@ -126,15 +143,12 @@ export async function askPassword(prompt: string): Promise<string> {
   setTerminal("-echo");
   writePrompt(prompt);
   try {
-    return (isTerminal ? await readTerminalLine() : readPlainLine()).replace(OUTER_SPACE, "");
+    if (isTerminal) return [trimmedLine(await readTerminalLine())];
+    const lines = readPipedLine();
+    return possiblePasswords(trimmedLine(lines[0]), lines);
   } finally {
     for (const signal of ENDING_SIGNALS) process.removeListener(signal, onSignal);
     setTerminal("echo");
     writePrompt("\n");
   }
-}
-
-/** The first word of stdin, as fmt.Scanf("%s") reads it. */
-export function readWord(): string {
-  return /\P{White_Space}+/u.exec(readPlainLine())?.[0] ?? "";
 }

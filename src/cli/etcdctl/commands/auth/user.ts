@@ -1,38 +1,37 @@
 /** `etcdctl user *`. Source of behaviour: etcdctl/ctlv3/command/user_command.go. These calls have no deadline. */
 import { AuthService } from "../../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../../cobra/command.ts";
-import { writeOut } from "../../../print/output.ts";
+import { writeError, writeOut } from "../../../print/output.ts";
 import { badArgs, withSession } from "../../connection/session.ts";
-import { askPassword, readWord } from "../../terminal/stdin.ts";
+import { type NewPassword, readNewPassword } from "./new-password.ts";
 
 export async function runUserAdd(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
   if (args.length !== 1) throw badArgs("user add command requires user name as its argument");
   const noPassword = flags.bool("no-password");
-  const { name, password } = noPassword ? { name: args[0]!, password: "" } : await newUser(invocation);
+  const { name, password, warnings } = noPassword
+    ? { name: args[0]!, password: "", warnings: [] }
+    : await newUser(invocation);
   await withSession(invocation, async ({ connection, printer }) => {
     const reply = await connection.call(AuthService.userAdd, { name, password, options: { noPassword } }, undefined);
     printer.userAdd(name, reply);
+    warn(warnings);
   });
 }
 
 /** The password comes from its flag, from behind a colon, from stdin or from a prompt. */
-async function newUser({ args, flags }: Invocation): Promise<{ name: string; password: string }> {
+async function newUser({ args, flags }: Invocation): Promise<NewPassword & { name: string }> {
   const given = args[0]!;
   const fromFlag = flags.text("new-user-password");
-  if (fromFlag !== "") return { name: given, password: fromFlag };
+  if (fromFlag !== "") return { name: given, password: fromFlag, warnings: [] };
   const colon = given.indexOf(":");
-  if (colon < 0) return { name: given, password: flags.bool("interactive") ? await askTwice(given) : readWord() };
+  if (colon < 0) return { name: given, ...(await readNewPassword(given, flags.bool("interactive"))) };
   if (colon === 0) throw badArgs("empty user name is not allowed");
-  return { name: given.slice(0, colon), password: given.slice(colon + 1) };
+  return { name: given.slice(0, colon), password: given.slice(colon + 1), warnings: [] };
 }
 
-async function askTwice(name: string): Promise<string> {
-  const first = await askPassword(`Password of ${name}: `);
-  if (first === "") throw badArgs("empty password");
-  if ((await askPassword(`Type password of ${name} again for confirmation: `)) !== first)
-    throw badArgs("given passwords are different");
-  return first;
+function warn(warnings: readonly string[]): void {
+  for (const warning of warnings) writeError(`Warning: ${warning}\n`);
 }
 
 export async function runUserDelete(invocation: Invocation): Promise<void> {
@@ -70,9 +69,10 @@ export async function runUserList(invocation: Invocation): Promise<void> {
 export async function runUserPasswd(invocation: Invocation): Promise<void> {
   if (invocation.args.length !== 1) throw badArgs("user passwd command requires user name as its argument");
   const name = invocation.args[0]!;
-  const password = invocation.flags.bool("interactive") ? await askTwice(name) : readWord();
+  const { password, warnings } = await readNewPassword(name, invocation.flags.bool("interactive"));
   await withSession(invocation, async ({ connection, printer }) => {
     printer.userChangePassword(await connection.call(AuthService.userChangePassword, { name, password }, undefined));
+    warn(warnings);
   });
 }
 
