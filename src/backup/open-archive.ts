@@ -1,12 +1,16 @@
 /** Opens an archive by its URL. The SDKs and the age library are loaded only if the archive needs them. */
 
+import { type Stats, statSync } from "node:fs";
+import { reasonOf } from "../base/errors/failure-reason.ts";
 import { ToolError } from "../base/errors/tool-error.ts";
 import { Archive } from "./archive/archive.ts";
 import { loadDecrypter } from "./archive/encryption.ts";
 import { parseArchiveUrl } from "./store/archive-url.ts";
+import { AzureError } from "./store/azure-error.ts";
 import { AzureStore } from "./store/azure-store.ts";
 import { DirectoryStore } from "./store/directory-store.ts";
 import type { ObjectStore } from "./store/object-store.ts";
+import { S3Error } from "./store/s3-error.ts";
 import { S3Store } from "./store/s3-store.ts";
 
 export async function openStore(url: string): Promise<ObjectStore> {
@@ -17,11 +21,42 @@ export async function openStore(url: string): Promise<ObjectStore> {
   return location.kind === "file" ? new DirectoryStore(location.path) : await S3Store.open(location);
 }
 
-/** `identityFiles` hold age private keys. Listing and checksums need none. The caller closes the archive. */
+export interface OpenOptions {
+  /** Files with age private keys. Listing and checksums need none. */
+  readonly identityFiles?: readonly string[] | undefined;
+  /** For a member, which creates its archive: a directory that does not exist is an empty archive. */
+  readonly mayBeMissing?: boolean;
+}
+
+/** For reading. A missing bucket or container fails the first request. The caller closes the archive. */
 export async function openArchive(
   url: string,
-  { identityFiles = [] }: { readonly identityFiles?: readonly string[] | undefined } = {},
+  { identityFiles = [], mayBeMissing = false }: OpenOptions = {},
 ): Promise<Archive> {
   const decrypter = await loadDecrypter(identityFiles);
+  const parsed = parseArchiveUrl(url);
+  if (!mayBeMissing && parsed.ok && parsed.location.kind === "file") requireDirectory(parsed.location.path);
   return new Archive(await openStore(url), decrypter);
+}
+
+class MissingDirectoryError extends ToolError {}
+
+/** Whether the error says that the archive's directory, bucket or container does not exist. */
+export function isMissingLocation(error: unknown): boolean {
+  if (error instanceof S3Error) return error.code === "NoSuchBucket";
+  return error instanceof AzureError ? error.code === "ContainerNotFound" : error instanceof MissingDirectoryError;
+}
+
+function requireDirectory(path: string): void {
+  let stat: Stats | undefined;
+  try {
+    stat = statSync(path, { throwIfNoEntry: false });
+  } catch (error) {
+    throw new ToolError(`cannot read the backup directory ${path}: ${reasonOf(error)}`);
+  }
+  if (stat === undefined)
+    throw new MissingDirectoryError(`the backup directory ${path} does not exist`).withHint(
+      "check the path, and that its volume is mounted.",
+    );
+  if (!stat.isDirectory()) throw new MissingDirectoryError(`${path} is a file, not a backup directory`);
 }

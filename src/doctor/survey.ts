@@ -133,6 +133,8 @@ export interface ArchiveSurvey {
   /** The ends of its lines of descent. */
   readonly heads?: readonly string[] | undefined;
   readonly isPartlyPlaintext?: boolean | undefined;
+  /** Its directory, bucket or container does not exist. */
+  readonly isMissing?: boolean | undefined;
   readonly ageMsMax: number;
 }
 

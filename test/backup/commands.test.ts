@@ -129,8 +129,8 @@ test("a malformed URL or recipient stops the start, and the error repeats no sec
   const backupUrl = `file://${scratchFolder(t)}`;
   const s3 = "s3://b?endpoint=http://127.0.0.1:1";
   for (const [config, reason] of [
-    [{ backupUrl: "var/backup" }, /expected s3:/],
-    [{ backupUrl: "file://relative/path" }, /three slashes/],
+    [{ backupUrl: "gs://bucket" }, /expected s3:/],
+    [{ backupUrl: "~/backup" }, /not expanded/],
     [{ backupUrl: s3.replace("b", "id:hunter2@b") }, /credentials/],
     [{ backupUrl: `${s3}&secret=hunter2` }, /unknown option "secret"/],
     [{ backupUrl: `${s3}&path-style=yes` }, /true or false/],

@@ -73,7 +73,7 @@ const OTHER_DAMAGE: Record<string, (archive: Sample) => void> = {
   "newer etcd 3.8": (archive) => reseal(archive, { etcdVersion: "3.8.0" }),
   "seg: newer format 2": ({ segment }) => fs.writeFileSync(segment, "etcd-ts-backup 2\n"),
   "format-2/: newer format 2": ({ root }) => fs.mkdirSync(`${root}/format-2`),
-  "there is no backup at this URL": ({ root }) => fs.rmSync(root, { recursive: true }),
+  "there is no backup at this URL": ({ root }) => fs.rmSync(`${root}/format-1`, { recursive: true }),
 };
 for (const [expected, damage] of Object.entries(OTHER_DAMAGE))
   test(`verify and restore report "${expected}"`, async (t) => {

@@ -44,5 +44,8 @@ test("bad flags are refused with their cause", { skip }, async () => {
   await assert.rejects(spawnConsole([...DEV, "--members=0"]), /--members must be from 1 to 7/);
   await assert.rejects(spawnConsole([...CONSOLE, "--from=absent.db"]), /absent\.db.*no such file/);
   await assert.rejects(spawnConsole([...CONSOLE, "--from=absent.db", "--allow-writes"]), /--from is read-only/);
-  await assert.rejects(spawnConsole([...CONSOLE, "--from=absent.db", "--backup-url=bucket"]), /invalid backup URL/);
+  await assert.rejects(
+    spawnConsole([...CONSOLE, "--from=absent.db", "--backup-url=gs://bucket"]),
+    /invalid backup URL/,
+  );
 });

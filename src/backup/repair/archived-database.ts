@@ -46,7 +46,7 @@ export async function serveRepair(
   request: RepairRequest,
 ): Promise<ArchivedDatabase | number | string | undefined> {
   if (request.kind === "loss") return await restoreLoss(new NodeFileSystem(), request.dirs, request.point);
-  const archive = await openArchive(url, request.kind === "build" ? request : {});
+  const archive = await openArchive(url, { ...(request.kind === "build" && request), mayBeMissing: true });
   try {
     if (request.kind === "end") {
       const heads = headsOf(await listEnds(archive));

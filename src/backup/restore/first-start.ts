@@ -1,5 +1,6 @@
 /** The archive's part in a first start. It runs in the backup worker, outside the server's bundle. */
 
+import { resolve } from "node:path";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
@@ -10,6 +11,7 @@ import type { Archive } from "../archive/archive.ts";
 import { isArchiveEmpty, isEmpty, listEnds } from "../archive/catalog.ts";
 import { pointText } from "../moment.ts";
 import { openArchive } from "../open-archive.ts";
+import { absoluteArchiveUrl } from "../store/archive-url.ts";
 import { HistoryChoiceError } from "./history-choice.ts";
 import { planRestore } from "./restore-plan.ts";
 import { newestRestorePoint, restorePoint } from "./restore-point.ts";
@@ -38,12 +40,12 @@ export async function serveFirstStart(
   url: string,
   request: FirstStartRequest,
 ): Promise<boolean | string | undefined | PointWithWarnings> {
-  const archive = await openArchive(url, request.kind === "restore" ? request : {});
+  const archive = await openArchive(url, { ...(request.kind === "restore" && request), mayBeMissing: true });
   const warnings: LoggedWarning[] = [];
   const logger: Logger = { ...SILENT_LOGGER, warn: (...warning) => void warnings.push(warning) };
   try {
     if (request.kind === "isEmpty") return await isArchiveEmpty(archive);
-    if (request.kind === "advice") return await restoreAdvice(archive, url, request);
+    if (request.kind === "advice") return await restoreAdvice(archive, absoluteArchiveUrl(url), request);
     if (request.kind === "newestPoint") return { point: await newestRestorePoint(archive, logger), warnings };
     const environment = {
       fileSystem: new NodeFileSystem(),
@@ -55,7 +57,9 @@ export async function serveFirstStart(
     return { point: request.point, warnings };
   } catch (error) {
     if (!(error instanceof HistoryChoiceError)) throw error;
-    throw new ToolError(error.oneLine((history) => changing`etcdutl backup choose ${url} --history=${history}`));
+    throw new ToolError(
+      error.oneLine((history) => changing`etcdutl backup choose ${absoluteArchiveUrl(url)} --history=${history}`),
+    );
   } finally {
     archive.close();
   }
@@ -69,7 +73,7 @@ async function restoreAdvice(
   const catalog = await listEnds(archive);
   if (isEmpty(catalog)) return undefined;
   const isEncrypted = catalog.histories.some(({ encryption }) => encryption !== "none");
-  const all = isEncrypted ? [...flags, `--identity=${identityFile || "KEY_FILE"}`] : flags;
+  const all = isEncrypted ? [...flags, `--identity=${identityFile ? resolve(identityFile) : "KEY_FILE"}`] : flags;
   try {
     const { point } = await planRestore(archive, {});
     return `To restore ${pointText(point)}, run: ${shellCommand(changing`etcdutl backup restore ${url} ${all}`)}`;

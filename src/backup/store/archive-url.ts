@@ -1,9 +1,9 @@
 /**
- * Archive URLs: `/dir`, `file:///dir`, `s3://bucket/prefix?options` and `azblob://container/prefix?options`. Errors
- * never quote the URL, which may hold a secret.
+ * Archive URLs: a directory, `file:///dir`, `s3://bucket/prefix?options` and `azblob://container/prefix?options`. `dir`,
+ * `file:dir` and `file://dir` are relative to the working directory. Errors never quote the URL, which may hold a secret.
  */
 import { existsSync } from "node:fs";
-import { resolve } from "node:path";
+import { isAbsolute, resolve } from "node:path";
 import { ROOT } from "../archive/object-names.ts";
 
 export interface S3Location {
@@ -42,13 +42,16 @@ const S3_OPTIONS = ["endpoint", "region", "path-style", "ca-file", "instance-met
 const SSE_KINDS = ["AES256", "aws:kms"] as const;
 const AZURE_OPTIONS = ["account", "endpoint", "ca-file", "instance-metadata"];
 export const AZURE_ACCOUNT: RegExp = /^[a-z0-9]{3,24}$/;
-const SCHEME = /^(s3|azblob|file):\/\//i;
+const SCHEME = /^(?:(?:s3|azblob):\/\/|file:)/i;
+/** Another scheme, `host:/path`, or a bucket's URL with a slip. Taking it for a directory would hide the mistake. */
+const MISTYPED_URL = /^[^/]*:\/|^(?:s3|azblob)(?::|\/\/)|\?[\w-]+=/i;
+const RELATIVE_FILE_URL = /^file:(?:\/\/(?!localhost\/))?(?=[^/])/i;
 const NO_CREDENTIALS = "credentials do not belong in the URL: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
 const NO_AZURE_CREDENTIALS = "credentials do not belong in the URL: set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN";
 
 /** For arguments that may also name a snapshot or a data directory: a plain path counts only if it holds an archive. */
 export function isArchiveUrl(text: string): boolean {
-  return SCHEME.test(text) || (text.startsWith("/") && existsSync(`${text}/${ROOT}`) && !existsSync(`${text}/member`));
+  return SCHEME.test(text) || (text !== "" && existsSync(`${text}/${ROOT}`) && !existsSync(`${text}/member`));
 }
 
 export function parseArchiveUrl(text: string): ArchiveUrlResult {
@@ -56,25 +59,47 @@ export function parseArchiveUrl(text: string): ArchiveUrlResult {
   return typeof location === "string" ? { ok: false, reason: location } : { ok: true, location };
 }
 
+/** The same archive, for a printed command that may be run in another directory. */
+export function absoluteArchiveUrl(text: string): string {
+  const trimmed = text.trim();
+  const location = locationOrReason(trimmed);
+  if (typeof location === "string") return text;
+  if (location.kind === "file") return trimmed.startsWith("/") || /^file:\/\/\//i.test(trimmed) ? text : location.path;
+  if (location.caFile === undefined || isAbsolute(location.caFile)) return text;
+  const caFile = encodeURIComponent(resolve(location.caFile)).replaceAll("%2F", "/");
+  return trimmed.replace(/(?<=[?&]ca-file=)[^&]*/g, caFile);
+}
+
+function directoryOrReason(path: string): ArchiveLocation | string {
+  if (/^~\w*(?:\/|$)/.test(path)) return "~ was not expanded: write the directory's full path";
+  return resolve(path) === "/" ? "expected a directory below /" : { kind: "file", path: resolve(path) };
+}
+
 function locationOrReason(text: string): ArchiveLocation | string {
-  if (text.startsWith("/"))
-    return resolve(text) === "/" ? "expected a directory below /" : { kind: "file", path: resolve(text) };
-  if (!SCHEME.test(text) || !URL.canParse(text))
-    return "expected s3://bucket/prefix, azblob://container/prefix or file:///absolute/path, or an absolute path";
-  const url = new URL(text);
+  if (/^\.{0,2}\//.test(text) || (text !== "" && !SCHEME.test(text) && !MISTYPED_URL.test(text)))
+    return directoryOrReason(text);
+  const relative = RELATIVE_FILE_URL.test(text) ? text.replace(RELATIVE_FILE_URL, "") : undefined;
+  // As a URL, the first name of a relative path would be a host, and `..` would be dropped.
+  const whole = relative === undefined ? text : `file:///${relative}`;
+  if (!SCHEME.test(whole) || !URL.canParse(whole))
+    return "expected s3://bucket/prefix, azblob://container/prefix, file:///directory or a directory";
+  const url = new URL(whole);
   const isAzure = url.protocol === "azblob:";
   if (url.username !== "" || url.password !== "") return isAzure ? NO_AZURE_CREDENTIALS : NO_CREDENTIALS;
   if (url.hash !== "") return "write # as %23";
   let path: string;
   try {
-    path = decodeURIComponent(url.pathname).split("/").filter(Boolean).join("/");
+    path = decodeURIComponent(relative ?? url.pathname)
+      .split("/")
+      .filter(Boolean)
+      .join("/");
   } catch {
     return "write % as %25";
   }
   if (url.protocol === "s3:") return s3Location(url, path);
   if (isAzure) return azureLocation(url, path);
-  if (url.host !== "" || path === "") return "a file URL needs three slashes and a directory: file:///absolute/path";
-  return url.search === "" ? { kind: "file", path: `/${path}` } : "a file URL takes no options";
+  if (url.search !== "") return "a file URL takes no options";
+  return directoryOrReason(relative === undefined ? `/${path}` : path);
 }
 
 function optionProblem(

@@ -2,6 +2,7 @@
 
 import type { Lineage } from "../../backup/lineage/lineage.ts";
 import { SEVERAL_LINES } from "../../backup/restore/history-choice.ts";
+import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
@@ -42,6 +43,8 @@ export function conflictLines({ heads }: Pick<Lineage, "heads">, url: string): s
   if (heads.length < 2) return [];
   return [
     `warning: ${SEVERAL_LINES}, so a restore needs --history. To choose once, run one of:`,
-    ...heads.map((id) => `  ${shellCommand(changing`etcdutl backup choose ${url} --history=${id}`)}`),
+    ...heads.map(
+      (id) => `  ${shellCommand(changing`etcdutl backup choose ${absoluteArchiveUrl(url)} --history=${id}`)}`,
+    ),
   ];
 }

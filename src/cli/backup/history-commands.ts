@@ -1,8 +1,10 @@
 /** Turns a refusal to guess among histories into commands that can be pasted. */
 
 import { HistoryChoiceError } from "../../backup/restore/history-choice.ts";
+import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
+import { absolutePath, absoluteValue } from "../absolute-paths.ts";
 import type { Invocation } from "../cobra/command.ts";
 import type { Flag } from "../cobra/flag-set.ts";
 import { environmentName } from "../flags/flag-definition.ts";
@@ -25,7 +27,7 @@ export async function withHistoryCommands<T>(
     return await work();
   } catch (error) {
     if (!(error instanceof HistoryChoiceError)) throw error;
-    const choose = shellCommand(changing`etcdutl backup choose ${url} --history=ID`);
+    const choose = shellCommand(changing`etcdutl backup choose ${absoluteArchiveUrl(url)} --history=ID`);
     const candidates = error.candidates.map(({ id }) => id);
     throw error
       .withCommands(
@@ -36,9 +38,9 @@ export async function withHistoryCommands<T>(
   }
 }
 
-/** Without passwords, for which etcdctl then asks. */
+/** With absolute paths, and without passwords, for which etcdctl then asks. */
 export function repeatedCommand(
-  { command, flags, args }: Invocation,
+  { command, flags, args: givenArgs }: Invocation,
   fixed: Readonly<Record<string, string>>,
 ): string[] {
   // etcdctl refuses a flag whose variable is set too.
@@ -51,6 +53,9 @@ export function repeatedCommand(
     );
   const words = [...given.map(flagWord), ...Object.entries(fixed).map(([name, value]) => `--${name}=${value}`)];
   const path = command.path.split(" ");
+  // The arguments of etcdutl are paths or archives, and those of etcdctl are keys.
+  const absolute = path[1] === "backup" ? absoluteArchiveUrl : absolutePath;
+  const args = command.root.name === "etcdutl" ? givenArgs.map(absolute) : givenArgs;
   return args.some((arg) => arg.startsWith("-")) ? [...path, ...words, "--", ...args] : [...path, ...args, ...words];
 }
 
@@ -59,8 +64,9 @@ export function flagWord(flag: Flag): string {
   const { spec, value } = flag;
   if (value === true) return `--${spec.name}`;
   // A list of one empty text must not read as an empty list.
-  if (Array.isArray(value)) return `--${spec.name}=${value.map((text) => csvField(text) || '""').join(",")}`;
-  return `--${spec.name}=${spec.name === "user" ? flag.valueText().split(":", 1)[0] : flag.valueText()}`;
+  if (Array.isArray(value))
+    return `--${spec.name}=${value.map((text) => csvField(absoluteValue(spec.name, text)) || '""').join(",")}`;
+  return `--${spec.name}=${spec.name === "user" ? flag.valueText().split(":", 1)[0] : absoluteValue(spec.name, flag.valueText())}`;
 }
 
 export function csvField(text: string): string {

@@ -5,6 +5,7 @@ import { pointText } from "../../backup/moment.ts";
 import { carryOutPruning, preparePruning } from "../../backup/prune/prune.ts";
 import { HistoryChoiceError, SEVERAL_LINES } from "../../backup/restore/history-choice.ts";
 import { headsOf } from "../../backup/restore/restore-plan.ts";
+import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import type { CommandSurroundings } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
@@ -19,7 +20,7 @@ import { repeatedCommand } from "./history-commands.ts";
 export async function prune({ environment, stdout }: CommandSurroundings, invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
   const { clock } = environment;
-  const url = args[0]!;
+  const url = absoluteArchiveUrl(args[0]!);
   const format = resultFormat(flags);
   const ageMs = flags.durationMs("older-than");
   const only = historyOf(flags);

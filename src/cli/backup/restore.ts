@@ -1,6 +1,7 @@
 /** `etcdutl backup restore`. */
+
 import { randomUUID } from "node:crypto";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { isatty } from "node:tty";
 import type { Archive } from "../../backup/archive/archive.ts";
 import { momentText, parseMoment, pointText } from "../../backup/moment.ts";
@@ -11,6 +12,7 @@ import { listAndPlan, type RestorePlan, type RestoreTarget } from "../../backup/
 import { buildDatabase, type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
 import { DEFAULT_PEER_URL, warnOfDefaultPeerUrl } from "../../backup/snapshot/restore-advice.ts";
 import { requireVacant } from "../../backup/snapshot/restore-staging.ts";
+import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import type { CommandSurroundings, ToolEnvironment } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing } from "../../base/text/printed-command.ts";
@@ -58,7 +60,7 @@ export async function restore(
   invocation: Invocation,
 ): Promise<void> {
   const { args, flags } = invocation;
-  const url = args[0]!;
+  const url = absoluteArchiveUrl(args[0]!);
   const format = resultFormat(flags);
   requireAtMostOne(flags, ["to-time", "to-revision", "to-index"]);
   requireAtMostOne(flags, ["output", "data-dir"]);
@@ -140,7 +142,7 @@ async function toMember(request: Request): Promise<Outcome> {
   });
   const reached = built!;
   const same = [
-    ...flags.list("identity").map((path) => `--identity=${csvField(path)}`),
+    ...flags.list("identity").map((path) => `--identity=${csvField(resolve(path))}`),
     `--history=${reached.history}`,
     target.revision === undefined ? `--to-index=${reached.index}` : `--to-revision=${target.revision}`,
   ];
@@ -197,7 +199,11 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
     onProgress,
   });
   if (!flags.changed("initial-advertise-peer-urls")) warnOfDefaultPeerUrl(logger, [DEFAULT_PEER_URL]);
-  const start = [`--name=${name}`, `--data-dir=${dataDir}`, ...(walDir === "" ? [] : [`--wal-dir=${walDir}`])];
+  const start = [
+    `--name=${name}`,
+    `--data-dir=${resolve(dataDir)}`,
+    ...(walDir === "" ? [] : [`--wal-dir=${resolve(walDir)}`]),
+  ];
   const nextSteps = [`Start etcd with ${shellCommand(start)}`];
   if (hasPeers) {
     const stop = target.revision === undefined ? `--to-index=${reached.index}` : `--to-revision=${target.revision}`;

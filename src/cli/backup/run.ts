@@ -1,4 +1,5 @@
 /** `etcdctl backup run`: scheduled snapshots through the client API, so it also works with stock etcd. */
+
 import { tmpdir } from "node:os";
 import { Archive } from "../../backup/archive/archive.ts";
 import { loadEncrypter } from "../../backup/archive/encryption.ts";
@@ -6,6 +7,7 @@ import { ROOT } from "../../backup/archive/object-names.ts";
 import { lineageOf, withTwins } from "../../backup/lineage/lineage.ts";
 import { pointText } from "../../backup/moment.ts";
 import { openStore } from "../../backup/open-archive.ts";
+import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { type ArchiveWriter, StoreWriter } from "../../backup/writer/archive-writer.ts";
 import { expireSnapshots, type SnapshotPolicy } from "../../backup/writer/snapshot-retention.ts";
 import { uploadSnapshot } from "../../backup/writer/snapshot-upload.ts";
@@ -62,7 +64,7 @@ export async function run(invocation: Invocation): Promise<void> {
       withClient(invocation, (client, { endpoints, tls }) => {
         const schedule = {
           ...surroundings,
-          url: args[0]!,
+          url: absoluteArchiveUrl(args[0]!),
           client,
           endpoints,
           hasTlsFlags: tls !== undefined,

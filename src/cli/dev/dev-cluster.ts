@@ -1,7 +1,7 @@
 /** The member processes of `etcd dev`. Each keeps one command line for life, so a wiped member rejoins by itself. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync, readFileSync, rmSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -36,6 +36,8 @@ export class DevCluster implements MemberControl {
     }));
     this.endpoints = this.#members.map(({ clientUrl }) => clientUrl);
     this.backupUrl = pathToFileURL(join(directory, "backup")).href;
+    // The console may read it before a member has written to it.
+    mkdirSync(join(directory, "backup"), { recursive: true, mode: 0o700 });
   }
 
   processes(): MemberProcess[] {

@@ -18,7 +18,6 @@ import { goQuote } from "../../base/go/go-quote.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { terminalLines } from "../../base/text/terminal-text.ts";
 import { withClosing } from "../../io/closing.ts";
-import { joinPath } from "../../io/join-path.ts";
 import { entryCheck } from "../../server/entry-check.ts";
 
 /**
@@ -55,7 +54,7 @@ export async function recoverMember(
   options: OneStepOptions,
 ): Promise<{ readonly revision: number; readonly text: string }> {
   const { fileSystem } = environment;
-  const file = joinPath(options.dataDir, `recovered-${plan.id}.db`);
+  const file = resolve(options.dataDir, `recovered-${plan.id}.db`);
   const partial = `${file}.part`;
   let revision = 0;
   try {

@@ -12,6 +12,7 @@ import { openStoppedMember, type StoppedMember } from "../../backup/recover/stop
 import type { OneStepOptions } from "../../backup/restore/one-step.ts";
 import { saveLossReport } from "../../backup/salvage/loss-report.ts";
 import { type Scratch, withScratch } from "../../backup/salvage/scratch.ts";
+import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import type { CommandSurroundings, ToolEnvironment } from "../../backup/tool-environment.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -20,6 +21,7 @@ import { shellCommand } from "../../base/text/shell-quote.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
 import { entryCheck } from "../../server/entry-check.ts";
 import { databasePath } from "../../storage/data-dir.ts";
+import { absolutePath, absoluteValue } from "../absolute-paths.ts";
 import { historyOf, withArchive } from "../backup/archive-flags.ts";
 import { csvField, repeatedCommand, withHistoryCommands } from "../backup/history-commands.ts";
 import type { Invocation } from "../cobra/command.ts";
@@ -129,7 +131,7 @@ function narrowedCommand(
   const isKept = (_: string, at: number): boolean => kept[at]!;
   const args = invocation.args.filter(isKept);
   if (args.length === 0) return archiveRestore(flags, fixed.history ?? historyOf(flags));
-  const walDirs = flags.list("source-wal-dir").filter(isKept).map(csvField).join(",");
+  const walDirs = flags.list("source-wal-dir").filter(isKept).map(absolutePath).map(csvField).join(",");
   const repeated = repeatedCommand({ ...invocation, args }, { ...fixed, "source-wal-dir": walDirs }).filter(
     (word) => word !== "--source-wal-dir=" && !word.startsWith("--plan="),
   );
@@ -140,13 +142,13 @@ function archiveRestore(flags: FlagSet, history: string | undefined): PrintedCom
   const shared = ["data-dir", "wal-dir", "member", "initial-cluster", "name", "initial-advertise-peer-urls"];
   const lone = isOneStep(flags) ? undefined : newMember(flags);
   const options = [
-    ...shared.filter((each) => flags.changed(each)).map((each) => `--${each}=${flags.text(each)}`),
+    ...shared.filter((each) => flags.changed(each)).map((each) => `--${each}=${absoluteValue(each, flags.text(each))}`),
     ...(flags.bool("drop-leases") ? ["--drop-leases"] : []),
     ...(history === undefined ? [] : [`--history=${history}`]),
-    ...flags.list("identity").map((path) => `--identity=${csvField(path)}`),
+    ...flags.list("identity").map((path) => `--identity=${csvField(absolutePath(path))}`),
     ...(lone === undefined ? [] : [`--initial-cluster=${lone.peerURLs.map((url) => `${lone.name}=${url}`).join(",")}`]),
   ];
-  return changing`etcdutl backup restore ${flags.text("backup-url")} ${options}`;
+  return changing`etcdutl backup restore ${absoluteArchiveUrl(flags.text("backup-url"))} ${options}`;
 }
 
 async function followPlan(

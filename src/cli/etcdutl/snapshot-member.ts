@@ -1,5 +1,5 @@
 /** `etcdutl snapshot restore --member`. */
-import { join, relative } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { isInMember } from "../../backup/restore/old-data.ts";
 import { restoreInOneStep } from "../../backup/restore/one-step.ts";
 import { oneStepLines } from "../../backup/restore/one-step-text.ts";
@@ -40,7 +40,9 @@ export async function restoreSnapshotMember(
         checkEntry,
       }).catch((error: unknown) => Promise.reject(withSalvageHint(error)));
   const { aside, revision } = restored;
-  const file = aside && isInMember(options, path) ? join(aside.dataDir, relative(options.dataDir, path)) : path;
+  const file = resolve(
+    aside && isInMember(options, path) ? join(aside.dataDir, relative(options.dataDir, path)) : path,
+  );
   const kept = ["skip-hash-check", "salvage"].filter((name) => flags.bool(name)).map((name) => `--${name}`);
   const lines = oneStepLines(restored, options, {
     state: `revision ${revision} of ${isStream ? "stdin" : path}`,

@@ -3,6 +3,7 @@
  * `server/damage/next-step.ts`. DIVERGES: etcd logs nearly every failed start as "discovery failed".
  */
 
+import { resolve } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { changing, inlineCommand, reading } from "../../base/text/printed-command.ts";
@@ -49,7 +50,7 @@ export function removalStep(config: ServerConfig): string {
 
 /** Not the data directory itself, which is often a mount point. */
 function moveAside(config: ServerConfig, suffix: string): string {
-  const { member, wal } = dataDir(config.dataDir, config.walDir);
+  const { member, wal } = dataDir(resolve(config.dataDir), config.walDir && resolve(config.walDir));
   const paths = config.walDir === "" ? [member] : [wal.replace(/\/+$/, ""), member];
   return paths.map((path) => inlineCommand(changing`mv ${path} ${path}.${suffix}`)).join(" and ");
 }

@@ -1,6 +1,6 @@
 /** Advice for errors of the operating system: an address that cannot be bound, or a directory that cannot be used. */
 
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import { inlineCommand, reading } from "../../base/text/printed-command.ts";
 import { codeOf } from "../../io/node/file-error.ts";
 import type { ServerConfig } from "../../server/config.ts";
@@ -61,7 +61,7 @@ export function diskAdvice(code: string, { flag, path }: { readonly flag: string
       const parent = flag === "--wal-dir" ? `. A first start also writes to ${dirname(path)}` : "";
       return {
         cause: "the member has no permission for its files",
-        step: permissionStep({ flag, path, owner, entries: entriesOf(path) }) + parent,
+        step: permissionStep({ flag, path: resolve(path), owner, entries: entriesOf(path) }) + parent,
       };
     }
     case "ENOSPC":

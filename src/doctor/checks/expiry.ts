@@ -77,7 +77,8 @@ export function checkBackup(survey: Survey): Results {
 
 function checkBackupAge(survey: Survey): Results {
   if (survey.archive === undefined) return checkBackupMetrics(survey);
-  const { url, newestMs, ageMsMax } = survey.archive;
+  const { url, newestMs, ageMsMax, isMissing } = survey.archive;
+  if (!newestMs.ok && isMissing === true) return [missingBackup(newestMs.reason)];
   if (!newestMs.ok) return [{ skipped: `cannot read the archive: ${newestMs.reason}` }];
   return survey.atMs - newestMs.value > ageMsMax ? [staleOrWaiting(survey, newestMs.value, url)] : [];
 }
@@ -108,6 +109,18 @@ function staleOrWaiting(survey: Survey, newestMs: number, url: string): Finding 
   if (lagMs < MINUTE_MS || survey.atMs - lagMs - newestMs > BACKUP_AGE_MS_MAX)
     return staleBackup(survey, newestMs, url);
   return { skipped: `the backup ends at ${timeText(newestMs)}, and advances only when the standby's copy does` };
+}
+
+function missingBackup(reason: string): Finding {
+  return {
+    code: "backup-stale",
+    severity: "warning",
+    summary: "the backup location does not exist",
+    evidence: [reason],
+    remedy: [
+      { text: "Check --backup-url, and that its volume is mounted here. If both are right, there is no backup." },
+    ],
+  };
 }
 
 function staleBackup({ atMs }: Survey, newestMs: number, url: string): Finding {

@@ -1,4 +1,5 @@
 /** --backup-refuse-empty-start: a member that has lost its data does not found a new cluster beside its backup. */
+import { resolve } from "node:path";
 import type { FirstStartRequest } from "../../backup/restore/first-start.ts";
 import { callWorker } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -21,7 +22,11 @@ export async function emptyStartRefusal({ config }: JoinEnvironment): Promise<st
 
 async function restoreAdvice(config: MemberConfig): Promise<string | undefined> {
   const { name, walDir, backupUrl, backupIdentityFile } = config;
-  const flags = [`--member=${name}`, `--data-dir=${config.dataDir}`, ...(walDir === "" ? [] : [`--wal-dir=${walDir}`])];
+  const flags = [
+    `--member=${name}`,
+    `--data-dir=${resolve(config.dataDir)}`,
+    ...(walDir === "" ? [] : [`--wal-dir=${resolve(walDir)}`]),
+  ];
   const request: FirstStartRequest = { kind: "advice", flags, identityFile: backupIdentityFile };
   return await callWorker<string | undefined>(backupUrl, "firstStart", request).catch((cause: unknown) => {
     const reason = `--backup-url cannot be checked for a backup: ${reasonOf(cause)}`;

@@ -15,6 +15,7 @@ import {
 import { type Note, newNoteName } from "../../backup/lineage/note.ts";
 import { loadOrigin, type Origin, saveOrigin } from "../../backup/lineage/origin.ts";
 import type { Outline } from "../../backup/lineage/outline.ts";
+import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
@@ -192,8 +193,10 @@ export class LineageKeeper {
       history,
       revision: this.#tracker.tip?.revision,
       "other-histories": rivals.map(({ id, end }) => `${id} (until revision ${end.revision})`),
-      "to-compare": shellCommand(reading`etcdutl backup list ${config.backupUrl}`),
-      "to-keep-this-data": shellCommand(changing`etcdutl backup choose ${config.backupUrl} --history=${history}`),
+      "to-compare": shellCommand(reading`etcdutl backup list ${absoluteArchiveUrl(config.backupUrl)}`),
+      "to-keep-this-data": shellCommand(
+        changing`etcdutl backup choose ${absoluteArchiveUrl(config.backupUrl)} --history=${history}`,
+      ),
     });
   }
 }

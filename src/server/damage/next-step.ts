@@ -1,4 +1,6 @@
 /** What the operator of a member that damage has stopped can do, as commands for its last log line. */
+import { resolve } from "node:path";
+import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { type Location, surveyDataDir } from "../../backup/survey/survey.ts";
 import { unreachable } from "../../base/assert.ts";
 import { DamageError } from "../../base/errors/damage-error.ts";
@@ -110,7 +112,8 @@ async function replacementStep(config: Settings, fileSystem: FileSystem): Promis
 }
 
 /** To a name of its own, or `mv` would move a directory into the one from an earlier time. */
-async function moveAside(fileSystem: FileSystem, path: string): Promise<string> {
+async function moveAside(fileSystem: FileSystem, given: string): Promise<string> {
+  const path = resolve(given);
   let target = `${path}.damaged`;
   for (let n = 2; await exists(fileSystem, target); n++) target = `${path}.damaged${n}`;
   return inlineCommand(changing`mv ${path} ${target}`);
@@ -143,14 +146,14 @@ type Way = "recover" | "restore";
  */
 function rebuildCommand(way: Way, config: Settings, clusterCase: ClusterCase): PrintedCommand {
   const itself = config.advertisePeerUrls.map(({ text }) => `${config.name}=${text}`).join(",");
-  const { root } = dataDir(config.dataDir, config.walDir);
+  const root = resolve(dataDir(config.dataDir, config.walDir).root);
   const target = [
     `--member=${config.name}`,
     `--data-dir=${root}`,
-    ...(config.walDir === "" ? [] : [`--wal-dir=${config.walDir}`]),
+    ...(config.walDir === "" ? [] : [`--wal-dir=${resolve(config.walDir)}`]),
     ...(clusterCase === "alone" ? [`--initial-cluster=${itself}`] : []),
   ];
-  const archive = config.backupUrl ? redactUrls(config.backupUrl) : undefined;
+  const archive = config.backupUrl ? redactUrls(absoluteArchiveUrl(config.backupUrl)) : undefined;
   if (way === "recover")
     return changing`etcdutl recover ${root} ${archive === undefined ? [] : [`--backup-url=${archive}`]} ${target}`;
   if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${target}`;

@@ -6,7 +6,7 @@ export const BACKUP_OPTIONS = {
     name: "backup-url",
     kind: "string",
     default: "",
-    help: "Back up continuously to s3://bucket/prefix, azblob://container/prefix or file:///directory.\nGive all members the same URL.",
+    help: "Back up continuously to s3://bucket/prefix, azblob://container/prefix or a directory.\nGive all members the same URL.",
     check: (url: string): string | undefined => {
       const parsed = url === "" ? undefined : parseArchiveUrl(url);
       return parsed?.ok === false ? `is invalid: ${parsed.reason}` : undefined;

@@ -133,7 +133,7 @@ export function repairHint({ repairs }: Situation, facts: Facts): string | undef
   const past = isFaulty(record)
     ? "the record of its repairs is damaged"
     : `it was repaired ${record.value?.repairs.length} times within 24 hours`;
-  return `${past}: replace the disk, or allow more with ${shellCommand(changing`rm ${markerPath(facts, "repairs")}`)}`;
+  return `${past}: replace the disk, or allow more with ${shellCommand(changing`rm ${resolve(markerPath(facts, "repairs"))}`)}`;
 }
 
 async function stayOut(environment: RepairEnvironment, identity: Owner): Promise<void> {

@@ -11,7 +11,10 @@ function pasted(args: string[], environment: Record<string, string>, user?: stri
 }
 
 test("a printed command names its user once, and never in a flag whose variable is set", () => {
-  assert.equal(pasted(["--user=bob:pw", "--cacert=ca"], {}), "etcdctl --endpoints=a:1 --cacert=ca --user=bob");
+  assert.equal(
+    pasted(["--user=bob:pw", "--cacert=ca"], {}),
+    `etcdctl --endpoints=a:1 --cacert=${process.cwd()}/ca --user=bob`,
+  );
   assert.equal(pasted(["--user=bob:pw"], {}, "root"), "etcdctl --endpoints=a:1 --user=root");
   const environment = { ETCDCTL_ENDPOINTS: "b:1", ETCDCTL_USER: "bob", ETCDCTL_PASSWORD: "pw" };
   assert.equal(pasted([], environment), "env ETCDCTL_ENDPOINTS=a:1 etcdctl");

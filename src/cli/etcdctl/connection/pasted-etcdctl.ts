@@ -1,4 +1,5 @@
 /** The first words of a printed etcdctl command that connects as the user's own command did. */
+import { absoluteValue } from "../../absolute-paths.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { environmentName } from "../../flags/flag-definition.ts";
 
@@ -16,7 +17,7 @@ export function pastedEtcdctl(
   const given = CONNECTION_FLAGS.filter((name) => flags.changed(name) && !isInEnvironment(name)).map(
     (name): [string, string] => {
       const value = flags.lookup(name)!.valueText();
-      return [name, name === "user" ? value.split(":", 1)[0]! : value];
+      return [name, name === "user" ? value.split(":", 1)[0]! : absoluteValue(name, value)];
     },
   );
   return (endpoint, user) => {

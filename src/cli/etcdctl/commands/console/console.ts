@@ -1,6 +1,7 @@
 /** Runs `etcdctl console`. */
+import { resolve } from "node:path";
 import { openArchive } from "../../../../backup/open-archive.ts";
-import { isArchiveUrl } from "../../../../backup/store/archive-url.ts";
+import { absoluteArchiveUrl, isArchiveUrl } from "../../../../backup/store/archive-url.ts";
 import type { BackendOptions } from "../../../../console/backend.ts";
 import { startConsole } from "../../../../console/start-console.ts";
 import type { Survey } from "../../../../doctor/survey.ts";
@@ -53,7 +54,7 @@ async function targetOf(invocation: Invocation, inspection: Inspection): Promise
 }
 
 async function surveyArchive({ flags }: Invocation, { clusterId }: Survey): Promise<Survey["archive"]> {
-  const url = flags.text("backup-url");
+  const url = absoluteArchiveUrl(flags.text("backup-url"));
   if (url === "") return undefined;
   const archive = await surveyBackup(url, clusterId, flags.durationMs("command-timeout"));
   return { ...archive, ageMsMax: BACKUP_AGE_MS_MAX };
@@ -62,7 +63,7 @@ async function surveyArchive({ flags }: Invocation, { clusterId }: Survey): Prom
 async function backupOf({ flags }: Invocation): Promise<BackendOptions["backup"]> {
   const url = flags.text("backup-url") || (isArchiveUrl(flags.text("from")) ? flags.text("from") : "");
   if (url === "") return undefined;
-  const backup = { url, identityFiles: flags.list("identity") };
+  const backup = { url: absoluteArchiveUrl(url), identityFiles: flags.list("identity").map((path) => resolve(path)) };
   // A bad URL or key file fails now rather than in the page.
   (await openArchive(url, backup)).close();
   return backup;

@@ -1,7 +1,7 @@
 /** `doctor --backup-url`: the newest backup in an archive, for clusters that do not report one in their metrics. */
 import { setTimeout as delay } from "node:timers/promises";
 import { listEnds } from "../../../../backup/archive/catalog.ts";
-import { openArchive } from "../../../../backup/open-archive.ts";
+import { isMissingLocation, openArchive } from "../../../../backup/open-archive.ts";
 import { reasonOf } from "../../../../base/errors/failure-reason.ts";
 import { type ArchiveSurvey, failure } from "../../../../doctor/survey.ts";
 
@@ -25,6 +25,6 @@ export async function surveyBackup(
     const isPartlyPlaintext = current.some(({ encryption }) => encryption === "partial");
     return { url, newestMs: { ok: true, value: Math.max(0, ...endsMs) }, heads, isPartlyPlaintext };
   } catch (error) {
-    return { url, newestMs: failure("other", reasonOf(error)) };
+    return { url, newestMs: failure("other", reasonOf(error)), isMissing: isMissingLocation(error) };
   }
 }

@@ -1,6 +1,6 @@
 /** Runs `etcdctl doctor`. */
 
-import { parseArchiveUrl } from "../../../../backup/store/archive-url.ts";
+import { absoluteArchiveUrl, parseArchiveUrl } from "../../../../backup/store/archive-url.ts";
 import { migrationText } from "../../../../doctor/migration-printer.ts";
 import { assessMigration, overallStatus } from "../../../../doctor/migration-report.ts";
 import { surveySetups } from "../../../../doctor/migration-survey.ts";
@@ -26,7 +26,7 @@ export async function runDoctor(invocation: Invocation): Promise<void> {
   // Before the common check, whose exit code would read as "warnings only".
   if (!["simple", "table", "json"].includes(format))
     throw badArgs("doctor supports --write-out simple, table and json");
-  const backupUrl = flags.text("backup-url");
+  const backupUrl = absoluteArchiveUrl(flags.text("backup-url"));
   const parsed = backupUrl === "" ? undefined : parseArchiveUrl(backupUrl);
   if (parsed?.ok === false) throw badArgs(`invalid --backup-url: ${parsed.reason}`);
   const surveyor = new Surveyor(await clientOptions(invocation));

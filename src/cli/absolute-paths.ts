@@ -1,0 +1,20 @@
+/** A printed command may be run in another directory, so the user's relative paths are repeated as absolute ones. */
+import { resolve } from "node:path";
+import { absoluteArchiveUrl, isArchiveUrl } from "../backup/store/archive-url.ts";
+
+const PATH_FLAGS: ReadonlySet<string> = new Set([
+  ...["cacert", "cert", "key", "identity"],
+  ...["data-dir", "wal-dir", "source-wal-dir", "output", "salvage-report"],
+]);
+
+/** An empty text stays, and so does `-`, which means stdin or stdout. */
+export function absolutePath(path: string): string {
+  return path === "" || path === "-" || path.startsWith("/") ? path : resolve(path);
+}
+
+/** The value of a flag of etcdctl or etcdutl, made absolute if the flag takes a path or an archive. */
+export function absoluteValue(flag: string, value: string): string {
+  const isSource = flag === "from" || flag === "to";
+  if (flag === "backup-url" || (isSource && isArchiveUrl(value))) return absoluteArchiveUrl(value);
+  return isSource || PATH_FLAGS.has(flag) ? absolutePath(value) : value;
+}
