@@ -95,8 +95,9 @@ test("control characters are escaped, and undelete writes only with --yes", asyn
   }
   assert.match(await etcdctl("undelete /odd --prefix --yes", 1), /refuse +\/odd\/secret.*nothing was written/s);
   assert.equal(await client.count({ prefix: "/odd" }), 0);
-  assert.match(await etcdctl("undelete /odd --prefix --yes --skip-refused"), /Restored 3 key/);
-  assert.ok(original.startsWith(await etcdctl("get /odd --prefix --hex")));
+  assert.match(await etcdctl("undelete /odd --prefix --yes --skip-refused"), /refuse +\/odd\/cut.*Restored 2 key/s);
+  const lines = original.split("\n");
+  assert.equal(await etcdctl("get /odd --prefix --hex"), [...lines.slice(0, 2), ...lines.slice(4, 6), ""].join("\n"));
 });
 
 test("undelete exports from a snapshot without a cluster", async () => {

@@ -91,3 +91,16 @@ test("a sample stands for the keys of its group", () => {
     { prefix: "/a/b/log-", keys: 100, bytes: 1000, object: undefined },
   ]);
 });
+
+test("values that could not be read are counted, with the cause", () => {
+  const value = {
+    groups: [],
+    listedKeys: 9,
+    isPartial: false,
+    unreadable: { values: 2, sampled: 9, reason: "encrypted" },
+  };
+  const culprit = { name: "/registry/secrets/", contents: { ok: true, value } } as unknown as Parameters<
+    typeof groupEvidence
+  >[0];
+  assert.match(groupEvidence(culprit).join(), /could not run for 2 of 9 sampled values; the first is encrypted/);
+});
