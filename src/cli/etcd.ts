@@ -52,7 +52,7 @@ async function startServer(): Promise<void> {
     versions: programVersions(),
   });
   if (command.kind === "exit") process.exitCode = command.status;
-  else await run(command.config, command.logger);
+  else await run({ ...command.config, settingsForm: command.settingsForm }, command.logger);
 }
 
 async function run(config: ServerConfig, logger: ServerLogger): Promise<void> {

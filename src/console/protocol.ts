@@ -204,7 +204,7 @@ export interface Finding {
   severity: "critical" | "warning";
   summary: string;
   evidence: readonly string[];
-  remedy: readonly { text: string; command?: readonly string[] }[];
+  remedy: readonly { text: string; command?: readonly string[]; settings?: readonly string[] }[];
 }
 
 /** Null where a member did not respond, lacks the metric, or had nothing to measure. Times are 99th percentiles. */

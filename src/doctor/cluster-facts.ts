@@ -3,7 +3,7 @@
 import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
 import { changing, reading } from "../base/text/printed-command.ts";
 import type { Etcdctl, Step } from "./finding.ts";
-import { activeLabels, type Metrics, metricValue } from "./metrics.ts";
+import { activeLabels, type Labels, type Metrics, metricValue } from "./metrics.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type RespondingMember, type Survey } from "./survey.ts";
 
 export interface Quorum {
@@ -199,6 +199,11 @@ export function rejoinRisk(member: RespondingMember, reason: string): boolean | 
   return value === undefined ? undefined : value > 0;
 }
 
+/** How the member can get the root role. Empty without authentication, and for stock etcd. */
+export function rootLoginOf(member: RespondingMember): Partial<Labels> {
+  return activeLabels(metricsOf(member) ?? new Map(), "etcd_ts_maintenance_root_login")[0] ?? {};
+}
+
 /** The flags that a join needs beyond the usual ones. The survivors' flags stand in for those of the lost member. */
 function joinCredentials(survey: Survey, isTls: boolean): string[] {
   const members = responding(survey);
@@ -212,8 +217,11 @@ function joinCredentials(survey: Survey, isTls: boolean): string[] {
   );
   const isDenied = members.some(({ endpoint }) => !endpoint.list.ok && endpoint.list.kind === "denied");
   if (!(reported.length > 0 ? reported.includes(1) : hasLogin || isDenied)) return tls;
-  // This survey got in without a login, so its certificate names a user.
-  if (isTls && !hasLogin && !isDenied) return [...tls, "--join-cert=ROOT_CERT_FILE", "--join-key=ROOT_KEY_FILE"];
+  const method = members.map((member) => rootLoginOf(member).method).find(Boolean);
+  if (method === "other-user") return [...tls, "--join-user=USER", "--join-password-file=PASSWORD_FILE"];
+  // A survey that got in without a login has a certificate that names a user.
+  if (method?.startsWith("certificate") || (isTls && !hasLogin && !isDenied))
+    return [...tls, "--join-cert=ROOT_CERT_FILE", "--join-key=ROOT_KEY_FILE"];
   return [...tls, "--join-user=root", "--join-password-file=PASSWORD_FILE"];
 }
 

@@ -8,6 +8,8 @@ export interface Step {
   readonly text: string;
   /** Unquoted words, for `shellCommand()`. Words in capitals, such as DATA_DIR, are placeholders. */
   readonly command?: readonly string[];
+  /** Lines for the member's configuration file or environment, in the place of an `etcd` command. */
+  readonly settings?: readonly string[];
 }
 
 export interface Finding {

@@ -70,8 +70,9 @@ export function findingLines({ severity, summary, code, evidence, remedy }: Find
   return [
     wrappedText(`${summary} [${code}]`, `${severity.toUpperCase()}: `),
     ...evidence.map((line) => wrappedText(line, "  - ")),
-    ...remedy.flatMap(({ text, command }) => [
+    ...remedy.flatMap(({ text, command, settings = [] }) => [
       wrappedText(text, "  "),
+      ...settings.map((line) => `    ${terminalText(line)}`),
       ...(command === undefined ? [] : [wrappedCommand(command, "    ")]),
     ]),
   ];

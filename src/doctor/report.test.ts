@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { wrappedCommand } from "../base/text/wrapped-text.ts";
+import { SERVER_OPTIONS } from "../cli/config/given-form.ts";
 import { StatusResponse } from "../proto/generated/rpc.ts";
 import { withLeaderContact } from "./leader-contact.ts";
 import { stateFromStatus } from "./member-state.ts";
@@ -267,4 +268,39 @@ test("a peer that stock etcd reports as active is confirmed only by its traffic 
   const metrics = { ok: true, value: parseMetrics("") } as const;
   assert.deepEqual(await outcome({ ...leader, endpoint: { ...leader.endpoint!, metrics } }, ""), [2, "failed"]);
   assert.deepEqual(await outcome(hidden("1"), ""), [3, "incomplete"]);
+});
+
+test("remedies take the form of their member's configuration, and a note says once where that is unknown", () => {
+  const risk = 'etcd_ts_maintenance_rejoin_risk{reason="credentials"} 1\n';
+  const configured = (labels: string): string => `${risk}etcd_ts_maintenance_configured_by{${labels}} 1\n`;
+  const reportOf = (...metrics: string[]): Report => {
+    const members = metrics.map((text, at) => member(String(at + 1), text));
+    const survey = { atMs: NOW_MS, clusterId: "0", endpoints: [members[0]!.endpoint!], hasMemberList: true, members };
+    return diagnose(survey, undefined, SERVER_OPTIONS);
+  };
+  const known = reportOf(...['form="flags"', 'form="variables"', 'form="file",path="/e.yaml"'].map(configured));
+  const [flags, variables, file] = known.findings.map(({ remedy }) => remedy[0]!);
+  assert.deepEqual(flags, report(member("1", risk)).findings[0]!.remedy[0]);
+  assert.deepEqual(variables!.settings, ["ETCD_JOIN_USER=root", "ETCD_JOIN_PASSWORD_FILE=PASSWORD_FILE"]);
+  assert.equal(file!.command, undefined);
+  assert.match(reportText(known), /\/e.yaml:\n {4}join-user: root\n {4}join-password-file: PASSWORD_FILE\n/);
+  assert.doesNotMatch(reportText(known), /Note:/);
+  assert.equal(reportText(reportOf(risk, risk, risk)).match(/Note: Options are shown as flags/g)?.length, 1);
+});
+
+test("cannot-rejoin asks for credentials that exist", () => {
+  const commands = (method: string, user = ""): string[] => {
+    const metrics = `etcd_ts_maintenance_rejoin_risk{reason="credentials"} 1
+etcd_ts_maintenance_root_login{method="${method}",new_user="${user}"} 1`;
+    return report(member("1", metrics)).findings[0]!.remedy.map(({ command }) => command!.slice(1).join(" "));
+  };
+  const certificate = "--join-cert=ROOT_CERT_FILE --join-key=ROOT_KEY_FILE";
+  assert.deepEqual(commands("password"), ["--join-user=root --join-password-file=PASSWORD_FILE"]);
+  assert.deepEqual(commands("other-user"), ["--join-user=USER --join-password-file=PASSWORD_FILE"]);
+  assert.deepEqual(commands("certificate-alone"), [certificate]);
+  assert.deepEqual(commands("certificate", "m"), [
+    certificate,
+    "--endpoints=http://m1:2379 user add m --no-password",
+    "--endpoints=http://m1:2379 user grant-role m root",
+  ]);
 });

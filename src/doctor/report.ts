@@ -1,6 +1,7 @@
 /** Runs all checks on a survey. The report is plain data that `JSON.stringify` accepts. */
 
 import type { CatchUp } from "../base/catch-up.ts";
+import type { ServerOptions } from "../base/text/settings-form.ts";
 import type { FollowStatus } from "../proto/follow-methods.ts";
 import { checkHashes, checkVersions } from "./checks/agreement.ts";
 import { checkLag, checkQuorum, checkUnstarted } from "./checks/consensus.ts";
@@ -9,6 +10,7 @@ import { checkBackup, checkCertificates } from "./checks/expiry.ts";
 import { checkFollow, isTakingSnapshot, lacksCopy } from "./checks/follow.ts";
 import { checkDisks, checkPeerLatency } from "./checks/latency.ts";
 import { checkMemory } from "./checks/memory.ts";
+import { checkPeerAccess } from "./checks/peer-access.ts";
 import { checkPeers } from "./checks/peers.ts";
 import { checkReachability } from "./checks/reachability.ts";
 import { checkRejoin } from "./checks/rejoin.ts";
@@ -25,6 +27,7 @@ import {
   silenceOf,
 } from "./cluster-facts.ts";
 import type { Check, Etcdctl, Finding, Results, Severity } from "./finding.ts";
+import { inMembersForm } from "./remedy-form.ts";
 import { isResponding, type ListedMember, type MemberState, type MemberSurvey, type Survey } from "./survey.ts";
 
 export interface MemberReport extends ListedMember {
@@ -73,7 +76,10 @@ const CHECKS: Readonly<Record<string, Check>> = {
   hashes: needsEachMember(checkHashes),
   "disk-latency": needsEachMember(checkDisks),
   "peer-latency": needsEachMember(checkPeerLatency),
-  certificates: checkCertificates,
+  *certificates(survey) {
+    yield* checkCertificates(survey);
+    yield* checkPeerAccess(survey);
+  },
   versions: needsEachMember(checkVersions),
   backup: checkBackup,
 };
@@ -82,7 +88,9 @@ const CHECKS_WITHOUT_COPY = ["follow", "reachability", "damage", "memory", "cert
 
 const plainEtcdctl: Etcdctl = (url, user) => ["etcdctl", `--endpoints=${url}`, ...(user ? [`--user=${user}`] : [])];
 
-export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Report {
+/** With `options`, remedies name the server's options as each member was given them. Without, they name flags. */
+export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl, options?: ServerOptions): Report {
+  const formNotes = new Set<string>();
   const findings: (Finding & { check: string })[] = [];
   const applicable = responding(survey).some(isFollower) ? { follow: checkFollow, ...CHECKS } : CHECKS;
   const checks = Object.entries(applicable).map(([name, check]): CheckReport => {
@@ -90,8 +98,14 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Repor
     const results = reason === undefined ? [...check(survey, etcdctl)] : [{ skipped: reason }];
     const found = results.filter((result) => "code" in result);
     const skipped = [...new Set(results.flatMap((result) => ("skipped" in result ? result.skipped : [])))];
-    findings.push(...found.map((finding) => ({ check: name, ...finding })));
     const notes = results.flatMap((result) => ("note" in result ? result.note : []));
+    for (const plain of found) {
+      const { finding, note } = options === undefined ? { finding: plain } : inMembersForm(survey, plain, options);
+      findings.push({ check: name, ...finding });
+      if (note === undefined || formNotes.has(note)) continue;
+      formNotes.add(note);
+      notes.push(note);
+    }
     const status = found.length > 0 ? "failed" : skipped.length > 0 ? "incomplete" : "passed";
     return { name, status, skipped, ...(notes.length > 0 ? { notes } : {}) };
   });

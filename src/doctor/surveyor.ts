@@ -19,6 +19,7 @@ import type { ResourceContents } from "./key-groups.ts";
 import { withLeaderContact } from "./leader-contact.ts";
 import { membershipOf, stateFromMetrics, stateFromStatus } from "./member-state.ts";
 import { type Metrics, metricValue, parseMetrics } from "./metrics.ts";
+import { withPeerAccess } from "./peer-access-survey.ts";
 import { readContents } from "./resource-contents.ts";
 import { prefixArgument, resourceSpaces } from "./resource-metrics.ts";
 import { fetchPage, ownCertificates, type Page, type ProbeOptions, probePort, scrapeMetrics } from "./socket-probes.ts";
@@ -95,7 +96,9 @@ export class Surveyor {
     );
     const { auth, tls, dialTimeoutMs } = this.#options;
     const heard = await withLeaderContact(probed, (url) => this.metrics(url), Math.max(dialTimeoutMs, SILENCE_MS_MIN));
-    const members = await withCatchUp(heard, this);
+    const members = await withPeerAccess(await withCatchUp(heard, this), this.#options, (url) =>
+      this.#call(url, async (client) => (await client.auth.status()).enabled),
+    );
     const access = { hasLogin: auth !== undefined, skipsVerification: tls?.rejectUnauthorized === false };
     const isForwarded =
       membership.hasMemberList && !members.some((member) => this.#respondsAsAdvertised(member, visited));

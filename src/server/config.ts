@@ -5,6 +5,7 @@
  */
 
 import type { GoUrl } from "../base/go/go-url.ts";
+import type { SettingsForm } from "../base/text/settings-form.ts";
 import type { LogRotationConfig } from "../io/logger.ts";
 import type { TlsConfig, TlsVersion } from "../tls/tls-config.ts";
 import type { OwnSettings } from "./options/own-options.ts";
@@ -25,6 +26,9 @@ export type FeatureName =
 
 /** Everything that a member can be configured with: one field for each flag of `etcd`. */
 export interface ServerConfig extends Partial<OwnSettings> {
+  /** How the program was given these settings. Default: as flags. */
+  readonly settingsForm?: SettingsForm;
+
   // member
   readonly name: string;
   readonly dataDir: string;

@@ -34,6 +34,7 @@ import { type MemberConfig, memberConfig } from "./member-config.ts";
 import type { Outside } from "./member-environment.ts";
 import { descriptorLimit } from "./monitoring/process-metrics.ts";
 import { startTracing, type Tracing } from "./monitoring/tracing.ts";
+import { peerPortWarning } from "./peer-port-warning.ts";
 import { warnOfStalePeerUrls } from "./peer-url-warning.ts";
 import { createPeers, peerDialer } from "./peers.ts";
 import { handOverLeadership } from "./raft/leadership-transfer.ts";
@@ -102,6 +103,7 @@ async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartPart
     { cpuWait: cpuWaitReader(), ...outside, clock: turns.clock },
     { network: plan.network(peers.network), stored, tracer: tracing?.tracer, onEnd },
   );
+  running.member.upkeep.add(peerPortWarning(running.member));
   const transports = createTransports(running, peers.attach(running), {
     connectionsMax,
     onAccepted: () => turns.accepted(),

@@ -9,6 +9,7 @@ import { urlTexts } from "../base/go/go-url.ts";
 import { changing, reading } from "../base/text/printed-command.ts";
 import { shellCommand } from "../base/text/shell-quote.ts";
 import { etcdctlWords } from "./join/printed-commands.ts";
+import { asAdministrator } from "./join/root-login.ts";
 import type { Member } from "./member.ts";
 
 const FLAG_DEFAULT = "http://localhost:2380";
@@ -36,9 +37,11 @@ export function warnOfStalePeerUrls(member: Member, { hasQuorum }: { readonly ha
   });
 }
 
-function updateHint({ config, memberId, state }: Member, peerUrls: string): string {
+function updateHint(member: Member, peerUrls: string): string {
+  const { memberId } = member;
+  const { config, needsLogin } = asAdministrator(member);
   const endpoint = urlTexts([...config.advertiseClientUrls, ...config.listenClientUrls])[0] ?? "CLIENT_URL";
-  const etcdctl = etcdctlWords(config, { endpoint, needsLogin: state.auth.enabled });
+  const etcdctl = etcdctlWords(config, { endpoint, needsLogin });
   const command = shellCommand(changing`${etcdctl} member update ${idHex(memberId)} --peer-urls=${peerUrls}`);
   return `correct the flag or, if this member has moved, run: ${command}`;
 }

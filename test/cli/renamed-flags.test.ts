@@ -45,9 +45,16 @@ test("on the command line: all of them at once, below etcd's refusal", () => {
 
 test("in a file and in the environment, where they are passed over", () => {
   const file = { args: ["etcd", "--config-file=x"], readFile: () => utf8("experimental-initial-corrupt-check: true") };
-  for (const outside of [file, { environment: { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true" } }]) {
+  for (const [outside, successor] of [
+    [file, "feature-gates: "],
+    [{ environment: { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true" } }, "ETCD_FEATURE_GATES="],
+  ] as const) {
     const { status, text } = told(outside);
     assert.equal(status, undefined);
-    assert.ok(text.includes(`"level":"warn"`) && text.includes(`has no effect: ${GATE}"`), text);
+    assert.ok(
+      text.includes(`"level":"warn"`) &&
+        text.includes(`has no effect: it is now ${successor}InitialCorruptCheck=true|false"`),
+      text,
+    );
   }
 });

@@ -2,6 +2,7 @@
 
 import { idHex } from "../../base/bytes.ts";
 import { changing } from "../../base/text/printed-command.ts";
+import { OTHER_FORMS_NOTE } from "../../base/text/settings-form.ts";
 import { wrappedCommand, wrappedText } from "../../base/text/wrapped-text.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { OneStepOptions } from "../restore/one-step.ts";
@@ -114,6 +115,9 @@ export function nextStepsText({ chosen }: RecoveryPlan, member: NewMember, reach
       ...others.map((old) => startCommand(present(old), joining)),
       "Stock etcd has no --join: add such a member with `etcdctl member add --learner`.",
     );
+  if (others.length > 0 && reached.isAuthEnabled)
+    lines.push("If root has no password, give its certificate and key as --join-cert and --join-key instead.");
+  lines.push(wrappedText(OTHER_FORMS_NOTE));
   return `${lines.join("\n")}\nKeep the old directories until \`etcdctl doctor\` finds no problem.\n`;
 }
 

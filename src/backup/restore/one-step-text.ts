@@ -34,11 +34,11 @@ export function oneStepLines(restored: Restored, options: OneStepOptions, source
   const copy = source.file === undefined ? "" : `Copy ${source.file} to each other machine. `;
   const next =
     commands.length === 0
-      ? ["Start the member with its usual flags."]
+      ? ["Start the member with its usual flags or configuration file."]
       : [
           wrappedText(`${copy}Restore each other member with its line, after checking the directories in it:`),
           ...commands.map((command) => `  ${shellCommand(command)}`),
-          "Then start all members with their usual flags. They serve once a majority of them runs.",
+          "Then start all members with their usual flags or configuration files. They serve once a majority runs.",
         ];
   return [
     ...sentences.map((sentence) => wrappedText(sentence)),

@@ -16,6 +16,7 @@ import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import type { CommandSurroundings, ToolEnvironment } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing } from "../../base/text/printed-command.ts";
+import { OTHER_FORMS_NOTE } from "../../base/text/settings-form.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
@@ -204,7 +205,7 @@ async function toDataDir({ environment, archive, flags, target, onProgress }: Re
     `--data-dir=${resolve(dataDir)}`,
     ...(walDir === "" ? [] : [`--wal-dir=${resolve(walDir)}`]),
   ];
-  const nextSteps = [`Start etcd with ${shellCommand(start)}`];
+  const nextSteps = [`Start etcd with ${shellCommand(start)}`, OTHER_FORMS_NOTE];
   if (hasPeers) {
     const stop = target.revision === undefined ? `--to-index=${reached.index}` : `--to-revision=${target.revision}`;
     const same = [`--history=${reached.history}`, stop, `--bump-revision=${revisionBump}`];

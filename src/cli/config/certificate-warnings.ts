@@ -3,12 +3,16 @@
  * read or parsed is passed over: the start and `--check-config` report it as an error.
  */
 
-import { X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import { type GoUrl, isSecure } from "../../base/go/go-url.ts";
 import { alternativeNames, matchesHost, printedNames } from "../../net/transport/socket/certificate-names.ts";
 import type { ServerConfig } from "../../server/config.ts";
-import { pemCertificates, plainAuthorities } from "../../tls/pem-blocks.ts";
-import { pemOf } from "../../tls/pem-file.ts";
+import {
+  readCertificates,
+  SHARED_AUTHORITY_FIX,
+  SHARED_AUTHORITY_RISK,
+  sharedAuthority,
+} from "../../tls/shared-authority.ts";
 import type { SettingWarning } from "./setting-warnings.ts";
 
 export interface CertificateSources {
@@ -28,7 +32,7 @@ export function certificateWarnings(config: ServerConfig, sources: CertificateSo
   const { nowMs, nameOf } = sources;
   const warnings: SettingWarning[] = [];
   const check = (option: string, path: string, faultsOf: (chain: Chain) => (string | undefined)[]): void => {
-    const chain = readChain(path, sources);
+    const chain = readCertificates(path, sources.readFile);
     const setting = nameOf(option);
     for (const fault of chain.length === 0 ? [] : faultsOf(chain))
       if (fault !== undefined) warnings.push({ setting, message: `${setting} ${fault}` });
@@ -49,7 +53,7 @@ export function certificateWarnings(config: ServerConfig, sources: CertificateSo
     check("trusted-ca-file", clientTls.trustedCaFile, authorityFaults);
   }
   if (config.listenPeerUrls.some(isSecure) && peerTls.certFile !== "") {
-    const authorities = readChain(peerTls.trustedCaFile, sources);
+    const authorities = readCertificates(peerTls.trustedCaFile, sources.readFile);
     const isAsked = peerTls.trustedCaFile !== "" || peerTls.clientCertAuth;
     const common = (chain: Chain, dials: boolean): (string | undefined)[] => [
       timeFault(chain[0]!, nowMs),
@@ -69,13 +73,21 @@ export function certificateWarnings(config: ServerConfig, sources: CertificateSo
   return warnings;
 }
 
-function readChain(path: string, { readFile }: CertificateSources): Chain {
-  if (path === "") return [];
-  try {
-    return pemCertificates(plainAuthorities(pemOf(readFile(path)))).map((pem) => new X509Certificate(pem));
-  } catch {
-    return [];
-  }
+/** `hasUsers`: other settings serve only a cluster with authentication. A standby's login is its source's. */
+export function peerPortWarning(
+  config: ServerConfig,
+  { readFile, nameOf }: CertificateSources,
+): (SettingWarning & { readonly hasUsers: boolean }) | undefined {
+  const reason = sharedAuthority(config, readFile);
+  if (reason === undefined) return undefined;
+  const { authRootPasswordFile, joinUser, joinCert, follow = [], authToken } = config;
+  return {
+    setting: nameOf("peer-trusted-ca-file"),
+    message: `${SHARED_AUTHORITY_RISK}: ${reason}. To prevent that, ${SHARED_AUTHORITY_FIX}`,
+    hasUsers: Boolean(
+      authRootPasswordFile || joinUser || (joinCert && follow.length === 0) || authToken.startsWith("jwt"),
+    ),
+  };
 }
 
 function timeFault({ validFrom, validTo }: X509Certificate, nowMs: number): string | undefined {

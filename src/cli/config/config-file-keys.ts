@@ -2,7 +2,7 @@
 import { closestNames } from "../../base/text/closest-names.ts";
 import type { OptionKind } from "../../server/options/option.ts";
 import { OPTIONS, type TableOption } from "../../server/options/option-table.ts";
-import { renamedFlags } from "../flags/renamed-flags.ts";
+import { successorOf } from "../flags/renamed-flags.ts";
 
 function fileOnly(name: string, kind: OptionKind, field: string): TableOption {
   return { name, kind, field, default: "", help: "", group: "", isOwn: false };
@@ -43,8 +43,9 @@ export function unknownKeyReason(section: string, key: string): string {
     .toLowerCase()
     .replaceAll("_", "-")
     .replace(/^(-+|etcd-)/, "");
-  const [renamed] = renamedFlags([name]);
-  if (renamed !== undefined) return renamed;
+  const successor = successorOf(name);
+  const renamed = OPTIONS.find((option) => option.name === successor);
+  if (successor !== undefined) return `it is now ${renamed ? keyOf(renamed) : successor.replace("=", ": ")}`;
   const meant =
     OPTIONS.find((option) => option.name === name) ??
     FILE_OPTIONS.find((option) => `.${keyOf(option)}`.endsWith(`.${name}`));

@@ -6,28 +6,31 @@
  *   if (command.kind === "exit") process.exit(command.status);
  */
 
+import { resolve } from "node:path";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { hostUrl } from "../../base/go/go-url.ts";
+import { FLAGS_FORM, optionName, reworded, type SettingsForm, type Wording } from "../../base/text/settings-form.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { codeOf, readErrorText } from "../../io/node/file-error.ts";
 import { CONNECTION_TIMEOUT_MS } from "../../net/peer/stall-watch.ts";
 import type { LoggingConfig, ServerConfig } from "../../server/config.ts";
-import { OPTIONS, type TableOption } from "../../server/options/option-table.ts";
+import { OPTIONS } from "../../server/options/option-table.ts";
 import { redactArguments, redactUrls } from "../../server/options/secrets.ts";
 import { flagHints, wordHint } from "../flags/flag-hints.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { flagsHelp, type ProgramVersions, USAGE, versionLines } from "../flags/help.ts";
 import { renamedFlags } from "../flags/renamed-flags.ts";
 import { SERVER_FLAGS } from "../flags/server-flags.ts";
+import { logText, rewordedLogger } from "../log/reworded-log.ts";
 import { createLogger, type LoggerResult, type ServerLogger } from "../log/zap-logger.ts";
 import { addressWarnings } from "./address-warnings.ts";
-import { certificateWarnings } from "./certificate-warnings.ts";
+import { certificateWarnings, peerPortWarning } from "./certificate-warnings.ts";
 import { checkConfig } from "./check-config.ts";
 import { type ConfigDraft, draftFromFlags } from "./config-draft.ts";
 import { draftFromFile } from "./config-file.ts";
-import { keyOf } from "./config-file-keys.ts";
 import type { DefaultHost } from "./default-host.ts";
 import { setFromEnvironment } from "./environment.ts";
+import { formWithoutFile, SERVER_OPTIONS } from "./given-form.ts";
 import { flagWarnings, type SettingWarning, valueWarnings, variableWarnings } from "./setting-warnings.ts";
 import { validateDraft } from "./validate.ts";
 import { rotationWarnings, validateLogging } from "./validate-logging.ts";
@@ -53,7 +56,9 @@ export type ServerCommand =
   | {
       readonly kind: "start";
       readonly config: ServerConfig;
+      /** Its advice is in the form of `settingsForm`. */
       readonly logger: ServerLogger;
+      readonly settingsForm: SettingsForm;
       /** True when the data directory was not given and {@link ServerConfig.dataDir} is the default. */
       readonly defaultDataDir: boolean;
     };
@@ -63,6 +68,7 @@ interface Context extends Outside {
   readonly isCheck: boolean;
   /** Not yet reported. */
   readonly warnings: SettingWarning[];
+  readonly wording: Wording;
 }
 
 const EXIT_REFUSED_CONFIG = 1;
@@ -87,7 +93,8 @@ export function serverCommand(outside: Outside): ServerCommand {
     return exit(EXIT_REFUSED_FLAGS);
   }
   const isCheck = flags.bool("check-config");
-  const context: Context = { ...outside, isCheck, warnings: [], ...(isCheck && { openLogger: silentLogger }) };
+  const wording = { form: FLAGS_FORM, options: SERVER_OPTIONS };
+  const context: Context = { ...outside, isCheck, warnings: [], wording, ...(isCheck && { openLogger: silentLogger }) };
   if (parsed.rest.length > 0) return refuseWord(context, outside.args.length - parsed.rest.length);
   if (flags.bool("version")) {
     outside.stdout(versionLines(outside.versions));
@@ -95,7 +102,12 @@ export function serverCommand(outside: Outside): ServerCommand {
   }
   const path = flags.text("config-file") || outside.environment.ETCD_CONFIG_FILE || "";
   context.warnings.push(...flagWarnings(flags, path !== ""), ...variableWarnings(outside.environment, path));
-  return path === "" ? fromFlags(context, flags) : fromFile(context, path);
+  const form: SettingsForm =
+    path === ""
+      ? formWithoutFile((name) => flags.given(name), outside.environment)
+      : { usual: "file", path: resolve(path), exceptions: [] };
+  const formed = { ...context, wording: { ...wording, form } };
+  return path === "" ? fromFlags(formed, flags) : fromFile(formed, path);
 }
 
 function silentLogger(): LoggerResult {
@@ -214,17 +226,21 @@ function fromFile(outside: Context, path: string): ServerCommand {
 
 /** Opens the log, checks the rest and fills in what depends on the machine. */
 function finish(outside: Context, draft: ConfigDraft, path: string | undefined): ServerCommand {
-  const spelled = (option: TableOption): string => (path === undefined ? `--${option.name}` : keyOf(option));
-  outside.warnings.push(...valueWarnings(draft, spelled));
-  outside.warnings.push(
-    ...rotationWarnings(draft.program.log, `${path === undefined ? "--" : ""}log-rotation-config-json`),
-  );
+  const { wording } = outside;
+  // The lines of --check-config are not etcd's, so all of them are reworded.
+  const advice = (text: string): string => (outside.isCheck ? reworded : logText)(text, wording);
+  const warn = (warnings: readonly SettingWarning[]): void => {
+    for (const { setting, message } of warnings) outside.warnings.push({ setting, message: advice(message) });
+  };
+  const nameOf = (name: string): string => optionName(name, wording);
+  warn(valueWarnings(draft, ({ name }) => nameOf(name)));
+  warn(rotationWarnings(draft.program.log, nameOf("log-rotation-config-json")));
   const logging = validateLogging(draft.program.log);
   if (logging.kind === "panic") {
     outside.stderr(logging.text);
     return exit(EXIT_REFUSED_FLAGS);
   }
-  if (logging.kind === "refused") return refuse(outside, undefined, logging.reason);
+  if (logging.kind === "refused") return refuse(outside, undefined, advice(logging.reason));
   outside.onDataDir?.(draft.dataDir || `${draft.name}.etcd`);
   const opened = outside.openLogger(logging.logging);
   if (!opened.ok) return refuse(outside, undefined, opened.reason);
@@ -236,7 +252,7 @@ function finish(outside: Context, draft: ConfigDraft, path: string | undefined):
   // A refused file leaves nothing behind, not even its log.
   if (!result.ok && path !== undefined) {
     logger.flushSync();
-    return refuse(outside, undefined, result.reason, result.advertiseMissing);
+    return refuse(outside, undefined, advice(result.reason), result.advertiseMissing);
   }
   const main = logger.with({ caller: "etcdmain/config.ts" });
   if (path !== undefined) {
@@ -246,25 +262,27 @@ function finish(outside: Context, draft: ConfigDraft, path: string | undefined):
     );
   }
   for (const { name, deprecated } of OPTIONS) if (deprecated && draft.given.has(name)) main.warn(deprecated);
-  if (!result.ok) return refuse(outside, logger, result.reason, result.advertiseMissing);
+  if (!result.ok) return refuse(outside, logger, advice(result.reason), result.advertiseMissing);
   const log = logger.with({ caller: "etcdmain/etcd.ts" });
   log.info("Running: ", { args: redactArguments(outside.args) });
   const config = withDefaultHost(result.config, outside.defaultHost(), log);
   const dataDir = config.dataDir || `${config.name}.etcd`;
-  const nameOf = (name: string): string => spelled(OPTIONS.find((option) => option.name === name)!);
-  outside.warnings.push(
-    ...addressWarnings(config, draft.given, nameOf),
-    ...certificateWarnings(config, { readFile: outside.readFile, nowMs: Date.now(), nameOf }),
-  );
+  const sources = { readFile: outside.readFile, nowMs: Date.now(), nameOf };
+  warn([...addressWarnings(config, draft.given, nameOf), ...certificateWarnings(config, sources)]);
   if (outside.isCheck) {
     const { settings, errors } = checkConfig({ ...config, dataDir }, draft, outside.readFile);
-    outside.stdout(settings);
-    return verdict(outside, errors);
+    // A member that runs knows whether there are users, and warns by itself.
+    const shared = peerPortWarning(config, sources);
+    if (shared?.hasUsers === true) warn([shared]);
+    const remark = shared?.hasUsers === false ? `# If authentication is enabled, ${advice(shared.message)}\n` : "";
+    outside.stdout(settings + remark);
+    return verdict(outside, errors.map(advice));
   }
   logWarnings(outside, log);
   const defaultDataDir = config.dataDir === "";
   if (defaultDataDir) log.warn("'data-dir' was empty; using default", { "data-dir": dataDir });
-  return { kind: "start", config: { ...config, dataDir }, logger, defaultDataDir };
+  const started = { config: { ...config, dataDir }, logger: rewordedLogger(logger, wording) };
+  return { kind: "start", ...started, settingsForm: wording.form, defaultDataDir };
 }
 
 /**

@@ -4,7 +4,7 @@ import { closestNames } from "../../base/text/closest-names.ts";
 import { embeddedDefault, OPTIONS, settingOf, type TableOption } from "../../server/options/option-table.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 import type { FlagSet } from "../flags/flag-set.ts";
-import { renamedFlags } from "../flags/renamed-flags.ts";
+import { successorOf } from "../flags/renamed-flags.ts";
 import { SERVER_FLAGS } from "../flags/server-flags.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 
@@ -49,7 +49,8 @@ export function variableWarnings(environment: Environment, file: string): Settin
     const name = variable.slice("ETCD_".length).toLowerCase().replaceAll("_", "-");
     const [closest] = closestNames(variable, known);
     const unknown = closest === undefined ? "unknown variable" : `unknown variable; did you mean ${closest}?`;
-    return noEffect(variable, renamedFlags([name])[0] ?? unknown);
+    const renamed = successorOf(name)?.replace(/^[^=]+/, (flag) => environmentName("ETCD", flag));
+    return noEffect(variable, renamed === undefined ? unknown : `it is now ${renamed}`);
   });
 }
 

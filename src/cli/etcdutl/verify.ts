@@ -50,7 +50,7 @@ export async function runVerify(
   throw new ToolError(`${goQuote(path)} is damaged`).withHint(
     isDirectory
       ? `if the member refuses to start and the others have a quorum, replace it with ${inlineCommand(changing`etcd --join URL --join-replace`)} on an empty directory. ` +
-          "Without a quorum, use `etcdutl recover` or a backup."
+          "In a configuration file, those are `join: URL` and `join-replace: true`. Without a quorum, use `etcdutl recover` or a backup."
       : "copy the backup again from its source, or use an earlier one. `snapshot restore --salvage` takes what is intact.",
   );
 }

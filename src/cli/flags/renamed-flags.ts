@@ -23,7 +23,8 @@ export function renamedFlags(names: Iterable<string>): readonly string[] {
   });
 }
 
-function successorOf(name: string): string | undefined {
+/** The flag without dashes, with its value if that is fixed. */
+export function successorOf(name: string): string | undefined {
   if (!name.startsWith(PREFIX)) return undefined;
   const rest = name.slice(PREFIX.length);
   const gate = GATES[rest];

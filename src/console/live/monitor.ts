@@ -1,5 +1,6 @@
 /** Doctor's surveys for the overview. All open pages share them, and without a page the cluster gets no requests. */
 
+import type { ServerOptions } from "../../base/text/settings-form.ts";
 import { isFollower } from "../../doctor/cluster-facts.ts";
 import type { Etcdctl } from "../../doctor/finding.ts";
 import { diagnose } from "../../doctor/report.ts";
@@ -14,6 +15,7 @@ type Status = Omit<Overview, "processes">;
 export interface MonitorOptions {
   readonly cluster: SurveyorOptions;
   readonly etcdctl?: Etcdctl;
+  readonly serverOptions?: ServerOptions;
   /** For a cluster whose members do not report their backups. */
   readonly surveyArchive?: (survey: Survey) => Promise<Survey["archive"]>;
 }
@@ -52,7 +54,11 @@ export class Monitor {
   /** With the checks that cost too much for polling. */
   async fullCheck(): Promise<Health> {
     const survey = await this.#surveyor.survey();
-    return diagnose({ ...survey, archive: await this.#options.surveyArchive?.(survey) }, this.#options.etcdctl);
+    return diagnose(
+      { ...survey, archive: await this.#options.surveyArchive?.(survey) },
+      this.#options.etcdctl,
+      this.#options.serverOptions,
+    );
   }
 
   close(): Promise<void> {
@@ -61,7 +67,7 @@ export class Monitor {
 
   async #poll(): Promise<Status> {
     const survey = await this.#surveyor.survey({ skipHashes: true, skipPeerPorts: true, skipContents: true });
-    const health = diagnose(survey, this.#options.etcdctl);
+    const health = diagnose(survey, this.#options.etcdctl, this.#options.serverOptions);
     if (survey.members.length > 0) this.#isFollower = survey.members.some(isFollower);
     const isRecent = ({ timeMs }: Sample): boolean => timeMs > survey.atMs - CHART_MS && timeMs < survey.atMs;
     const samples = this.#last?.status.samples.filter(isRecent) ?? [];

@@ -16,6 +16,7 @@ import { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
 import { type FollowStatus, READ_ONLY_PREFIX } from "../../proto/follow-methods.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { ownEtcdctlWords } from "../join/printed-commands.ts";
+import { asAdministrator } from "../join/root-login.ts";
 import type { Member } from "../member.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
 import type { Job } from "../upkeep/job.ts";
@@ -226,7 +227,8 @@ export class Follower implements Job, Following {
   /** Never rejects: without its record, the next start finds the conflict again. */
   async halt(reason: string): Promise<void> {
     const { member, copy } = this.parts;
-    const etcdctl = ownEtcdctlWords(member.config, { needsLogin: member.state.auth.enabled });
+    const administrator = asAdministrator(member);
+    const etcdctl = ownEtcdctlWords(administrator.config, administrator);
     await copy.save({ phase: "stopped", reason }).catch((error: unknown) => {
       copy.record = { ...copy.record, phase: "stopped", reason };
       member.logger.warn("failed to record that following has stopped", { error: String(error) });

@@ -14,6 +14,7 @@ import type { Member } from "../member.ts";
 import type { RejoinRisk } from "../monitoring/maintenance-metrics.ts";
 import { type Job, periodicJob } from "../upkeep/job.ts";
 import { type ClusterAdmin, voterEndpoints } from "./join-environment.ts";
+import { credentialsHint, rootLogin } from "./root-login.ts";
 
 const CHECK_MS = 2000;
 /** Certificates and password files change without a sign in the cluster. */
@@ -35,6 +36,7 @@ export function rejoinCheck(member: Member, flags: StartFlags, admin: ClusterAdm
   return {
     start() {
       member.metrics.maintenance.isAuthEnabled = () => member.state.auth.enabled;
+      member.metrics.maintenance.rootLogin = () => rootLogin(member);
       check.start();
     },
     stop: () => check.stop(),
@@ -105,7 +107,7 @@ class CredentialsCheck {
     this.#member.logger.warn("this member could not rejoin if it lost its data", {
       reason: reasonOf(failure),
       hint: isRefused
-        ? "correct the join credentials, such as with --join-user=root --join-password-file=PASSWORD_FILE"
+        ? credentialsHint(this.#member, endpoints[0]!)
         : "check the others' --advertise-client-urls, the firewall, --join-cacert and --join-cert",
     });
   }

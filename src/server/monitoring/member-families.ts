@@ -13,7 +13,7 @@ import { followFamilies } from "../follow/follow-families.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { RunningMember } from "../running-member.ts";
 import { catchUpFamilies } from "./catch-up-families.ts";
-import { maintenanceFamilies } from "./maintenance-metrics.ts";
+import { adviceFamilies, maintenanceFamilies } from "./maintenance-metrics.ts";
 import { memoryFamilies } from "./memory-families.ts";
 import { grpcFamilies, peerFamilies, tlsFamilies } from "./network-families.ts";
 import { processFamilies } from "./process-metrics.ts";
@@ -41,6 +41,7 @@ export function memberMetricFamilies(running: RunningMember, sources: MetricSour
   memoryFamilies(families, running.member);
   catchUpFamilies(families, running.member.metrics.catchUp);
   maintenanceFamilies(families, running.member.metrics.maintenance);
+  adviceFamilies(families, running.member.metrics.maintenance, running.member.config.settingsForm);
   damageFamilies(families, running.member);
   resourceFamilies(families, running.member);
   auditFamilies(families, running.audit);

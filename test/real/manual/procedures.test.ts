@@ -246,7 +246,7 @@ test("migration.md leads from etcd 3.6 and back", { skip: skip || missing("etcd-
     compare,
     "etcdctl get greeting",
   );
-  assert.match(output, /--feature-gates=InitialCorruptCheck[\s\S]*refused: old setting/);
+  assert.match(output, /ETCD_FEATURE_GATES=InitialCorruptCheck[\s\S]*refused: old setting/);
   assert.match(output, /rules out a migration[\s\S]*Stop etcd on [abc],/);
   assert.match(output, /"etcdcluster":"3.7.0"/);
   const hashes = output.match(/(?<=:2379, )\d+(?=, 2\b)/g);

@@ -4,7 +4,7 @@ import { Check, Copy, type LucideIcon, Search, X } from "lucide-preact";
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
-import { terminalLines } from "../../../base/text/terminal-text.ts";
+import { terminalLines, terminalText } from "../../../base/text/terminal-text.ts";
 import type { Problem } from "../../protocol.ts";
 import { isTransient } from "../state/api.ts";
 import { Notice, type Parent } from "./layout.tsx";
@@ -59,6 +59,17 @@ export function Command({ words }: { words: readonly string[] }): VNode {
     <div class="command">
       <code class="grow">{text}</code>
       <CopyButton text={text} label="Copy command" />
+    </div>
+  );
+}
+
+/** Lines for a configuration file, whose indentation matters. */
+export function SettingLines({ lines }: { lines: readonly string[] }): VNode {
+  const text = lines.map((line) => terminalText(line)).join("\n");
+  return (
+    <div class="command">
+      <code class="grow lines">{text}</code>
+      <CopyButton text={text} label="Copy settings" />
     </div>
   );
 }

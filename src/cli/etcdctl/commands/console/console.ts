@@ -7,6 +7,7 @@ import { startConsole } from "../../../../console/start-console.ts";
 import type { Survey } from "../../../../doctor/survey.ts";
 import { SILENT_LOGGER } from "../../../../io/logger.ts";
 import type { Invocation } from "../../../cobra/command.ts";
+import { SERVER_OPTIONS } from "../../../config/given-form.ts";
 import { consoleSettings, interruption } from "../../../console-flags.ts";
 import { processSurroundings } from "../../../etcdutl/process-surroundings.ts";
 import { clientOptions } from "../../connection/flag-client.ts";
@@ -47,6 +48,7 @@ async function targetOf(invocation: Invocation, inspection: Inspection): Promise
     return {
       cluster: await clientOptions(invocation),
       etcdctl: pastedEtcdctl(invocation),
+      serverOptions: SERVER_OPTIONS,
       surveyArchive: (survey) => surveyArchive(invocation, survey),
     };
   const label = flags.text("from") + (flags.changed("at") ? ` at ${flags.text("at")}` : "");

@@ -1,0 +1,23 @@
+/** The form in which a member was configured, and the option table as `base/text/settings-form.ts` needs it. */
+import type { ServerOptions, SettingsForm } from "../../base/text/settings-form.ts";
+import { OPTIONS } from "../../server/options/option-table.ts";
+import { environmentName } from "../flags/flag-definition.ts";
+
+export const SERVER_OPTIONS: ServerOptions = new Map(
+  OPTIONS.map(({ name, key = name, kind }) => [
+    name,
+    { key: key || undefined, variable: environmentName("ETCD", name), isSwitch: kind === "bool" },
+  ]),
+);
+
+/** For a member without a configuration file. `isFlag`: the option is on the command line. */
+export function formWithoutFile(
+  isFlag: (name: string) => boolean,
+  environment: Readonly<Record<string, string | undefined>>,
+): SettingsForm {
+  const variables = [...SERVER_OPTIONS].flatMap(([name, { variable }]) => (environment[variable] ? name : []));
+  const flags = [...SERVER_OPTIONS.keys()].filter((name) => isFlag(name) && !variables.includes(name));
+  return variables.length > flags.length
+    ? { usual: "variables", path: "", exceptions: flags }
+    : { usual: "flags", path: "", exceptions: variables };
+}
