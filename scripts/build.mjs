@@ -2,10 +2,11 @@
 // With --quick it only bundles: no type check, no declarations, no code compiled in advance.
 // With --no-types it leaves out only the first two.
 import { execFile } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
+import { buildCloudSdks, SDK_IMPORTS, SDK_OPTIONS } from "./cloud-sdks.mjs";
 import { buildConsoleAssets } from "./console-assets.mjs";
 import { root, runOrExit } from "./repository.mjs";
 import { sourceCommit } from "./source-commit.mjs";
@@ -18,11 +19,13 @@ const hasTypes = !isQuick && !process.argv.includes("--no-types");
 
 rmSync(dist, { recursive: true, force: true });
 mkdirSync(dist);
-if (hasTypes) runOrExit(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "tsconfig.build.json"]);
-// Nobody imports a program.
-rmSync(join(dist, "cli"), { recursive: true, force: true });
+if (hasTypes) {
+  runOrExit(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "tsconfig.build.json"]);
+  keepExportedDeclarations();
+}
 // Programs start some 10 ms sooner without Node's loader of ES modules, and older TypeScript lets CommonJS import types of CommonJS only.
-writeFileSync(join(dist, "package.json"), '{ "type": "commonjs" }\n');
+writeFileSync(join(dist, "package.json"), `${JSON.stringify({ type: "commonjs", imports: SDK_IMPORTS })}\n`);
+await buildCloudSdks();
 
 // Each file costs about a millisecond at every start, hundreds of small modules a tenth of a second. Programs and the server are one function each,
 // which V8 can have compiled before (ADR 0041); small modules run them.
@@ -70,6 +73,21 @@ bundle(
 bundle(IMPORTED, AS_COMMONJS);
 if (!isQuick) await Promise.all(["server/index", "cli/etcd", "cli/etcdctl", "cli/etcdctl-full", "cli/etcdutl"].map(compileAhead));
 
+/** Removes the declarations that no export of the package reaches. Some of those need packages that users lack. */
+function keepExportedDeclarations() {
+  const { exports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  const reached = new Set(Object.values(exports).flatMap(({ types }) => (types ? join(root, types) : [])));
+  for (const file of reached)
+    for (const [, path] of readFileSync(file, "utf8").matchAll(/(?:from |import\(?\s*)"(\.\.?\/[^"]+)\.[jt]s"/g))
+      reached.add(join(dirname(file), `${path}.d.ts`));
+  const texts = [...reached].map((file) => [file, readFileSync(file)]);
+  rmSync(dist, { recursive: true });
+  for (const [file, text] of texts) {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, text);
+  }
+}
+
 /** Writes dist/OUTPUT.js for each `OUTPUT=SOURCE`. */
 function bundle(entries, options) {
   runOrExit("node_modules/.bin/esbuild", [
@@ -80,6 +98,7 @@ function bundle(entries, options) {
     "--packages=external",
     // Bundled, because `require` cannot load it.
     "--alias:cborg=./node_modules/cborg/cborg.js",
+    ...SDK_OPTIONS,
     "--minify-syntax",
     "--outdir=dist",
     "--log-level=warning",

@@ -1,6 +1,6 @@
-// Installs the pinned dependencies when package-lock.json is newer than what is installed. A second call costs nothing.
+// Installs the pinned dependencies when package-lock.json names others than are installed. A second call costs nothing.
 import { spawnSync } from "node:child_process";
-import { existsSync, statSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -14,7 +14,17 @@ const lock = join(root, "package-lock.json");
 const installed = join(root, "node_modules", ".package-lock.json");
 // The compiler is absent where somebody has installed what is needed at run time only.
 const hasTools = existsSync(join(root, "node_modules", "typescript"));
-if (!hasTools || !existsSync(installed) || statSync(installed).mtimeMs < statSync(lock).mtimeMs) {
+
+/** A checkout makes the lock newer without changing a version. Optional packages may be for another platform. */
+function isOutdated() {
+  if (statSync(installed).mtimeMs >= statSync(lock).mtimeMs) return false;
+  const [wanted = {}, present = {}] = [lock, installed].map((file) => JSON.parse(readFileSync(file, "utf8")).packages);
+  const differs = (path) => ["version", "integrity"].some((field) => wanted[path]?.[field] !== present[path]?.[field]);
+  const required = Object.keys(wanted).filter((path) => path !== "" && !wanted[path].optional);
+  return [...required, ...Object.keys(present)].some(differs);
+}
+
+if (!hasTools || !existsSync(installed) || isOutdated()) {
   // Not `npm ci`, which first removes all that is installed.
   // The build's tools are dev dependencies, which npm leaves out where NODE_ENV is "production"; programs of some are optional ones.
   const includes = ["--include=dev", "--include=optional"];

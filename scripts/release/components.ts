@@ -64,6 +64,8 @@ function npmComponent(directory: string): Component {
   const parent = /^(?:@yuuang\/)?(.+)-linux-\w+-gnu$/.exec(name)?.[1];
   let licenseText = licenseFiles(parent === undefined ? directory : join(repository, "node_modules", parent));
   if (licenseText === "" && license === "Apache-2.0") licenseText = "The text of this licence is in the file LICENSE.";
+  if (licenseText === "" && license === "MIT")
+    licenseText = "The package has no licence file. The text is at https://spdx.org/licenses/MIT.html";
   if (licenseText === "") throw new Error(`${name} has no licence file`);
   return { name, version, license, purl: `pkg:npm/${name.replace("@", "%40")}@${version}`, licenseText };
 }

@@ -61,15 +61,22 @@ export async function buildExecutable(
   };
   writeFileSync(join(stage, "sea.json"), JSON.stringify(config));
   runNode("--build-sea", "sea.json");
-  return sources.flat();
+  return [...sources.flat(), ...sdkPackages(stage).map(({ folder }) => resolve(stage, folder))];
 }
 
 async function bundleEntryPoints(stage: string): Promise<void> {
   const bundle = (form: BuildOptions, source: string, outfile: string): Promise<unknown> =>
     build({ ...form, absWorkingDir: stage, packages: "external", entryPoints: [source], outfile });
   await bundle(BUNDLED, "src/cli/executable/main.ts", "main.js");
-  await bundle(AS_FUNCTION, "src/backup/writer/worker.ts", "dist/backup-worker.cjs");
+  const sdks = Object.keys(JSON.parse(readFileSync(join(stage, "scripts/cloud-sdks.json"), "utf8")) as object);
+  const alias = Object.fromEntries(sdks.map((name) => [name, `#sdk/${basename(name)}`]));
+  await bundle({ ...AS_FUNCTION, alias, external: ["#sdk/*"] }, "src/backup/writer/worker.ts", "dist/backup-worker.cjs");
   await bundle(AS_FUNCTION, "src/cli/launch.ts", "launch.cjs");
+}
+
+/** The packages in dist/sdk/, as scripts/cloud-sdks.mjs lists them. */
+function sdkPackages(stage: string): { readonly folder: string }[] {
+  return JSON.parse(readFileSync(join(stage, "dist/sdk/packages.json"), "utf8")) as { folder: string }[];
 }
 
 function filesIn(stage: string, directory: string): string[] {
@@ -78,7 +85,7 @@ function filesIn(stage: string, directory: string): string[] {
     .map((entry) => join(entry.parentPath, entry.name).slice(stage.length + 1));
 }
 
-/** The dependencies, and their subpaths that the bundles require. */
+/** The dependencies, and the subpaths and bundled SDKs that the bundles require. */
 function libraryNames(stage: string, bundles: readonly string[]): string[] {
   const read = (path: string): string => readFileSync(join(stage, path), "utf8");
   const { dependencies } = JSON.parse(read("package.json")) as { dependencies: object };
@@ -96,8 +103,8 @@ async function bundleLibrary(stage: string, name: string, { arch, modules }: Tar
     ...AS_FUNCTION,
     absWorkingDir: stage,
     preserveSymlinks: true,
-    stdin: { contents: `module.exports = require(${JSON.stringify(name)});`, resolveDir: stage },
-    outfile: `libraries/${name}.cjs`,
+    stdin: { contents: `module.exports = require(${JSON.stringify(name)});`, resolveDir: join(stage, "dist") },
+    outfile: `libraries/${name.replace("#", "")}.cjs`,
     external: ["*.node"],
     plugins: addon === undefined ? [] : [embeddedAddon(basename(addon))],
   });

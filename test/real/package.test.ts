@@ -73,6 +73,8 @@ test("the packed package works in an empty folder", { skip, timeout: 300_000 }, 
     run("npm", "install", "--prefer-offline", "--no-audit", "--no-fund", `./${filename}`);
 
     assert.ok(existsSync(join(folder.path, "node_modules/etcd-ts/proto/rpc.proto")));
+    assert.ok(!["@aws-sdk", "@azure"].some((scope) => existsSync(join(folder.path, "node_modules", scope))));
+    assert.ok(Number.parseInt(run("du", "-sm", "node_modules"), 10) <= 50, "an install has at most 50 MB");
     const programs = join(folder.path, "node_modules/.bin");
     assert.match(run(join(programs, "etcd"), "--version"), /^etcd Version: 3\./);
     assert.match(run(join(programs, "etcd-ts"), "--version"), /^etcd Version: 3\./);

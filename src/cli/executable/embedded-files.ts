@@ -31,8 +31,9 @@ function asset(path: string): Buffer {
 }
 
 function library(name: string): unknown {
-  if (!libraries.has(name))
-    libraries.set(name, name.endsWith(".node") ? loadAddon(name) : runEmbedded(`libraries/${name}.cjs`));
+  // The bundled SDKs are named `#sdk/NAME`.
+  const path = `libraries/${name.replace("#", "")}.cjs`;
+  if (!libraries.has(name)) libraries.set(name, name.endsWith(".node") ? loadAddon(name) : runEmbedded(path));
   return libraries.get(name);
 }
 

@@ -88,7 +88,8 @@ describe("the release", { skip }, () => {
     const versions = new Map(components.map(({ name, version }) => [name, version]));
     const manifest = JSON.parse(readFileSync(join(repository, "package.json"), "utf8")) as { dependencies: object };
     for (const [name, version] of Object.entries(manifest.dependencies)) assert.equal(versions.get(name), version);
-    for (const name of ["node", "preact", "cborg", "@noble/hashes"]) assert.ok(versions.has(name), name);
+    const sdks = ["@aws-sdk/client-s3", "@smithy/core", "@azure/storage-blob", "@azure/msal-node"];
+    for (const name of ["node", "preact", "cborg", "@noble/hashes", ...sdks]) assert.ok(versions.has(name), name);
     const licenses = shipped("THIRD-PARTY-LICENSES.txt");
     for (const { name, version } of components) assert.ok(licenses.includes(`${name} ${version} (`), name);
     for (const name of libraries.filter((each) => each.startsWith("lib")))
