@@ -17,7 +17,9 @@ export const SDK_IMPORTS = { "#sdk/*": "./sdk/*.js" };
 
 export async function buildCloudSdks() {
   const sources = await Promise.all(Object.entries(SDKS).map(bundleSdk));
-  const folders = new Set(sources.flat().flatMap((path) => /node_modules\/(?:.*node_modules\/)?(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
+  const folders = new Set(
+    sources.flat().flatMap((path) => /node_modules\/(?:.*node_modules\/)?(?:@[^/]+\/)?[^/]+/.exec(path) ?? []),
+  );
   const packages = [...folders].sort().map((folder) => {
     const { name, version, license } = JSON.parse(readFileSync(resolve(root, folder, "package.json"), "utf8"));
     return { name, version, license, folder };

@@ -70,7 +70,11 @@ async function bundleEntryPoints(stage: string): Promise<void> {
   await bundle(BUNDLED, "src/cli/executable/main.ts", "main.js");
   const sdks = Object.keys(JSON.parse(readFileSync(join(stage, "scripts/cloud-sdks.json"), "utf8")) as object);
   const alias = Object.fromEntries(sdks.map((name) => [name, `#sdk/${basename(name)}`]));
-  await bundle({ ...AS_FUNCTION, alias, external: ["#sdk/*"] }, "src/backup/writer/worker.ts", "dist/backup-worker.cjs");
+  await bundle(
+    { ...AS_FUNCTION, alias, external: ["#sdk/*"] },
+    "src/backup/writer/worker.ts",
+    "dist/backup-worker.cjs",
+  );
   await bundle(AS_FUNCTION, "src/cli/launch.ts", "launch.cjs");
 }
 

@@ -8,20 +8,21 @@ import { loadDecrypter } from "./archive/encryption.ts";
 import { parseArchiveUrl } from "./store/archive-url.ts";
 import { AzureError } from "./store/azure-error.ts";
 import { AzureStore } from "./store/azure-store.ts";
+import type { BackOffOptions } from "./store/back-off.ts";
 import { DirectoryStore } from "./store/directory-store.ts";
 import type { ObjectStore } from "./store/object-store.ts";
 import { S3Error } from "./store/s3-error.ts";
 import { S3Store } from "./store/s3-store.ts";
 
-export async function openStore(url: string): Promise<ObjectStore> {
+export async function openStore(url: string, options: BackOffOptions = {}): Promise<ObjectStore> {
   const parsed = parseArchiveUrl(url);
   if (!parsed.ok) throw new ToolError(`invalid backup URL: ${parsed.reason}`);
   const { location } = parsed;
-  if (location.kind === "azure") return await AzureStore.open(location);
-  return location.kind === "file" ? new DirectoryStore(location.path) : await S3Store.open(location);
+  if (location.kind === "azure") return await AzureStore.open(location, options);
+  return location.kind === "file" ? new DirectoryStore(location.path) : await S3Store.open(location, options);
 }
 
-export interface OpenOptions {
+export interface OpenOptions extends Pick<BackOffOptions, "patienceMs"> {
   /** Files with age private keys. Listing and checksums need none. */
   readonly identityFiles?: readonly string[] | undefined;
   /** For a member, which creates its archive: a directory that does not exist is an empty archive. */
@@ -31,12 +32,12 @@ export interface OpenOptions {
 /** For reading. A missing bucket or container fails the first request. The caller closes the archive. */
 export async function openArchive(
   url: string,
-  { identityFiles = [], mayBeMissing = false }: OpenOptions = {},
+  { identityFiles = [], mayBeMissing = false, patienceMs }: OpenOptions = {},
 ): Promise<Archive> {
   const decrypter = await loadDecrypter(identityFiles);
   const parsed = parseArchiveUrl(url);
   if (!mayBeMissing && parsed.ok && parsed.location.kind === "file") requireDirectory(parsed.location.path);
-  return new Archive(await openStore(url), decrypter);
+  return new Archive(await openStore(url, { patienceMs }), decrypter);
 }
 
 class MissingDirectoryError extends ToolError {}

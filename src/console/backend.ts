@@ -129,7 +129,7 @@ export class Backend {
 
   async backups(): Promise<Backups> {
     const { url, identityFiles } = this.#backup();
-    const archive = await openArchive(url);
+    const archive = await openArchive(url, { patienceMs: 0 });
     const { histories, problems, lineage } = await listArchive(archive)
       .then(async (catalog) => ({
         ...catalog,

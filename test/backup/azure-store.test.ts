@@ -17,7 +17,7 @@ const SAS = "sv=2026-04-06&sig=top%2Bsecret%3D";
 
 async function storeAt(t: TestContext, endpoint: string, variables: Record<string, string> = {}): Promise<ObjectStore> {
   useAzureVariables({ AZURE_STORAGE_SAS_TOKEN: SAS, ...variables });
-  const store = await openStore(`azblob://backups/p?endpoint=${endpoint}/account`);
+  const store = await openStore(`azblob://backups/p?endpoint=${endpoint}/account`, { patienceMs: 0 });
   t.after(() => store.close());
   return store;
 }
@@ -126,7 +126,7 @@ test("a broken download repeats its range, and never returns less", async (t) =>
   });
   assert.equal(utf8Text(await store.read("key", 10, 4)), "abcd");
   assert.deepEqual(ranges, ["bytes=10-13", "bytes=10-13"]);
-  await assert.rejects(store.read("key", 10, 4), /broke off 3 times/);
+  await assert.rejects(store.read("key", 10, 4), /the download broke off/);
 });
 
 test("a download that ignores its range fails", async (t) => {

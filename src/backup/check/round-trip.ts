@@ -17,6 +17,9 @@ export const STEPS = {
 } as const;
 export type Step = keyof typeof STEPS;
 
+/** Each rejects if a setting of the store rules its step out. The step then fails without being tried. */
+export type Preconditions = Partial<Record<Step, () => Promise<void>>>;
+
 /** S3's minimum. */
 const PART_BYTES = 5 << 20;
 /** Not in key order, to expose a store that lists by time. */
@@ -36,6 +39,7 @@ export class RoundTrip {
   readonly #bytes: Uint8Array = randomBytes(PART_BYTES + 1000);
   /** Also those whose write failed: it may have taken effect. */
   readonly #keys = new Set<string>();
+  #preconditions: Preconditions = {};
 
   /** After `signal`, only the clean-up still runs. */
   constructor(store: ObjectStore, folder: string, signal?: AbortSignal) {
@@ -45,7 +49,8 @@ export class RoundTrip {
   }
 
   /** `isFatal` recognises a failure that every step would repeat. */
-  async run(isFatal: (error: Error) => boolean): Promise<void> {
+  async run(isFatal: (error: Error) => boolean, preconditions: Preconditions = {}): Promise<void> {
+    this.#preconditions = preconditions;
     const canList = await this.#step("list", () => this.#store.folders(this.#folder));
     if (!canList && (this.#signal?.aborted || isFatal(this.results.get("list")!))) return;
     // Nothing is written that could not be removed.
@@ -62,6 +67,7 @@ export class RoundTrip {
   async #step(step: Step, attempt: () => Promise<unknown>): Promise<boolean> {
     if (this.#signal?.aborted && step !== "clean up") return false;
     try {
+      await this.#preconditions[step]?.();
       await attempt();
       this.results.set(step, undefined);
       return true;

@@ -7,11 +7,12 @@ import { ToolError } from "../../base/errors/tool-error.ts";
 import { NodeRandom } from "../../io/node/random.ts";
 import { randomHex } from "../archive/object-names.ts";
 import { type AzureLocation, parseArchiveUrl, type S3Location } from "../store/archive-url.ts";
-import { AzureError } from "../store/azure-error.ts";
 import { AzureStore } from "../store/azure-store.ts";
 import { DirectoryStore } from "../store/directory-store.ts";
+import type { ObjectVersion } from "../store/object-store.ts";
 import { S3Error } from "../store/s3-error.ts";
-import { type ObjectVersion, S3Store } from "../store/s3-store.ts";
+import { S3Store, type S3StoreOptions } from "../store/s3-store.ts";
+import { AZURE_VERSIONING, azureAdviceOn, azurePreconditions, isAzureDenied, SOFT_DELETE } from "./azure-findings.ts";
 import { RoundTrip, STEPS, type Step } from "./round-trip.ts";
 
 export interface StepReport {
@@ -41,15 +42,8 @@ const ADVICE_BY_CODE: ReadonlyMap<string, string> = new Map([
   ["AuthorizationHeaderMalformed", "check the URL's region option"],
 ]);
 
-const AZURE_DENIED = "AuthorizationPermissionMismatch";
-const AZURE_ADVICE_BY_CODE: ReadonlyMap<string | undefined, string> = new Map([
-  ["ContainerNotFound", "create the container, or correct its name"],
-  ["AuthenticationFailed", "check the account's name, the credentials and their expiry, and this machine's clock"],
-  ["InvalidAuthenticationInfo", "check the credentials, and that an identity is in the account's tenant"],
-  ["AuthorizationFailure", "check the credentials, and that the account's firewall admits this machine"],
-  ["KeyBasedAuthenticationNotPermitted", "use an identity, and unset AZURE_STORAGE_KEY and AZURE_STORAGE_SAS_TOKEN"],
-  [AZURE_DENIED, "assign the role Storage Blob Data Contributor, or use a SAS with the permissions rwdl"],
-]);
+/** Long enough for brief throttling, and short enough for a store that always fails one kind of request. */
+const PATIENCE_MS = 10_000;
 
 const VERSIONING =
   "the bucket has versioning, so retention frees no space unless a lifecycle rule has NoncurrentVersionExpiration " +
@@ -83,19 +77,11 @@ async function checkDirectory(
 
 async function checkBucket(location: S3Location, folder: string, signal?: AbortSignal): Promise<CheckReport> {
   const versions: ObjectVersion[] = [];
-  // Small pages make a few objects enough to test a continued listing.
-  const store = await S3Store.open(location, { pageKeysMax: 3, onVersion: (version) => versions.push(version) });
+  const store = await S3Store.open(location, storeOptions(versions, signal));
   try {
     const trip = new RoundTrip(store, folder, signal);
     await trip.run((error) => !isDenied(error));
-    const locked = new Set<string>();
-    for (const version of versions) {
-      // Without its delete marker, a version that stays would be visible again.
-      if (locked.has(version.key)) continue;
-      await store.removeVersion(version).catch((error: unknown) => {
-        if (locked.add(version.key).size === 1) trip.leftovers.push(`old versions in ${folder}: ${reasonOf(error)}`);
-      });
-    }
+    await removeVersions(store, versions, { trip, folder });
     // Members need no permission to ask for the setting, and not every store has the call.
     const hasVersioning =
       versions.some(({ versionId }) => versionId !== "null") ||
@@ -107,14 +93,42 @@ async function checkBucket(location: S3Location, folder: string, signal?: AbortS
 }
 
 async function checkContainer(location: AzureLocation, folder: string, signal?: AbortSignal): Promise<CheckReport> {
-  const store = await AzureStore.open(location, { pageKeysMax: 3 });
-  const codeOf = (error: Error): string | undefined => (error instanceof AzureError ? error.code : undefined);
+  const versions: ObjectVersion[] = [];
+  let hasSoftDelete = false;
+  const store = await AzureStore.open(location, {
+    ...storeOptions(versions, signal),
+    onSoftDelete: () => {
+      hasSoftDelete = true;
+    },
+  });
   try {
     const trip = new RoundTrip(store, folder, signal);
-    await trip.run((error) => codeOf(error) !== AZURE_DENIED);
-    return reportOn(trip, [], (_step, error) => AZURE_ADVICE_BY_CODE.get(codeOf(error)));
+    await trip.run((error) => !isAzureDenied(error), azurePreconditions(store));
+    await removeVersions(store, versions, { trip, folder });
+    const warnings = [...(versions.length > 0 ? [AZURE_VERSIONING] : []), ...(hasSoftDelete ? [SOFT_DELETE] : [])];
+    return reportOn(trip, warnings, azureAdviceOn);
   } finally {
     store.close();
+  }
+}
+
+function storeOptions(versions: ObjectVersion[], signal: AbortSignal | undefined): S3StoreOptions {
+  // Small pages make a few objects enough to test a continued listing.
+  return { pageKeysMax: 3, onVersion: (version) => versions.push(version), patienceMs: PATIENCE_MS, signal };
+}
+
+async function removeVersions(
+  store: S3Store | AzureStore,
+  versions: readonly ObjectVersion[],
+  { trip, folder }: { readonly trip: RoundTrip; readonly folder: string },
+): Promise<void> {
+  const locked = new Set<string>();
+  for (const version of versions) {
+    // Without its delete marker, a version that stays would be visible again.
+    if (locked.has(version.key)) continue;
+    await store.removeVersion(version).catch((error: unknown) => {
+      if (locked.add(version.key).size === 1) trip.leftovers.push(`old versions in ${folder}: ${reasonOf(error)}`);
+    });
   }
 }
 

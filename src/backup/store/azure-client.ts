@@ -4,9 +4,9 @@ import { Agent as HttpsAgent } from "node:https";
 import type { TokenCredential } from "@azure/identity";
 import type { ContainerClient } from "@azure/storage-blob";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
-import { ToolError } from "../../base/errors/tool-error.ts";
 import type { AzureLocation } from "./archive-url.ts";
 import type { AzureAccess, AzureIdentity } from "./azure-access.ts";
+import { type Token, TokenCache, TokenError } from "./azure-token.ts";
 import { type Agents, IDLE_TIMEOUT_MS, s3Agents } from "./s3-agents.ts";
 
 const POOL = { keepAlive: true, timeout: IDLE_TIMEOUT_MS } as const;
@@ -36,7 +36,7 @@ export async function azureClient(
       : credentials.kind === "key"
         ? new sdk.StorageSharedKeyCredential(credentials.account, credentials.secret)
         : await tokenCredential(credentials, tokenAgent);
-  const options = { agent, proxyOptions: UNUSED_PROXY, retryOptions: { maxTries: 3, ...RETRY_DELAYS } };
+  const options = { agent, proxyOptions: UNUSED_PROXY, retryOptions: { maxTries: 1 } };
   return {
     container: new sdk.ContainerClient(url, credential, options),
     close: () => {
@@ -85,14 +85,20 @@ async function tokenCredential(identity: AzureIdentity, agent: Agent): Promise<T
     return new sdk.ManagedIdentityCredential({ ...options, ...(identity.clientId && { clientId: identity.clientId }) });
   };
   let credential: TokenCredential | undefined;
+  const cache = new TokenCache();
   return {
     getToken: async (scopes, tokenOptions) => {
-      try {
-        credential ??= create();
-        return await credential.getToken(scopes, tokenOptions);
-      } catch (error) {
-        throw new ToolError(`no token for the ${identity.kind}: ${reasonOf(error)}`);
-      }
+      const fetch = async (): Promise<Token> => {
+        try {
+          credential ??= create();
+          return (await credential.getToken(scopes, tokenOptions))!;
+        } catch (error) {
+          throw new TokenError(`no token for the ${identity.kind}: ${reasonOf(error)}`);
+        }
+      };
+      // The store has refused the cached token, and asks for a different one.
+      const isChallenge = Boolean(tokenOptions?.tenantId || tokenOptions?.claims);
+      return { token: isChallenge ? (await fetch()).token : await cache.get(fetch), expiresOnTimestamp: 0 };
     },
   };
 }

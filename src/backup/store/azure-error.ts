@@ -1,6 +1,8 @@
 /** Failures of Azure requests, with the service's own message and without credentials. */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
+import { TokenError } from "./azure-token.ts";
+import { type Transient, transientNetwork, transientResponse } from "./back-off.ts";
 
 export const NOT_AZURE = "the response is not from Azure Blob Storage";
 const MESSAGE_LENGTH_MAX = 600;
@@ -12,12 +14,16 @@ interface SdkError extends Error {
   readonly code?: string;
   readonly statusCode?: number;
   readonly details?: { readonly errorCode?: string };
+  readonly response?: { readonly headers?: { get(name: string): string | undefined } };
 }
 
 /** Has no cause: the SDK's errors carry the signed request. */
 export class AzureError extends ToolError {
   /** The service's, such as `ContainerNotFound`. Undefined if the service did not respond. */
   readonly code: string | undefined;
+  readonly transient: Transient | undefined;
+  /** Something other than Azure has responded. */
+  readonly isForeign: boolean;
 
   /** `action` is such as "read azblob://container/key". */
   constructor(action: string, error: unknown, context: { readonly host: string; readonly secrets: readonly string[] }) {
@@ -31,7 +37,16 @@ export class AzureError extends ToolError {
     else reason = `request to ${context.host} failed: ${name === "AbortError" ? "timed out" : message || code || name}`;
     super(`cannot ${action}: ${withoutSecrets(reason, context.secrets)}`);
     this.code = serviceCode;
+    this.isForeign = serviceCode === undefined && (statusCode !== undefined || message === NOT_AZURE);
+    this.transient = transientOf(error as SdkError, serviceCode !== undefined);
   }
+}
+
+function transientOf(error: SdkError, isFromStore: boolean): Transient | undefined {
+  const { statusCode: status, response } = error;
+  if (error instanceof TokenError) return { kind: "credentials" };
+  if (status === undefined) return transientNetwork(error);
+  return transientResponse({ status, isFromStore, retryAfter: response?.headers?.get("retry-after") });
 }
 
 function withoutSecrets(message: string, secrets: readonly string[]): string {

@@ -1,7 +1,7 @@
 /** An archive in a container of Azure Blob Storage, through the Azure SDK. Every object is a block blob. */
 import { createHash, getFips, randomBytes } from "node:crypto";
 import type { Readable } from "node:stream";
-import type { BlockBlobClient } from "@azure/storage-blob";
+import type { BlobClient, BlockBlobClient } from "@azure/storage-blob";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { AzureLocation } from "./archive-url.ts";
@@ -9,15 +9,16 @@ import { type AzureAccess, azureAccess, secretsOf } from "./azure-access.ts";
 import { type AzureClient, azureClient } from "./azure-client.ts";
 import { AzureError, NOT_AZURE } from "./azure-error.ts";
 import { type PageRequest, type ReadPage, ResumingListing } from "./azure-listing.ts";
-import type { ObjectStore, StoredObject, Upload } from "./object-store.ts";
+import { BackOff, type BackOffOptions, brokenDownload } from "./back-off.ts";
+import type { ObjectStore, ObjectVersion, StoredObject, Upload } from "./object-store.ts";
 
-/** For one request with its retries. No request carries more than one block. */
-const REQUEST_TIMEOUT_MS = 120_000;
-const DOWNLOAD_ATTEMPTS = 3;
-
-export interface AzureStoreOptions {
+export interface AzureStoreOptions extends BackOffOptions {
   /** Keys in one page of a listing. */
   readonly pageKeysMax?: number;
+  /** Hears of each version that this client creates in an account with versioning. */
+  readonly onVersion?: (version: ObjectVersion) => void;
+  /** Hears of each deletion after which the account still keeps the blob. */
+  readonly onSoftDelete?: () => void;
 }
 
 export class AzureStore implements ObjectStore {
@@ -25,14 +26,18 @@ export class AzureStore implements ObjectStore {
   readonly #location: AzureLocation;
   readonly #access: AzureAccess;
   readonly #pageKeysMax: number;
+  readonly #options: AzureStoreOptions;
   readonly #listing: ResumingListing;
+  readonly #backOff: BackOff;
 
   private constructor(client: AzureClient, location: AzureLocation, access: AzureAccess, options: AzureStoreOptions) {
     this.#client = client;
     this.#location = location;
     this.#access = access;
     this.#pageKeysMax = options.pageKeysMax ?? 1000;
+    this.#options = options;
     this.#listing = new ResumingListing((request) => this.#objectPage(request));
+    this.#backOff = new BackOff(options);
   }
 
   /** Loads the SDK. Sends no request. */
@@ -79,32 +84,29 @@ export class AzureStore implements ObjectStore {
   async read(key: string, offset: number, length: number): Promise<Uint8Array> {
     if (length === 0) return EMPTY_BYTES;
     return await this.#request("read", key, async (abortSignal) => {
-      for (let attempt = 1; ; attempt++) {
-        const { contentRange, readableStreamBody } = await this.#blob(key).download(offset, length, { abortSignal });
-        const body = readableStreamBody as Readable;
-        if (!contentRange?.startsWith(`bytes ${offset}-`)) {
-          body.destroy();
-          throw new ToolError("the store ignores the requested range");
-        }
-        try {
-          return concatBytes((await body.toArray()) as Uint8Array[]);
-        } catch (error) {
-          // The SDK retries a request only until the response begins.
-          if (abortSignal.aborted) throw error;
-          if (attempt === DOWNLOAD_ATTEMPTS) throw new Error(`the download broke off ${attempt} times`);
-        }
+      const { contentRange, readableStreamBody } = await this.#blob(key).download(offset, length, { abortSignal });
+      const body = readableStreamBody as Readable;
+      if (!contentRange?.startsWith(`bytes ${offset}-`)) {
+        body.destroy();
+        throw new ToolError("the store ignores the requested range");
+      }
+      try {
+        return concatBytes((await body.toArray()) as Uint8Array[]);
+      } catch {
+        throw brokenDownload();
       }
     });
   }
 
   async put(key: string, bytes: Uint8Array): Promise<void> {
     const md5 = md5Of(bytes);
-    await this.#request("write", key, (abortSignal) =>
+    const result = await this.#request("write", key, (abortSignal) =>
       this.#blob(key).upload(bodyOf(bytes), bytes.length, {
         abortSignal,
         ...(md5 && { blobHTTPHeaders: { blobContentMD5: md5 } }),
       }),
     );
+    this.#reportVersion(key, result);
   }
 
   /**
@@ -130,10 +132,11 @@ export class AzureStore implements ObjectStore {
         blockIds.push(id);
       },
       complete: async () => {
-        await this.#request("write", key, (abortSignal) => {
+        const result = await this.#request("write", key, (abortSignal) => {
           if (isAborted) throw new ToolError("the upload was aborted");
           return blob.commitBlockList(blockIds, { abortSignal });
         });
+        this.#reportVersion(key, result);
       },
       abort: async () => {
         isAborted = true;
@@ -142,15 +145,45 @@ export class AzureStore implements ObjectStore {
   }
 
   async remove(key: string): Promise<void> {
+    await this.#delete("remove", key, this.#blob(key));
+  }
+
+  async removeVersion({ key, versionId }: ObjectVersion): Promise<void> {
+    await this.#delete("remove a version of", key, this.#blob(key).withVersion(versionId));
+  }
+
+  async #delete(verb: string, key: string, blob: BlobClient): Promise<void> {
     try {
-      await this.#request("remove", key, (abortSignal) => this.#blob(key).delete({ abortSignal }));
+      const { _response } = await this.#request(verb, key, (abortSignal) => blob.delete({ abortSignal }));
+      if (_response.headers.get("x-ms-delete-type-permanent") === "false") this.#options.onSoftDelete?.();
     } catch (error) {
       if (!(error instanceof AzureError && error.code === "BlobNotFound")) throw error;
     }
   }
 
+  async hasHierarchicalNamespace(): Promise<boolean> {
+    const { _response } = await this.#request("read the account of", "", (abortSignal) =>
+      this.#client.container.getAccountInfo({ abortSignal }),
+    );
+    return _response.headers.get("x-ms-is-hns-enabled") === "true";
+  }
+
+  /** Whether a policy or a legal hold forbids deleting blobs. A policy on versions does not: it keeps the version. */
+  async isImmutable(): Promise<boolean> {
+    const container = await this.#request("read the properties of", "", (abortSignal) =>
+      this.#client.container.getProperties({ abortSignal }),
+    );
+    if (container.isImmutableStorageWithVersioningEnabled) return false;
+    return Boolean(container.hasImmutabilityPolicy || container.hasLegalHold);
+  }
+
   close(): void {
+    this.#backOff.close();
     this.#client.close();
+  }
+
+  #reportVersion(key: string, { versionId }: { readonly versionId?: string | undefined }): void {
+    if (versionId) this.#options.onVersion?.({ key, versionId });
   }
 
   #blob(key: string): BlockBlobClient {
@@ -158,17 +191,11 @@ export class AzureStore implements ObjectStore {
   }
 
   async #request<T>(verb: string, key: string, send: (abortSignal: AbortSignal) => Promise<T>): Promise<T> {
-    const abort = new AbortController();
-    const timer = setTimeout(() => abort.abort(), REQUEST_TIMEOUT_MS).unref();
-    try {
-      return await send(abort.signal);
-    } catch (error) {
+    return await this.#backOff.run(send, (error) => {
       const { container, prefix } = this.#location;
       const context = { host: new URL(this.#access.endpoint).host, secrets: secretsOf(this.#access.credentials) };
-      throw new AzureError(`${verb} azblob://${container}/${prefix}${key}`, error, context);
-    } finally {
-      clearTimeout(timer);
-    }
+      return new AzureError(`${verb} azblob://${container}/${prefix}${key}`, error, context);
+    });
   }
 }
 

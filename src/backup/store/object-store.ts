@@ -5,6 +5,12 @@ export interface StoredObject {
   readonly bytes: number;
 }
 
+/** In a store with versioning. */
+export interface ObjectVersion {
+  readonly key: string;
+  readonly versionId: string;
+}
+
 /** An object that is written in parts and becomes visible only when it is complete. */
 export interface Upload {
   /** All parts but the last must have the same size, at least 5 MiB. */

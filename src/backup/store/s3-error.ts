@@ -2,11 +2,26 @@
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
+import { type Transient, transientNetwork, transientResponse } from "./back-off.ts";
 
 const MESSAGE_LENGTH_MAX = 600;
 const REDACTED = "[redacted]";
 
-export type SdkError = NodeJS.ErrnoException & { readonly $metadata?: { readonly httpStatusCode?: number } };
+/** Transient also with status 400 or 409. */
+const BUSY_CODES = /^(SlowDown|RequestTimeout|OperationAborted|RequestLimitExceeded|(KMS\.)?Throttling(Exception)?)$/;
+/** The completion of an upload can report these after status 200, which the SDK turns into 503. */
+const COMPLETION_CODES = ["InvalidPart", "InvalidPartOrder", "EntityTooSmall", "NoSuchUpload", "AccessDenied"];
+/** The SDK's names for a response without an error code. */
+const NO_CODE = /^(Error|Unknown|UnknownError|\d+)$/;
+
+export type SdkError = NodeJS.ErrnoException & {
+  readonly $metadata?: {
+    readonly httpStatusCode?: number;
+    readonly clockSkewCorrected?: boolean;
+    readonly credentialsInvalidated?: boolean;
+  };
+  readonly $response?: { readonly headers?: Readonly<Record<string, string>> };
+};
 
 /** Has no cause: the SDK's errors carry the signed request. */
 export class S3Error extends ToolError {
@@ -14,12 +29,29 @@ export class S3Error extends ToolError {
   readonly code: string;
   /** Undefined if there was no response. */
   readonly httpStatus: number | undefined;
+  readonly transient: Transient | undefined;
 
-  constructor(message: string, { name, $metadata }: SdkError) {
+  constructor(message: string, error: SdkError) {
     super(message);
-    this.code = name;
-    this.httpStatus = $metadata?.httpStatusCode;
+    this.code = error.name;
+    this.httpStatus = error.$metadata?.httpStatusCode;
+    this.transient = transientOf(error);
   }
+}
+
+function transientOf(error: SdkError): Transient | undefined {
+  const { name, $metadata: { httpStatusCode: status, clockSkewCorrected, credentialsInvalidated } = {} } = error;
+  if (name === "CredentialsProviderError") return { kind: "credentials" };
+  // The SDK has corrected its clock, or will fetch new credentials.
+  if (clockSkewCorrected || credentialsInvalidated) return { kind: "unreachable" };
+  const network = transientNetwork(error);
+  if (network !== undefined || status === undefined || COMPLETION_CODES.includes(name)) return network;
+  const retryAfter = error.$response?.headers?.["retry-after"];
+  return transientResponse({
+    status: BUSY_CODES.test(name) ? 503 : status,
+    isFromStore: !NO_CODE.test(name),
+    retryAfter,
+  });
 }
 
 export function describeFailure(error: SdkError, secrets: readonly string[]): string {

@@ -7,22 +7,15 @@ import type { CompletedPart, ListObjectsV2Output, PutObjectRequest, S3 } from "@
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { S3Location } from "./archive-url.ts";
-import type { ObjectStore, StoredObject, Upload } from "./object-store.ts";
+import { BackOff, type BackOffOptions, brokenDownload } from "./back-off.ts";
+import type { ObjectStore, ObjectVersion, StoredObject, Upload } from "./object-store.ts";
 import { IDLE_TIMEOUT_MS, s3Agents } from "./s3-agents.ts";
 import { describeFailure, S3Error, type SdkError } from "./s3-error.ts";
 import { type ObjectPage, OrderedListing } from "./s3-listing.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;
-/** For one request with its retries. No request carries more than one part. */
-const REQUEST_TIMEOUT_MS = 120_000;
-const DOWNLOAD_ATTEMPTS = 3;
 
-export interface ObjectVersion {
-  readonly key: string;
-  readonly versionId: string;
-}
-
-export interface S3StoreOptions {
+export interface S3StoreOptions extends BackOffOptions {
   /** Keys in one page of a listing. */
   readonly pageKeysMax?: number;
   /** Hears of each version and delete marker that this client creates in a bucket with versioning. */
@@ -37,6 +30,7 @@ export class S3Store implements ObjectStore {
   readonly #location: S3Location;
   readonly #options: S3StoreOptions;
   readonly #listing: OrderedListing;
+  readonly #backOff: BackOff;
 
   private constructor(
     { client, identity }: { client: S3; identity: S3 },
@@ -48,6 +42,7 @@ export class S3Store implements ObjectStore {
     this.#location = location;
     this.#options = options;
     this.#listing = new OrderedListing((folder, after) => this.#objectPages(folder, after));
+    this.#backOff = new BackOff(options);
   }
 
   /** Loads the SDK. Sends no request. */
@@ -72,6 +67,7 @@ export class S3Store implements ObjectStore {
       ...(endpoint ? { endpoint } : {}),
       credentials: identity.config.credentials,
       followRegionRedirects: true,
+      maxAttempts: 1,
       forcePathStyle: location.pathStyle ?? Boolean(endpoint),
       requestChecksumCalculation: "WHEN_REQUIRED",
       responseChecksumValidation: "WHEN_REQUIRED",
@@ -151,15 +147,12 @@ export class S3Store implements ObjectStore {
     if (length === 0) return EMPTY_BYTES;
     const Range = `bytes=${offset}-${offset + length - 1}`;
     return await this.#request("read", key, async (object, options) => {
-      for (let attempt = 1; ; attempt++) {
-        const { Body, ContentRange, $metadata } = await this.#client.getObject({ ...object, Range }, options);
-        try {
-          if ($metadata.httpStatusCode === 206 || ContentRange) return await Body!.transformToByteArray();
-          return await rangeOf(Body as AsyncIterable<Uint8Array>, { offset, length });
-        } catch (error) {
-          // The SDK retries a request only until the response begins.
-          if (attempt === DOWNLOAD_ATTEMPTS) throw error;
-        }
+      const { Body, ContentRange, $metadata } = await this.#client.getObject({ ...object, Range }, options);
+      try {
+        if ($metadata.httpStatusCode === 206 || ContentRange) return await Body!.transformToByteArray();
+        return await rangeOf(Body as AsyncIterable<Uint8Array>, { offset, length });
+      } catch {
+        throw brokenDownload();
       }
     });
   }
@@ -236,6 +229,7 @@ export class S3Store implements ObjectStore {
   }
 
   close(): void {
+    this.#backOff.close();
     this.#client.destroy();
     this.#identity.destroy();
   }
@@ -264,17 +258,14 @@ export class S3Store implements ObjectStore {
     send: (object: { Bucket: string; Key: string }, options: { abortSignal: AbortSignal }) => Promise<T>,
   ): Promise<T> {
     const { bucket, prefix } = this.#location;
-    const abort = new AbortController();
-    const timer = setTimeout(() => abort.abort(), REQUEST_TIMEOUT_MS).unref();
-    try {
-      return await send({ Bucket: bucket, Key: prefix + key }, { abortSignal: abort.signal });
-    } catch (error) {
-      const failure = error as SdkError;
-      const secrets = failure.$metadata?.httpStatusCode === undefined ? [] : await this.#secrets();
-      throw new S3Error(`cannot ${verb} ${this.#url(key)}: ${describeFailure(failure, secrets)}`, failure);
-    } finally {
-      clearTimeout(timer);
-    }
+    return await this.#backOff.run(
+      (abortSignal) => send({ Bucket: bucket, Key: prefix + key }, { abortSignal }),
+      async (error) => {
+        const failure = error as SdkError;
+        const secrets = failure.$metadata?.httpStatusCode === undefined ? [] : await this.#secrets();
+        return new S3Error(`cannot ${verb} ${this.#url(key)}: ${describeFailure(failure, secrets)}`, failure);
+      },
+    );
   }
 }
 

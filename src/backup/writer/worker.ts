@@ -32,7 +32,8 @@ export interface WorkerReply {
 let opening: Promise<ArchiveWriter> | undefined;
 
 async function open({ url, recipients }: WriterSettings): Promise<ArchiveWriter> {
-  return new StoreWriter(await openStore(url), await loadEncrypter(recipients), setImmediate);
+  // A member tries again by itself, and must learn of a failure in time to hand the shipping over.
+  return new StoreWriter(await openStore(url, { patienceMs: 0 }), await loadEncrypter(recipients), setImmediate);
 }
 
 async function handle({ id, method, args }: WorkerCall): Promise<WorkerReply> {

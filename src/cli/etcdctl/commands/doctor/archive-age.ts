@@ -12,7 +12,7 @@ export async function surveyBackup(
   timeoutMs: number,
 ): Promise<Omit<ArchiveSurvey, "ageMsMax">> {
   try {
-    const archive = await openArchive(url);
+    const archive = await openArchive(url, { patienceMs: 0 });
     const timeout = delay(timeoutMs, undefined, { ref: false });
     const catalog = await Promise.race([listEnds(archive), timeout]).finally(() => archive.close());
     if (catalog === undefined)

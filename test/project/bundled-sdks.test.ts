@@ -1,0 +1,96 @@
+/** The cloud SDKs as the package ships them: the programs run here from a copy of dist/, without node_modules. */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer, type RequestListener } from "node:http";
+import { createServer as createTlsServer } from "node:https";
+import { join } from "node:path";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { listenOnLoopback, MockBucket } from "../backup/mock-bucket.ts";
+import { MockContainer } from "../backup/mock-container.ts";
+import { scratchFolder } from "../backup/sample-archive.ts";
+import { AZURE_KEY } from "../backup/test-credentials.ts";
+import { FEDERATED_TOKEN, startTokenService } from "../real/token-service.ts";
+import { CertificateAuthority } from "../support/certificate-authority.ts";
+import { repository } from "../support/repository.ts";
+
+const read = (path: string): string => readFileSync(join(repository, path), "utf8");
+const { packages: locked } = JSON.parse(read("package-lock.json")) as {
+  packages: Record<string, { version: string; dev?: boolean; engines?: { node?: string } }>;
+};
+
+test("credentials from variables, files, programs and token services work with the bundled SDKs alone", async (t) => {
+  const folder = scratchFolder(t);
+  for (const path of ["package.json", "dist/package.json", "dist/sdk", "dist/cli/etcdutl.js", "dist/cli/etcdutl.cjs"])
+    cpSync(join(repository, path), join(folder, path), { recursive: true });
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  };
+  const authority = new CertificateAuthority("store");
+  const Expiration = new Date(Date.now() + 3_600_000).toISOString();
+  const keys = { AccessKeyId: "id", SecretAccessKey: "secret", SessionToken: "token", Token: "token", Expiration };
+  const issuer: RequestListener = ({ method }, response) => {
+    const xml = Object.entries(keys).map(([name, value]) => `<${name}>${value}</${name}>`);
+    const result = "AssumeRoleWithWebIdentityResult";
+    if (method === "POST") response.end(`<R><${result}><Credentials>${xml.join("")}</Credentials></${result}></R>`);
+    else response.end(JSON.stringify(keys));
+  };
+  const issuerUrl = `http://127.0.0.1:${await listenOnLoopback(t, createServer(issuer))}`;
+  const s3 = await new MockBucket().serve(t);
+  const azureServer = createTlsServer(authority.issue({ hosts: ["127.0.0.1"] }), new MockContainer().listener);
+  const endpoint = `https://127.0.0.1:${await listenOnLoopback(t, azureServer)}/account`;
+  const azure = `azblob://backups?account=account&endpoint=${endpoint}&ca-file=${file("ca.pem", authority.cert)}`;
+  const { variables: entra } = await startTokenService(t, authority);
+  const tokenFile = file("token", FEDERATED_TOKEN);
+  const keysFile = file("keys.json", JSON.stringify({ Version: 1, ...keys }));
+  const cases: [string, Record<string, string>][] = [
+    [s3, { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" }],
+    [s3, { AWS_SHARED_CREDENTIALS_FILE: file("shared", "[default]\naws_access_key_id=a\naws_secret_access_key=b") }],
+    [s3, { AWS_CONFIG_FILE: file("config", `[default]\ncredential_process=/bin/cat ${keysFile}`) }],
+    [s3, { AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile, AWS_ROLE_ARN: "arn:aws:iam::1:role/r" }],
+    [s3, { AWS_CONTAINER_CREDENTIALS_FULL_URI: issuerUrl }],
+    [azure, { AZURE_STORAGE_KEY: AZURE_KEY }],
+    [azure, { AZURE_STORAGE_SAS_TOKEN: "sv=1&sig=secret" }],
+    [azure, { ...entra, AZURE_FEDERATED_TOKEN_FILE: tokenFile }],
+    [azure, { ...entra, AZURE_CLIENT_SECRET: "right~secret" }],
+  ];
+  for (const [url, variables] of cases) {
+    const env = { HOME: folder, AWS_ENDPOINT_URL_STS: issuerUrl, AWS_EC2_METADATA_DISABLED: "true", ...variables };
+    const args = [join(folder, "dist/cli/etcdutl.js"), "backup", "check", url];
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env });
+    assert.match(stdout + stderr, /\nOK: [^\n]*\n$/, Object.keys(variables).join());
+  }
+});
+
+test("the bundled packages are listed with their locked versions and their licences", () => {
+  const listed = JSON.parse(read("dist/sdk/packages.json")) as { name: string; version: string; folder: string }[];
+  const licenses = read("dist/sdk/LICENSES.txt");
+  for (const { name, version, folder } of listed) {
+    assert.equal(version, locked[folder]?.version, folder);
+    assert.ok(licenses.includes(`${name} ${version} (`), name);
+  }
+  for (const name of ["@aws-sdk/client-s3", "@smithy/core", "@azure/storage-blob", "@azure/msal-node"])
+    assert.ok(
+      listed.some((each) => each.name === name),
+      name,
+    );
+});
+
+test("no program or declaration of the package imports an SDK by its name", () => {
+  const files = readdirSync(join(repository, "dist"), { recursive: true, encoding: "utf8" });
+  const importing = files
+    .filter((path) => /\.([cm]?js|ts)$/.test(path) && !path.startsWith("sdk/"))
+    .filter((path) => /"@(aws-sdk|azure|smithy)\//.test(read(`dist/${path}`)));
+  assert.deepEqual(importing, []);
+});
+
+test("every package that users install admits Node 20.19", () => {
+  const admits = (range: string): boolean => {
+    const [, major, minor = 0] = /^>= ?(\d+)(?:\.(\d+))?(?:\.0)?$/.exec(range) ?? [];
+    return Number(major) * 1000 + Number(minor) <= 20_019;
+  };
+  const refusing = Object.entries(locked).filter(([, { dev, engines }]) => !dev && !admits(engines?.node ?? ">=0"));
+  assert.deepEqual(refusing, []);
+});
