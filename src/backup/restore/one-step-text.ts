@@ -13,6 +13,8 @@ export interface SourceText {
   readonly leftBehind: readonly string[];
   /** The file that the other machines need a copy of. */
   readonly file?: string | undefined;
+  /** The private keys that the other machines need too. */
+  readonly keyFiles?: readonly string[];
   /** The command that restores the same state, with these further flags. */
   readonly command: (flags: readonly string[]) => PrintedCommand;
 }
@@ -31,7 +33,8 @@ export function oneStepLines(restored: Restored, options: OneStepOptions, source
     ...leaseSentences(restored, options),
   ];
   const commands = otherCommands(restored, options, source);
-  const copy = source.file === undefined ? "" : `Copy ${source.file} to each other machine. `;
+  const needed = [...(source.file === undefined ? [] : [source.file]), ...(source.keyFiles ?? [])];
+  const copy = needed.length === 0 ? "" : `Copy ${needed.join(" and ")} to each other machine. `;
   const next =
     commands.length === 0
       ? ["Start the member with its usual flags or configuration file."]

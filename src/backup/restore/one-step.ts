@@ -156,7 +156,8 @@ async function prepare(
     const cluster = restoredCluster(seats, { name, token, contents });
     if (expectedState !== undefined && expectedState !== cluster.state)
       throw new ToolError(`this restore gives the state ${cluster.state}, not ${goQuote(expectedState)}`).withHint(
-        "use the same source and flags as on the first machine: a copy of its file, and the line that it printed.",
+        "use the same source and flags as on the first machine: a copy of its file or archive, and the line that it " +
+          "printed.",
       );
     const interrupted = await interruptedMove(environment, options);
     const old = await readOldData(

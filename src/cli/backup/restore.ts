@@ -7,6 +7,7 @@ import type { Archive } from "../../backup/archive/archive.ts";
 import { momentText, parseMoment, pointText } from "../../backup/moment.ts";
 import { restoreInOneStep } from "../../backup/restore/one-step.ts";
 import { oneStepLines, otherCommands, type SourceText } from "../../backup/restore/one-step-text.ts";
+import { planPrintedLine } from "../../backup/restore/own-archive.ts";
 import { defaultRevisionBump, restoreMember } from "../../backup/restore/restore-member.ts";
 import { listAndPlan, type RestorePlan, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
 import { buildDatabase, type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
@@ -131,7 +132,7 @@ async function toFile(
 
 async function toMember(request: Request): Promise<Outcome> {
   const { environment, archive, url, flags, target, onProgress } = request;
-  const plan = await listAndPlan(archive, target, onProgress);
+  const plan = await (flags.changed("expect-state") ? planPrintedLine : listAndPlan)(archive, target, onProgress);
   const options = oneStepOptions(request.invocation, defaultRevisionBump(plan), request.fixed);
   let built: Reached | undefined;
   const restored = await restoreInOneStep(environment, options, {
@@ -150,6 +151,7 @@ async function toMember(request: Request): Promise<Outcome> {
   const source: SourceText = {
     state: pointText(reached),
     leftBehind: laterWrites(plan, reached),
+    keyFiles: flags.list("identity"),
     command: (member) => changing`etcdutl backup restore ${url} ${member} ${same}`,
   };
   const fields = {

@@ -13,6 +13,8 @@ import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { readSmallFile, writeSmallFile } from "../../storage/small-file.ts";
 import type { JoinArchive, JoinEnvironment } from "./join-environment.ts";
 
+const RESTORE_ADVICE = 'stop all members, and follow "Restoring a backup" in the runbook';
+
 /** A snapshot's point is `sha256:DIGEST`. */
 function isSnapshotPoint(point: string): boolean {
   return point.startsWith("sha256:");
@@ -37,7 +39,9 @@ export async function firstPoint(environment: JoinEnvironment): Promise<string> 
 export async function requireSameSource(environment: JoinEnvironment, point: string): Promise<void> {
   const isBackup = point !== "" && !isSnapshotPoint(point);
   if ((await hasBackup(environment)) !== isBackup)
-    throw new BootstrapError("only some initial members see a backup: all must share one archive at --backup-url");
+    throw new BootstrapError(
+      `only some initial members see a backup: all must share one archive at --backup-url. Otherwise ${RESTORE_ADVICE}`,
+    );
   if (!isBackup && (await snapshotPoint(environment)) !== point)
     throw new BootstrapError("all initial members must have the same file at --initial-cluster-from-snapshot");
 }
@@ -67,8 +71,9 @@ async function hasBackup({ config, archive, snapshot, logger }: JoinEnvironment)
   if (archive === undefined || (await archive.isEmpty())) return false;
   if (!config.initialClusterFromBackup)
     throw new BootstrapError(
-      "all initial members are empty, but --backup-url holds a backup: add --initial-cluster-from-backup to restore it, " +
-        `or use another --backup-url to start ${snapshot === undefined ? "an empty cluster" : "from the snapshot"}`,
+      `all initial members are empty, but --backup-url holds a backup: ${RESTORE_ADVICE}. If they share the archive, ` +
+        "you can instead add --initial-cluster-from-backup, and --backup-identity-file if it is encrypted. " +
+        `Or use another --backup-url to start ${snapshot === undefined ? "an empty cluster" : "from the snapshot"}`,
     );
   if (snapshot !== undefined)
     logger.warn("ignoring --initial-cluster-from-snapshot", { reason: "--backup-url holds a backup" });

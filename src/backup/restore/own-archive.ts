@@ -1,0 +1,38 @@
+/**
+ * Plans a line that another machine's restore has printed. Members that do not share a directory each ship the same log
+ * into a history of another name, so the line's history may stand for this archive's copy. The caller must compare the
+ * restored state with the line's --expect-state, which is the only proof that the two hold the same data.
+ */
+import { ToolError } from "../../base/errors/tool-error.ts";
+import type { Archive } from "../archive/archive.ts";
+import { parseHistoryId, ROOT } from "../archive/object-names.ts";
+import { listAndPlan, type RestorePlan, type RestoreTarget } from "./restore-plan.ts";
+
+const COPY_ADVICE =
+  "copy the archive of the machine that printed the line to another directory here, and put that directory in the " +
+  "line in place of the URL.";
+
+/** Rejects with ToolError. */
+export async function planPrintedLine(
+  archive: Archive,
+  target: RestoreTarget,
+  onProgress: (text: string) => void,
+): Promise<RestorePlan> {
+  const wanted = parseHistoryId(target.history ?? "");
+  if (wanted === undefined) return await listAndPlan(archive, target, onProgress);
+  const ids = await archive.store.folders(ROOT).catch((error: unknown) => {
+    throw error instanceof ToolError ? new ToolError(error.message).withHint(COPY_ADVICE) : error;
+  });
+  if (ids.includes(target.history!)) return await listAndPlan(archive, target, onProgress);
+  const reasons: string[] = [];
+  for (const history of ids.filter((id) => parseHistoryId(id)?.clusterId === wanted.clusterId).toReversed()) {
+    try {
+      return await listAndPlan(archive, { ...target, history }, onProgress);
+    } catch (error) {
+      if (!(error instanceof ToolError)) throw error;
+      reasons.push(`In its history ${history}, ${error.message}`);
+    }
+  }
+  const problem = `this archive lacks the history ${target.history}, and has no copy of that state`;
+  throw new ToolError([problem, ...reasons].join("\n")).withHint(COPY_ADVICE);
+}
