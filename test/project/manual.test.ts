@@ -75,7 +75,7 @@ test("every alert links to the section of the runbook that names it, and the run
 });
 
 test("the commands in the sentences of the runbook and the migration guide have a test that runs them", () => {
-  const tests = read("test/real/manual/procedures.test.ts");
+  const tests = ["procedures", "production"].map((name) => read(`test/real/manual/${name}.test.ts`)).join("");
   const untested = ["runbook", "migration"].flatMap((name) =>
     inlineCommands(`docs/guide/${name}.md`).filter((command) => !tests.includes(`inline("${name}", "${command}")`)),
   );

@@ -130,10 +130,12 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
       prometheus: "prometheus",
       promtool: "prometheus",
       runc: "runc",
+      systemctl: "systemd",
       "systemd-analyze": "systemd",
     },
   },
   namespaces: { from: "debian", programs: { ip: "iproute2", unshare: "util-linux" } },
+  sudo: { from: "debian-files", folder: cache("sudo"), packages: ["sudo"] },
   containers: {
     from: "debian",
     programs: { buildah: "buildah", gcc: "gcc", ip: "iproute2", iptables: "iptables", pgrep: "procps", runc: "runc" },

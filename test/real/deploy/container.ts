@@ -23,8 +23,6 @@ export interface ContainerOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** A name from `ip netns`. By default the container shares the test's network namespace. */
   readonly network?: string | undefined;
-  /** If given, all others fail with EPERM. */
-  readonly systemCalls?: readonly string[];
 }
 
 export class Container implements AsyncDisposable {
@@ -99,7 +97,7 @@ export class Container implements AsyncDisposable {
   }
 }
 
-function runtimeSpec({ root, command, user, mounts, env, network, systemCalls }: ContainerOptions): object {
+function runtimeSpec({ root, command, user, mounts, env, network }: ContainerOptions): object {
   const variables = Object.entries({ PATH: "/usr/local/bin:/usr/bin:/bin", ...env });
   return {
     ociVersion: "1.0.2",
@@ -122,10 +120,6 @@ function runtimeSpec({ root, command, user, mounts, env, network, systemCalls }:
         ...["pid", "mount", "ipc", "uts"].map((type) => ({ type })),
         ...(network === undefined ? [] : [{ type: "network", path: `/run/netns/${network}` }]),
       ],
-      seccomp: systemCalls && {
-        defaultAction: "SCMP_ACT_ERRNO",
-        syscalls: [{ names: systemCalls, action: "SCMP_ACT_ALLOW" }],
-      },
     },
   };
 }

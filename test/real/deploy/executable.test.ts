@@ -5,7 +5,6 @@ import { basename, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { ACCESS_KEY, SECRET_KEY } from "../../backup/test-credentials.ts";
 import { CertificateAuthority } from "../../support/certificate-authority.ts";
-import { notifySocket } from "../../support/notify-socket.ts";
 import { startAzurite } from "../azurite.ts";
 import { startMinio } from "../minio.ts";
 import { missing, mustRun, repository, run, temporaryFolder } from "../reference.ts";
@@ -55,15 +54,6 @@ async function keysInConsole(container: Container): Promise<number> {
   const headers = ["-H", `Authorization: Bearer ${token}`, "-H", "Content-Type: application/json"];
   const counted = await container.get(`${origin}/api/count`, ...headers, "--data", '{"prefix":"/"}');
   return Number(/"count":(\d+)/.exec(counted)?.[1]);
-}
-
-/** Expands systemd's groups, such as `@system-service`. */
-function systemCalls(names: readonly string[]): string[] {
-  return names.flatMap((name) =>
-    name.startsWith("@")
-      ? systemCalls(must(["systemd-analyze", "syscall-filter", name]).match(/(?<=^ +)[@\w-]+$/gm) ?? [])
-      : [name],
-  );
 }
 
 describe("the release", { skip }, () => {
@@ -170,27 +160,5 @@ describe("the release", { skip }, () => {
     const script = 'mount --bind "$0" /usr/local/bin && systemd-analyze verify "$1" 2>&1';
     assert.equal(must(["unshare", "--mount", "sh", "-c", script, join(etcd, ".."), unit]), "");
     must(["systemd-analyze", "security", "--offline=true", "--threshold=20", unit]);
-  });
-
-  test("runs the unit's command and example configuration with the unit's directories and system calls", async () => {
-    const setting = (name: string): string[] =>
-      new RegExp(`^${name}=(.*)`, "m").exec(shipped("contrib/systemd/etcd.service"))![1]!.split(" ");
-    const address = `@${folder.path}/notify`;
-    using systemd = await notifySocket(address);
-    await using member = start(setting("ExecStart"), {
-      env: { NOTIFY_SOCKET: address },
-      mounts: [
-        { ...volume("/etc/etcd", { "etcd.yaml": shipped("contrib/systemd/etcd.yaml") }), readOnly: true },
-        ...setting("StateDirectory").map((name) => volume(`/var/lib/${name}`)),
-      ],
-      systemCalls: systemCalls(setting("SystemCallFilter")),
-    });
-    await member.untilBackedUp(`${CLIENT_URL}/metrics`);
-    assert.equal(member.exec("etcdctl", "put", "a", "b"), "OK\n");
-    assert.match(member.memoryMaps(), /memfd:crc32/);
-    assert.match(await systemd.heard, /^\d+ READY=1$/);
-    assert.equal(member.tryExec("flock", "-n", "/var/lib/etcd/member/snap/db", "etcd", "--version").code, 1);
-    assert.equal(await member.stop(), 0);
-    assert.doesNotMatch(member.log(), /^[^{\n]|ExperimentalWarning/m);
   });
 });

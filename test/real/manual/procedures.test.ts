@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { shellQuote } from "../../../src/base/text/shell-quote.ts";
+import { codeBlocks } from "../../support/manual.ts";
 import { absent, missing, reference } from "../reference.ts";
 import { guide, inline, runShell, skip } from "./shell.ts";
 
@@ -36,14 +37,22 @@ const greetings = (output: string): number | undefined => output.match(/^greetin
 
 /** The runbook's commands for member a, whose data directory is the default one here. */
 function restoreCommands(): { archive: string; snapshot: string } {
-  const block = guide("runbook", "Restoring a backup")[0]!.replaceAll("/var/lib/etcd", "a.etcd");
-  const [archive, snapshot] = block.replace("URL", "file://$PWD/archive").split("\n");
+  const [archive, snapshot] = guide("runbook", "Restoring a backup")
+    .filter((block) => block.includes("--member a"))
+    .map((block) =>
+      block
+        .trim()
+        .replace("sudo ", "")
+        .replace(/file:\S+ --identity \S+/, () => "file://$PWD/archive")
+        .replace("/var/lib/etcd", "a.etcd"),
+    );
   return { archive: archive!, snapshot: snapshot! };
 }
 
 test("runbook.md frees space, and replaces a member in both ways", { skip: skip || missing("etcd") }, () => {
-  const [rejoin, byHand] = guide("runbook", "One member is lost");
-  const [remove, add, start, promote] = byHand!.split("\n");
+  const [remove, add, promote] = guide("runbook", "One member is lost")[1]!.split("\n");
+  const [settings] = codeBlocks("docs/guide/runbook.md", { language: "yaml", heading: "One member is lost" });
+  const joinFlags = settings!.replace(/ *(\S+): (.*)\n/g, " --$1=$2");
   const output = runShell(
     CLUSTER,
     startAll("etcd"),
@@ -56,15 +65,13 @@ test("runbook.md frees space, and replaces a member in both ways", { skip: skip 
     guide("runbook", "The database has reached its quota")[0]!.replace("REVISION", "2"),
     "etcdctl put accepted 1",
     "stop a; mv a.etcd lost-1",
-    rejoin!.replace("etcd ...", "start a etcd"),
+    `start a etcd ${joinFlags}`,
     "ready a; at a get greeting; stop a; mv a.etcd lost-2",
     "ETCDCTL_ENDPOINTS=https://10.0.0.2:2379",
     `retry ${remove!.replace("ID", "$(id_of a)")}`,
     `retry ${add!.replace("NAME", "a").replace("ADDRESS", "10.0.0.1")} > added`,
     "eval $(grep ^ETCD_INITIAL_CLUSTER= added)",
-    start!
-      .replace("etcd ...", `start a ${shellQuote(reference("etcd")!)}`)
-      .replace("AS_PRINTED", "$ETCD_INITIAL_CLUSTER"),
+    `start a ${shellQuote(reference("etcd")!)} --initial-cluster=$ETCD_INITIAL_CLUSTER --initial-cluster-state=existing`,
     `retry ${promote!.replace("NEW_ID", "$(id_of a)")}`,
     "ready a; at a get greeting",
   );
@@ -89,7 +96,7 @@ test("runbook.md moves the leader and a member, and forces a new cluster", { ski
     "stop a c",
     inline("runbook", "etcdctl get KEY --consistency=s").replace("KEY", "greeting"),
     "stop b",
-    inline("runbook", "etcd ... --force-new-cluster").replace("etcd ...", "start b etcd"),
+    "start b etcd --force-new-cluster",
     "ready b; stop b; start b etcd; ready b",
     "start c etcd --data-dir empty --join https://10.0.0.2:2379; ready c; at c get greeting",
   );
@@ -97,10 +104,7 @@ test("runbook.md moves the leader and a member, and forces a new cluster", { ski
   assert.equal(greetings(output), 3, output);
 });
 
-test("runbook.md ends a lease, replaces an outdated JWT, and sets a lost root password", { skip }, () => {
-  const [certificate, start, passwd] = guide("runbook", "The root password is lost")[0]!
-    .replaceAll("\\\n", "")
-    .split("\n");
+test("runbook.md ends a lease, and replaces an outdated JWT", { skip }, () => {
   const jwt = "--bcrypt-cost 4 --auth-token jwt,sign-method=ES256,priv-key=tls.key";
   const output = runShell(
     CLUSTER,
@@ -108,13 +112,7 @@ test("runbook.md ends a lease, replaces an outdated JWT, and sets a lost root pa
     "lease=$(etcdctl lease grant 600 | cut -d' ' -f2); etcdctl put leased 1 --lease $lease",
     inline("runbook", "etcdctl lease revoke ID").replace("ID", "$lease"),
     'test -z "$(etcdctl get leased)"',
-    "etcdctl put greeting hello; etcdctl user add root:lost; etcdctl user grant-role root root; etcdctl auth enable",
-    "stop a",
-    certificate!,
-    "unset ETCD_{CERT,KEY,TRUSTED_CA}_FILE",
-    `${start!.replace("etcd ...", `start a etcd ${jwt}`)}; ready a`,
-    `(unset ETCDCTL_{ENDPOINTS,CACERT,CERT,KEY}; echo found | ${passwd} --interactive=false)`,
-    `stop a; export ETCD_CERT_FILE=tls.crt ETCD_KEY_FILE=tls.key; start a etcd ${jwt}; ready a`,
+    "etcdctl put greeting hello; etcdctl user add root:found; etcdctl user grant-role root root; etcdctl auth enable",
     "at b --user root:found get greeting",
     `login() { curl -fsS --cacert tls.crt https://10.0.0.1:2379/v3/auth/authenticate -d '{"name":"root","password":"found"}' |
       sed 's/.*"token":"//; s/".*//'; }`,

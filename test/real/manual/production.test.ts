@@ -1,0 +1,254 @@
+/**
+ * The guides' path as printed: from the release tarball to three machines under systemd, and through the runbook's
+ * disasters. The test itself only copies files between machines, where the guides say so, and checks the results.
+ */
+import assert from "node:assert/strict";
+import { cpSync, readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { after, describe, test } from "node:test";
+import { shellQuote } from "../../../src/base/text/shell-quote.ts";
+import type { Report } from "../../../src/doctor/report.ts";
+import { codeBlocks } from "../../support/manual.ts";
+import { Machine, machinesMissing } from "../deploy/machine.ts";
+import { enterSandbox, must } from "../deploy/sandbox.ts";
+import { repository, temporaryFolder } from "../reference.ts";
+import { guide, inline } from "./shell.ts";
+
+const skip = machinesMissing() || enterSandbox("age-keygen", "jq", "nsenter", "openssl", "systemctl");
+const folder = temporaryFolder("production");
+const release = process.env["ETCD_TS_RELEASE"] ?? join(folder.path, "release");
+const running = new Set<Machine>();
+after(async () => {
+  for (const machine of running) await machine.destroy();
+  folder.remove();
+});
+
+/** These say that the test's machine is busy, and nothing about the configuration. */
+const LOAD_FINDING = /slow|cpu|latency|leader-changes/;
+const ARCHIVE = "/var/lib/etcd-backup";
+let workstation: Machine;
+let members: Machine[] = [];
+let written = 0;
+
+async function install(name: string, address: string): Promise<Machine> {
+  const machine = new Machine({ name, address, folder: folder.path });
+  running.add(machine);
+  await machine.connect();
+  for (const file of readdirSync(release)) machine.receive(join(release, file), file);
+  machine.paste(guide("install", "Single executable")[1]!);
+  if (name !== "workstation") machine.paste(guide("install", "systemd"));
+  return machine;
+}
+
+function start(member: Machine): void {
+  member.receive(workstation.home(`etcd-admin/${member.name}`), "etcd-member");
+  assert.match(
+    member.paste(guide("cluster", "Start the members")),
+    /^The configuration is valid.\nCreated symlink .*\n$/,
+  );
+}
+
+/** Destroys a machine with its disks, and starts the member on a new one. */
+async function replaceMachine(at: number): Promise<void> {
+  const old = members[at]!;
+  await old.destroy();
+  running.delete(old);
+  members[at] = await install(old.name, old.address);
+  start(members[at]);
+}
+
+/** Every member has all that was written, and takes a write. Users are enforced, and doctor finds nothing. */
+function checkCluster(): void {
+  workstation.paste("until etcdctl endpoint health; do sleep 1; done");
+  for (const { address } of members) {
+    const output = workstation.paste(
+      `(export ETCDCTL_ENDPOINTS=https://${address}:2379 ETCDCTL_COMMAND_TIMEOUT=30s ETCDCTL_DIAL_TIMEOUT=20s
+        etcdctl get "" --prefix --print-value-only
+        ETCDCTL_CERT=shop.crt ETCDCTL_KEY=shop.key etcdctl put /shop/order/${1000 + written} ${written})`,
+    );
+    const orders = Array.from({ length: written++ }, (_, each) => each);
+    assert.equal(output, ["blue", ...orders, "hello", "OK\n"].join("\n"));
+  }
+  assert.match(workstation.paste("ETCDCTL_CERT=shop.crt ETCDCTL_KEY=shop.key etcdctl get greeting || true"), /denied/);
+  const report = JSON.parse(workstation.paste("etcdctl doctor --dial-timeout 20s -w json || true")) as Report;
+  assert.deepEqual(
+    report.findings.filter(({ check }) => !LOAD_FINDING.test(check)),
+    [],
+  );
+  assert.equal(workstation.paste("etcdctl member list").match(/, started, .*, false$/gm)?.length, 3);
+}
+
+function awaitBackups(): void {
+  const revision = workstation.paste("etcdctl get greeting -w json | jq -j .header.revision");
+  for (const member of members)
+    member.paste(`until sudo etcdutl backup list ${ARCHIVE} | grep 'revision ${revision})$'; do sleep 0.5; done`);
+}
+
+/** Steps 1 to 6 of the runbook, beginning on a. `adapt` returns the line to run on another machine. */
+function restore(adapt: (member: Machine, line: string) => string = (_member, line) => line): void {
+  const [stop, list, placeKey, fromArchive, , startAgain] = guide("runbook", "Restoring a backup");
+  for (const member of members) member.paste(stop!);
+  assert.match(members[0]!.paste(list!), /, encrypted\n/);
+  for (const member of members) {
+    member.receive(workstation.home("etcd-admin/backup-key.txt"), "backup-key.txt");
+    member.paste(placeKey!);
+  }
+  const printed = members[0]!.paste(fromArchive!);
+  for (const member of members.slice(1)) {
+    const [line] = new RegExp(`etcdutl .*--member=${member.name} .*`).exec(printed)!;
+    member.paste(`sudo ${adapt(member, line)}`);
+  }
+  for (const member of members) member.paste(startAgain!, "test ! -e /run/backup-key.txt -a ! -e ~/backup-key.txt");
+}
+
+describe("the guides' path under systemd", { skip }, () => {
+  let hasFailed = false;
+  /** Each step builds on the one before. */
+  const step = (name: string, work: () => void | Promise<void>): void =>
+    void test(name, async () => {
+      assert.ok(!hasFailed, "an earlier step failed");
+      hasFailed = true;
+      await work();
+      hasFailed = false;
+    });
+
+  step("install.md and cluster.md start three members", async () => {
+    if (process.env["ETCD_TS_RELEASE"] === undefined)
+      must([process.execPath, "--import", "tsx", "scripts/release/main.ts", "--out", release], { cwd: repository });
+    workstation = await install("workstation", "10.0.0.100");
+    members = [await install("a", "10.0.0.1"), await install("b", "10.0.0.2"), await install("c", "10.0.0.3")];
+    workstation.paste(guide("cluster", "Create the keys"), guide("cluster", "Configure the members"));
+    for (const member of members) start(member);
+    workstation.paste(guide("cluster", "Connect"));
+    const service = members[0]!.paste(
+      "pid=$(sudo systemctl show --value -p MainPID etcd); stat -c %U /proc/$pid; sudo cat /proc/$pid/maps",
+    );
+    assert.match(service, /^etcd\n[\s\S]*memfd:crc32/);
+    for (const member of members) {
+      // Later warnings depend on the machine's load, and on the order in which the peers come up.
+      const [settings, later] = member.journal().split("starting with client TLS");
+      assert.deepEqual(
+        settings!.match(/"level":"(?!info).*/g)?.filter((line) => !line.includes("single port")),
+        [],
+      );
+      assert.doesNotMatch(later!, /"level":"(error|fatal)"|ExperimentalWarning/);
+    }
+    members[0]!.paste("if sudo flock -n /var/lib/etcd/member/snap/db true; then exit 1; fi");
+    const owners = members[0]!.paste(`sudo stat -c '%U:%G %a' /etc/etcd/join.key /var/lib/etcd ${ARCHIVE}`);
+    assert.equal(owners, "root:etcd 640\netcd:etcd 700\netcd:etcd 700\n");
+    assert.match(workstation.paste("curl -fsS http://10.0.0.2:2381/metrics"), /^etcd_server_has_leader 1$/m);
+  });
+
+  step("tls-and-users.md adds users, whose certificates do not open the peer port", () => {
+    const output = workstation.paste(guide("tls-and-users", "Users and roles"), guide("tls-and-users", "Passwords"));
+    assert.match(output, /permission denied[\s\S]*denied, as intended[\s\S]*^blue$/m);
+    const answers = (ca: string, port: number, user?: string): boolean => {
+      const certificate = user === undefined ? "" : `--cert ${user}.crt --key ${user}.key`;
+      const curl = `curl -fs --cacert ${ca}.crt ${certificate} https://10.0.0.1:${port}/version || true`;
+      return workstation.paste(curl).includes("etcdserver");
+    };
+    assert.deepEqual([answers("ca", 2379, "shop"), answers("ca", 2379)], [true, false]);
+    // From a member's address, so that only the CA can be the reason for a refusal.
+    const asPeer = (file: string): string =>
+      members[1]!.paste(
+        `sudo curl -fs --cacert /etc/etcd/peer-ca.crt --cert /etc/etcd/${file}.crt --key /etc/etcd/${file}.key \\
+          https://10.0.0.1:2380/version || echo refused`,
+      );
+    workstation.paste("if ETCDCTL_PASSWORD=$(cat deploy.password) etcdctl --user deploy get greeting; then exit 1; fi");
+    assert.match(asPeer("peer"), /etcdserver/);
+    assert.equal(asPeer("server"), "refused\n");
+    checkCluster();
+  });
+
+  step("a member takes renewed certificates, a setting and a restart, and its backup verifies", () => {
+    const a = members[0]!;
+    const [issue, place] = guide("tls-and-users", "Renew a certificate");
+    workstation.paste(issue!);
+    a.receive(workstation.home("etcd-admin/a"), "etcd-member");
+    a.paste(place!);
+    workstation.paste(
+      `served=$(openssl s_client -connect 10.0.0.1:2379 -cert root.crt -key root.key < /dev/null 2> /dev/null || true)
+       openssl x509 <<< "$served" | cmp - a/server.crt; unset served`,
+    );
+    const [setting] = codeBlocks("docs/guide/configuration.md", { language: "yaml" });
+    const output = a.paste(
+      `printf %s ${shellQuote(setting!)} | sudo tee -a /etc/etcd/etcd.yaml`,
+      guide("configuration"),
+    );
+    assert.match(output, /quota-backend-bytes.*8589934592/);
+    a.paste("sudo sed -i /^quota-backend-bytes/d /etc/etcd/etcd.yaml", guide("cluster", "Restart a member"));
+    awaitBackups();
+    a.receive(workstation.home("etcd-admin/backup-key.txt"), "backup-key.txt");
+    a.paste(guide("backup", "Continuous backup"), guide("backup", "Encryption"), guide("backup", "Verify"));
+  });
+
+  step("a wiped member rejoins", () => {
+    const idOfB = (): string => workstation.paste("etcdctl member list | grep ', b, '");
+    const before = idOfB();
+    members[1]!.paste(guide("runbook", "One member is lost")[0]!);
+    checkCluster();
+    assert.notEqual(idOfB(), before);
+  });
+
+  step("all three lose their data, and each restores from its own archive", () => {
+    awaitBackups();
+    for (const member of members) member.paste("sudo systemctl kill --signal=STOP etcd");
+    for (const member of members)
+      member.paste(
+        "sudo rm -r /var/lib/etcd; sudo systemctl kill --signal=KILL etcd; sudo systemctl start --no-block etcd",
+      );
+    // The members do not begin an empty cluster.
+    members[0]!.paste("until sudo journalctl -u etcd | grep 'etcdutl backup restore'; do sleep 0.5; done");
+    restore();
+    checkCluster();
+  });
+
+  step("all three lose their data, and one machine is replaced and takes a copy of an archive", async () => {
+    awaitBackups();
+    for (const member of members) member.paste("sudo systemctl stop etcd; sudo rm -r /var/lib/etcd");
+    await replaceMachine(2);
+    restore((member, line) => {
+      if (member.name !== "c") return line;
+      assert.match(member.paste(`! sudo ${line}`), /copy .*archive/i);
+      members[0]!.paste(`sudo cp -r ${ARCHIVE} ~/archive`);
+      member.receive(members[0]!.home("archive"), "archive");
+      return line.replace(`file://${ARCHIVE}`, "~/archive");
+    });
+    checkCluster();
+  });
+
+  step("root's certificate is lost, and then the CA's key too", () => {
+    workstation.paste("rm root.crt root.key", guide("cluster", "Create the keys")[1]!, "etcdctl user list");
+    workstation.paste("rm root.crt root.key ca.key");
+    members[1]!.paste(guide("runbook", "Root's certificate is lost"));
+    cpSync(members[1]!.home("etcd-admin"), join(folder.path, "moved"), { recursive: true });
+    rmSync(members[1]!.home("etcd-admin"), { recursive: true });
+    workstation.receive(join(folder.path, "moved"), "etcd-admin");
+    workstation.paste(guide("cluster", "Connect"));
+    checkCluster();
+  });
+
+  step("in a cluster where root has a password, a lost one is replaced", () => {
+    const heading = "The root password is lost";
+    const [prepare, reset] = guide("runbook", heading);
+    const [settings] = codeBlocks("docs/guide/runbook.md", { language: "yaml", heading });
+    workstation.paste(
+      "etcdctl auth disable; etcdctl user delete root",
+      "etcdctl user add root:old; etcdctl user grant-role root root; etcdctl auth enable",
+      `${inline("runbook", "etcdctl user passwd root")} --interactive=false <<< lost`,
+    );
+    members[0]!.paste(
+      prepare!,
+      "sudo sed -i '/^listen-client-urls/d; /^client-transport-security/,+4d' /etc/etcd/etcd.yaml",
+      `printf %s ${shellQuote(settings!)} | sudo tee -a /etc/etcd/etcd.yaml`,
+      reset!.replace("user passwd root", "$& --interactive=false <<< found"),
+    );
+    workstation.paste(`ETCDCTL_CERT=shop.crt ETCDCTL_KEY=shop.key etcdctl --user root:found user list`);
+    checkCluster();
+    workstation.paste(
+      guide("tls-and-users", "Withdraw access"),
+      "if ETCDCTL_CERT=shop.crt ETCDCTL_KEY=shop.key etcdctl get /shop/color; then exit 1; fi",
+      `${inline("runbook", "etcdctl doctor")} || test $? = 4`,
+    );
+  });
+});
