@@ -41,7 +41,7 @@ async function putsPerSecond({ port }: Server, puts: number): Promise<number> {
 
 /** Waits until the archive reaches `revision`, and returns its newest restorable point. */
 async function archived(revision: number): Promise<Point> {
-  for (const archive = await openArchive(ARCHIVE); ; await sleep(100)) {
+  for (const archive = await openArchive(ARCHIVE, { mayBeMissing: true }); ; await sleep(100)) {
     const newest = (await listArchive(archive)).histories[0]?.periods.at(-1)?.to;
     if (newest !== undefined && newest.revision >= revision) return newest;
   }

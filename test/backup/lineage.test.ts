@@ -37,7 +37,8 @@ async function machine(t: TestContext) {
         ...config,
       },
     });
-  const bases = async () => (await listArchive(await openArchive(url))).histories.flatMap((each) => each.bases).length;
+  const bases = async () =>
+    (await listArchive(await openArchive(url, { mayBeMissing: true }))).histories.flatMap((each) => each.bases).length;
   /** Runs the member until it has a new base. Returns the value that it held, and puts a new one. */
   const live = async (value: string, config?: object, directory?: string) => {
     const before = await bases();
@@ -201,7 +202,7 @@ test("scheduled snapshots of an empty restart that has outgrown the old data nei
     for (const value of values) await client.put("key", value);
     return await pasted(["etcdctl", `--endpoints=${etcd.clientUrl}`, "backup", "run", url, "--retention=1ms"]);
   };
-  const histories = async () => (await listArchive(await openArchive(url))).histories;
+  const histories = async () => (await listArchive(await openArchive(url, { mayBeMissing: true }))).histories;
   await save(["real1"]);
   assert.deepEqual([(await save(["real2"])).stderr, (await histories()).length], ["", 1]);
   wipe();

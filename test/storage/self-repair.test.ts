@@ -42,7 +42,7 @@ function flip(path: string): void {
 }
 
 async function untilShipped(url: string, revision: number): Promise<void> {
-  const archive = await openArchive(url);
+  const archive = await openArchive(url, { mayBeMissing: true });
   while (!(await listArchive(archive)).histories.some(({ periods }) => periods.at(-1)?.to.revision === revision))
     await wait(100);
   archive.close();

@@ -5,7 +5,7 @@ import { openArchive } from "../../src/backup/open-archive.ts";
 
 /** Resolves when the archive can restore this revision. */
 export async function untilArchived(url: string, revision: number): Promise<void> {
-  const archive = await openArchive(url);
+  const archive = await openArchive(url, { mayBeMissing: true });
   try {
     for (let attempt = 0; attempt < 1200; attempt++) {
       const { histories } = await listArchive(archive);

@@ -109,7 +109,7 @@ class Victim {
     for (let i = 0; i < 12; i++) await client.put("filler", "x".repeat(300));
     const { revision } = await this.cluster.hashes(LIMIT_MS);
     if (this.backupUrl === undefined) return;
-    const archive = await openArchive(this.backupUrl);
+    const archive = await openArchive(this.backupUrl, { mayBeMissing: true });
     const isShipped = async (): Promise<boolean> =>
       (await listArchive(archive)).histories.some(({ periods }) => (periods.at(-1)?.to.revision ?? 0) >= revision);
     await eventually("the backup has the writes", isShipped).finally(() => archive.close());

@@ -43,7 +43,7 @@ test("after an empty restart the restore refuses, and its printed command brings
   await member.stop("SIGKILL");
   rmSync(dataDir, { recursive: true });
   member = await start();
-  const archive = await openArchive(url);
+  const archive = await openArchive(url, { mayBeMissing: true });
   await until(
     async () => (await listArchive(archive)).lineage.heads.length === 2,
     "the empty life has a base",
