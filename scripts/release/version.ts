@@ -1,4 +1,4 @@
-/** Every place that states the product's version. The programs read theirs from package.json. */
+/** Every place that states the product's version. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -11,6 +11,7 @@ const VERSION = `${NUMBER}\\.${NUMBER}\\.${NUMBER}(?:-${IDENTIFIER}(?:\\.${IDENT
 const PLACES: readonly (readonly [file: string, before: string, after: string])[] = [
   ["package.json", '^  "version": "', '"'],
   ["package-lock.json", '"name": "etcd-ts",\\s+"version": "', '"'],
+  ["src/base/release.ts", 'RELEASE: string = "', '"'],
   ["contrib/helm/etcd-ts/Chart.yaml", "^version: ", "$"],
   ["contrib/helm/etcd-ts/Chart.yaml", "^appVersion: ", "$"],
   ["README.md", "/etcd-ts-", "\\.tgz"],

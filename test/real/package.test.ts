@@ -80,6 +80,8 @@ test("the packed package works in an empty folder", { skip, timeout: 300_000 }, 
     assert.match(run(join(programs, "etcd-ts"), "--version"), /^etcd Version: 3\./);
     assert.match(run(join(programs, "etcdctl"), "version"), /^etcdctl version: 3\./);
     assert.match(run(join(programs, "etcdutl"), "version"), /^etcdutl version: 3\./);
+    for (const program of ["etcdctl", "etcdutl"])
+      assert.match(run(join(programs, program), "version"), /\nAPI version: 3\.\d+\netcd-ts: \d+\.\d+\.\d+\S*\n$/);
 
     writeFileSync(join(folder.path, "user.mjs"), USER_PROGRAM);
     writeFileSync(join(folder.path, "user.cjs"), COMMONJS_PROGRAM);

@@ -5,6 +5,7 @@
 
 import { type CommandSurroundings, requireFile, storageFailure } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { RELEASE_LINE } from "../../base/release.ts";
 import { databasePath } from "../../storage/data-dir.ts";
 import { type CommandSpec, exactArgs, type ProgramSpec } from "../cobra/command.ts";
 import { COMPLETION_COMMAND } from "../cobra/completion-command.ts";
@@ -161,7 +162,7 @@ function versionCommand({ stdout }: CommandSurroundings): CommandSpec {
     async run() {
       const { SERVER_VERSION_TEXT, SERVER_MINOR_VERSION } = await import("../../core/version/server-version.ts");
       const { major, minor } = SERVER_MINOR_VERSION;
-      stdout(`etcdutl version: ${SERVER_VERSION_TEXT}\nAPI version: ${major}.${minor}\n`);
+      stdout(`etcdutl version: ${SERVER_VERSION_TEXT}\nAPI version: ${major}.${minor}\n${RELEASE_LINE}`);
     },
   };
 }
