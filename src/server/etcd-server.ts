@@ -16,6 +16,8 @@ import { dataDir } from "../storage/data-dir.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
 import { SecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
 import { prepareTls, type ServerTls } from "../tls/server-tls.ts";
+import { ActivityBoard } from "./activity/activity-board.ts";
+import { ActivityPorts } from "./activity/activity-ports.ts";
 import { readRootPassword, requireAuth } from "./auth/required-auth.ts";
 import type { ServerConfig } from "./config.ts";
 import { planInitialCluster } from "./discovery/initial-cluster.ts";
@@ -67,24 +69,36 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
   const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, outside);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
   const rootPassword = readRootPassword(settings.authRootPasswordFile ?? "");
-  const joinPorts = new JoinPorts(settings, clock, portReserver(settings, { hasData, connectionsMax }, outside));
+  const reserve = portReserver(settings, { hasData, connectionsMax }, outside);
+  const joinPorts: JoinPorts = new JoinPorts(settings, clock, async () => activityPorts.attach(await reserve()));
+  const board = new ActivityBoard(clock);
+  const activityPorts = new ActivityPorts(settings, outside, { board, tls, reserved: () => joinPorts.held });
   await joinPorts.reserved();
   try {
     const config = await configAtStart(settings, hasData, outside);
     const closing = new AbortController();
     const mayRestart = [...config.listenClientUrls, ...config.listenClientHttpUrls].every(({ port }) => port !== "0");
     const launch = (plan: LaunchPlan): Promise<Life> =>
-      launchMember(plan, outside, { joinPorts, tls, connectionsMax, rootPassword });
-    const environment = nodeRepairEnvironment(config, outside, tls, closing.signal);
-    return await MemberLoop.start(environment, { ports: joinPorts, mayRestart, closing, launch });
+      launchMember(plan, outside, { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword });
+    const environment = nodeRepairEnvironment(
+      config,
+      { ...outside, activity: board },
+      { tls, activityPorts },
+      closing.signal,
+    );
+    const onOver = (): void => void activityPorts.stop();
+    return await MemberLoop.start(environment, { ports: joinPorts, mayRestart, closing, launch, onOver });
   } catch (error) {
     joinPorts.release();
+    await activityPorts.stop();
     throw error;
   }
 }
 
 interface StartParts {
   readonly joinPorts: JoinPorts;
+  readonly activityPorts: ActivityPorts;
+  readonly board: ActivityBoard;
   readonly tls: ServerTls;
   readonly connectionsMax: number;
   readonly rootPassword: string | undefined;
@@ -92,7 +106,10 @@ interface StartParts {
 
 async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartParts): Promise<Life> {
   const { config, stored } = plan;
-  const { joinPorts, tls, connectionsMax, rootPassword } = parts;
+  const { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword } = parts;
+  // A join has named this step already.
+  if (board.kind !== "joining")
+    board.begin(board.kind === "waiting" ? "starting" : (board.kind ?? "starting"), "it is opening its database");
   const ports = await joinPorts.reserved();
   const { promise: ended, resolve: onEnd } = settlement<Error>();
   const peers = createPeers({ ...outside, config, dialer: peerDialer(config, outside, tls.dialPeers) });
@@ -104,11 +121,19 @@ async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartPart
     { network: plan.network(peers.network), stored, tracer: tracing?.tracer, onEnd },
   );
   running.member.upkeep.add(peerPortWarning(running.member));
-  const transports = createTransports(running, peers.attach(running), {
+  const network = peers.attach(running);
+  const transports = createTransports(running, network, {
     connectionsMax,
     onAccepted: () => turns.accepted(),
+    activity: activityPorts.pages,
+    areServed: () => board.isServing,
   });
-  return new ListeningMember({ running, ended, transports, tls, tracing }, { joinPorts, ports, rootPassword });
+  activityPorts.pages.run = { member: running.member, network };
+  if (board.kind !== "joining") board.begin(board.kind ?? "starting", "it is catching up with its cluster");
+  return new ListeningMember(
+    { running, ended, transports, tls, tracing },
+    { joinPorts, activityPorts, board, ports, rootPassword },
+  );
 }
 
 /** A member with data knows its cluster, and starts whatever is configured: that counts only when the first start was cut short. */
@@ -123,7 +148,9 @@ async function configAtStart(settings: ServerConfig, hasData: boolean, { logger 
   return memberConfig({ ...settings, initialCluster }, memoryLimits());
 }
 
-type Opening = Pick<StartParts, "joinPorts" | "rootPassword"> & { readonly ports: ReservedPorts };
+type Opening = Pick<StartParts, "joinPorts" | "activityPorts" | "board" | "rootPassword"> & {
+  readonly ports: ReservedPorts;
+};
 
 /** A member behind its listeners: in which order they begin and end. */
 class ListeningMember implements Life {
@@ -170,7 +197,7 @@ class ListeningMember implements Life {
    * itself is `ready` only as a voter, since a learner would fail their requests.
    */
   async open(ready: Promise<void>): Promise<void> {
-    const { joinPorts, ports, rootPassword } = this.#opening;
+    const { joinPorts, activityPorts, board, ports, rootPassword } = this.#opening;
     const { member, corruption, health, isRestarted } = this.running;
     const { client, clientHttp, metricsHttp, peer } = this.#transports;
     const { config, logger } = member;
@@ -194,10 +221,12 @@ class ListeningMember implements Life {
       rootPassword === undefined ? ready : ready.then(() => requireAuth(this.running, rootPassword)),
     );
     await (member.follower === undefined ? serves : this.#briefly(serves));
+    await activityPorts.stop();
     const listening = await listenAll(client, config.listenClientUrls, tls.client, options);
     const httpListening = await listenAll(clientHttp, config.listenClientHttpUrls, tls.client, options);
     await serves;
     joinPorts.handOver();
+    board.startServing();
     this.clientPorts = listening.map(({ port }) => port);
     logger.info("ready to serve client requests");
     health.setStatus(ServingStatus.SERVING);
@@ -239,6 +268,7 @@ class ListeningMember implements Life {
       "advertise-client-urls": urlTexts(config.advertiseClientUrls),
     };
     logger.info("closing etcd server", identity);
+    this.#opening.activityPorts.pages.run = undefined;
     // The others no longer listen to a member that they removed, and one whose disk failed says nothing more: it has nothing to hand over, and its
     // clients nothing to wait for.
     if (!this.#hasEnded) await Promise.race([handOverLeadership(member), this.ended]);

@@ -12,6 +12,7 @@ import { metricsHandler, newScrapeCounters } from "../api/http/metrics.ts";
 import { installProfiles } from "../api/http/profiles.ts";
 import { HttpRouter } from "../api/http/router.ts";
 import { webSocketGateway } from "../api/http/websocket.ts";
+import { ACTIVITY_PATH } from "../base/member-activity.ts";
 import { parseBigJson } from "../base/text/big-json.ts";
 import { statusText } from "../core/raft/status.ts";
 import { answerVersion } from "../net/peer/member-handler.ts";
@@ -49,6 +50,8 @@ export function httpSurface(
     /** Of one gRPC message. */
     readonly messageBytesMax: number;
     readonly peers: PeerMetrics;
+    readonly servesClients: () => boolean;
+    readonly activity: HttpHandler;
   },
 ): HttpSurface {
   const { member } = running;
@@ -65,10 +68,11 @@ export function httpSurface(
   const client = new HttpRouter();
   const metrics = new HttpRouter();
   const scrape = metricsHandler(families, scrapes, clock);
-  for (const router of [client, metrics]) {
-    health.install(router, source);
-    router.on("/metrics", scrape);
-  }
+  health.install(client, source);
+  // The metrics port opens before the client port.
+  health.install(metrics, { ...source, servesClients: outside.servesClients });
+  for (const router of [client, metrics]) router.on("/metrics", scrape);
+  client.on(ACTIVITY_PATH, outside.activity);
   client.on("/version", (exchange) => answerVersion(exchange, member.state.versions()));
   refuseV2Api(client, logger);
   refuseV3Alpha(client, logger);

@@ -6,6 +6,7 @@ import type { CpuWait } from "../io/node/cpu-wait.ts";
 import type { Random } from "../io/random.ts";
 import type { DataDir } from "../storage/data-dir.ts";
 import type { WithSecondOpinionPolicy } from "../tls/second-opinion-policy.ts";
+import type { ActivityBoard } from "./activity/activity-board.ts";
 import type { MemberConfig } from "./member-config.ts";
 import type { MemberMetrics } from "./monitoring/member-metrics.ts";
 
@@ -17,6 +18,8 @@ export interface Outside extends WithSecondOpinionPolicy {
   readonly logger: Logger;
   /** Absent, or returns undefined, where the system does not tell. */
   readonly cpuWait?: () => CpuWait | undefined;
+  /** Takes note of the steps of a start or a repair, for doctor. */
+  readonly activity?: ActivityBoard | undefined;
 }
 
 export interface MemberEnvironment extends Outside {

@@ -1,10 +1,12 @@
 /** What answers on each kind of listener: to clients, to those who read metrics, and to peers. */
+import { ACTIVITY_PATH } from "../base/member-activity.ts";
 import { collectDeadBuffers } from "../io/node/dead-buffers.ts";
 import type { PeerNetwork } from "../net/peer/peer-network.ts";
 import { SNAPSHOT_PATH } from "../net/peer/snapshot-body.ts";
 import { Transport } from "../net/transport/server/transport.ts";
 import { TransportMetrics } from "../net/transport/server/transport-metrics.ts";
 import { DEFAULT_LIMITS, requestLimits } from "../net/transport/socket/limits.ts";
+import type { ActivityPages } from "./activity/activity-pages.ts";
 import { httpSurface } from "./http-surface.ts";
 import { MESSAGE_OVERHEAD_BYTES } from "./memory-budget.ts";
 import type { RunningMember } from "./running-member.ts";
@@ -30,11 +32,14 @@ interface ClientConnections {
   /** On all their addresses together. */
   readonly connectionsMax: number;
   readonly onAccepted: () => void;
+  /** Whether all their listeners serve. */
+  readonly areServed: () => boolean;
+  readonly activity: ActivityPages;
 }
 
 /** Nothing listens yet. */
 export function createTransports(running: RunningMember, peers: PeerNetwork, clients: ClientConnections): Transports {
-  const { connectionsMax, onAccepted } = clients;
+  const { connectionsMax, onAccepted, areServed, activity } = clients;
   const { clientMemory, clock, config, logger, tracer } = running.member;
   const messageBytesMax = config.maxRequestBytes + MESSAGE_OVERHEAD_BYTES;
   const keepalive = {
@@ -49,7 +54,14 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
   const limits = { ...requestLimits(messageBytesMax), concurrentStreamsMax, gatheredBytesMax };
   const metrics = new TransportMetrics(config.metrics === "extensive");
   clientMemory.onTurnover = collectDeadBuffers;
-  const http = httpSurface(running, { metrics, clientMemory, messageBytesMax, peers: peers.metrics });
+  const http = httpSurface(running, {
+    metrics,
+    clientMemory,
+    messageBytesMax,
+    peers: peers.metrics,
+    servesClients: areServed,
+    activity: activity.forClients,
+  });
   const forClients = {
     clock,
     logger,
@@ -96,7 +108,7 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
         http1HeaderTimeoutMs: PEER_HEADER_TIMEOUT_MS,
         http1RequestTimeoutMs: PEER_REQUEST_TIMEOUT_MS,
       },
-      http: peers.handler,
+      http: (exchange) => (exchange.path === ACTIVITY_PATH ? activity.forPeers : peers.handler)(exchange),
       uploadPath: SNAPSHOT_PATH,
     }),
   };

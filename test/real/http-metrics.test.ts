@@ -31,7 +31,7 @@ test("ours shows the families of a real etcd, and no others but those of its dis
     const theirs = families((await http1(`http://${real.endpoint}/metrics`)).body, "go_");
     const mine = families((await http1(`${ours.clientUrl}/metrics`)).body, "nodejs_");
     const shared = [...mine.keys()].filter(
-      (name) => !/^etcd_ts_(cpu|disk|kubernetes|maintenance|memory|quota|resource|wal)_/.test(name),
+      (name) => !/^etcd_ts_(build|cpu|disk|kubernetes|maintenance|memory|quota|resource|wal)_/.test(name),
     );
     assert.deepEqual(shared.sort(), [...theirs.keys()].sort());
     for (const [name, family] of theirs) assert.deepEqual(mine.get(name), family, name);

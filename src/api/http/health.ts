@@ -15,6 +15,8 @@ export interface HealthSource {
   alarms(): readonly { readonly alarm: number }[];
   /** What is damaged on the member's disk, and where. */
   damage?(): string | undefined;
+  /** Absent on a client port. */
+  servesClients?(): boolean;
   /** A read of one key through the whole path; resolves to the error's text, or undefined when it was served. */
   probeRead(serializable: boolean): Promise<string | undefined>;
 }
@@ -25,6 +27,8 @@ export interface HealthCounters {
   /** "livez/name" -> outcomes and the last one. */
   readonly checks: Map<string, { type: string; name: string; success: number; error: number; last: 0 | 1 }>;
 }
+
+const NOT_SERVING = "the client port does not serve yet";
 
 type Check = () => Promise<string | undefined>;
 
@@ -69,6 +73,8 @@ export class HealthPages {
         ["linearizable_read", reads.linearizable],
         ["non_learner", async () => (source.isLearner() ? "not supported for learner" : undefined)],
       ]),
+      // DIVERGES: etcd may be ready before its client port serves. Not a check of its own, so the list stays etcd's.
+      () => (source.servesClients?.() === false ? `[-]client_port failed: ${NOT_SERVING}\n` : ""),
     );
   }
 
@@ -97,14 +103,22 @@ export class HealthPages {
     });
   }
 
-  #installChecks(router: HttpRouter, type: "livez" | "readyz", checks: ReadonlyMap<string, Check>): void {
+  /** `veto` gives a line that fails the whole page, or else nothing. */
+  #installChecks(
+    router: HttpRouter,
+    type: "livez" | "readyz",
+    checks: ReadonlyMap<string, Check>,
+    veto?: () => string,
+  ): void {
     const serve = (exchange: HttpExchange, names: readonly string[]): void => {
       if (!isMethod(exchange, "GET")) {
         this.#logger.warn("Health request error", { path: exchange.path, "status-code": 405 });
         return;
       }
-      void this.#run(type, names, checks).then(({ text, ok }) => {
-        if (!ok) {
+      void this.#run(type, names, checks).then((result) => {
+        const vetoed = exchange.path === `/${type}` ? (veto?.() ?? "") : "";
+        const text = result.text + vetoed;
+        if (!result.ok || vetoed !== "") {
           this.#logger.error("Health check error", { path: exchange.path, reason: text, "status-code": 503 });
           httpError(exchange, 503, text);
           return;
@@ -179,7 +193,8 @@ async function healthReason(source: HealthSource, logger: Logger, asked: HealthQ
     return "RAFT NO LEADER";
   }
   const error = await source.probeRead(asked.serializable);
-  if (error === undefined) return "";
+  if (error === undefined)
+    return asked.serializable || source.servesClients?.() !== false ? "" : `NOT READY:${NOT_SERVING}`;
   logger.warn("serving /health false; Range fails", { error });
   return `RANGE ERROR:${error}`;
 }

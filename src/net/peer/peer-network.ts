@@ -39,6 +39,9 @@ export interface PeerNetworkOptions {
 
 /** Most members that are answered before they are known. */
 const REMOTES_MAX = 64;
+/** How many URLs of removed peers are remembered, and for how long. */
+const FORMER_URLS_MAX = 8;
+const FORMER_MS = 3600_000;
 
 /** The member's PeerTransport, and the handler for the listeners on its peer URLs. */
 export class PeerNetwork {
@@ -47,6 +50,8 @@ export class PeerNetwork {
   readonly #peers: Map<bigint, Peer>;
   readonly #remotes: Map<bigint, Pipeline>;
   readonly #unreachable: Set<bigint>;
+  readonly #urls: Map<bigint, readonly string[]>;
+  #former: readonly { readonly url: string; readonly removedMs: number }[];
   readonly #raft: RaftHandler;
   readonly #peerParts: PeerParts;
   #stopped: boolean;
@@ -58,6 +63,8 @@ export class PeerNetwork {
     this.#peers = new Map();
     this.#remotes = new Map();
     this.#unreachable = new Set();
+    this.#urls = new Map();
+    this.#former = [];
     this.#raft = new RaftHandler({
       local,
       clock,
@@ -137,6 +144,7 @@ export class PeerNetwork {
     this.#remotes.get(id)?.stop();
     this.#remotes.delete(id);
     this.#peers.set(id, new Peer(id, urls, this.metrics.of(id), this.#peerParts));
+    this.#urls.set(id, urls);
     this.#options.logger.info("added remote peer", {
       "local-member-id": idHex(this.#options.local.memberId),
       "remote-peer-id": idHex(id),
@@ -157,6 +165,10 @@ export class PeerNetwork {
     }
     peer.stop();
     this.#peers.delete(id);
+    const removedMs = this.#options.clock.now();
+    const removed = this.#urls.get(id)!.map((url) => ({ url, removedMs }));
+    this.#former = [...this.#former, ...removed].slice(-FORMER_URLS_MAX);
+    this.#urls.delete(id);
     this.#options.logger.info("removed remote peer", fields);
   }
 
@@ -164,11 +176,18 @@ export class PeerNetwork {
     const peer = this.#peers.get(id);
     if (peer === undefined || urls.length === 0) return;
     peer.update(urls);
+    this.#urls.set(id, urls);
     this.#options.logger.info("updated remote peer", {
       "local-member-id": idHex(this.#options.local.memberId),
       "updated-remote-peer-id": idHex(id),
       "updated-remote-peer-urls": urls,
     });
+  }
+
+  /** The URLs of the peers that were removed lately. A present peer may have one of them again. */
+  formerUrls(): string[] {
+    const oldestMs = this.#options.clock.now() - FORMER_MS;
+    return [...new Set(this.#former.flatMap(({ url, removedMs }) => (removedMs > oldestMs ? url : [])))];
   }
 
   removeAllPeers(): void {

@@ -124,6 +124,7 @@ class ClusterSearch implements EmptyMember {
 
   async run(): Promise<SearchResult> {
     const { config, clock } = this.#environment;
+    this.#environment.activity?.begin("starting", "it has no data, and looks for its cluster");
     const logWait = waitLog(this.#environment, "waiting to join or start a cluster");
     for (;;) {
       const result = await (config.join.length > 0 ? this.#join(config.join) : this.#survey());
@@ -138,6 +139,8 @@ class ClusterSearch implements EmptyMember {
   }
 
   #join(endpoints: readonly string[], clusterId?: bigint): Promise<EnrollmentResult> {
+    const { activity } = this.#environment;
+    if (activity?.kind !== "joining") activity?.begin("joining", "it has no data, and asks for the member list");
     this.#retryMs = JOIN_RETRY_MS;
     return this.enrollment.advance(endpoints, clusterId);
   }
@@ -156,6 +159,7 @@ class ClusterSearch implements EmptyMember {
   }
 
   async #bootstrap(peers: ReadonlyMap<string, PeerState>): Promise<EnrollmentResult | SearchResult> {
+    this.#environment.activity?.begin("waiting", "it has no data, and has found no running cluster");
     if (!this.#isInitialMember) return { kind: "wait", reason: "no member of --initial-cluster runs a cluster" };
     if (this.#loss !== undefined) return { kind: "wait", reason: this.#loss };
     const own = this.status();

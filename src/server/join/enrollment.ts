@@ -20,6 +20,12 @@ export type EnrollmentResult =
   | { readonly kind: "progress" }
   | { readonly kind: "wait"; readonly reason: string };
 
+const STEP_TEXTS: Partial<Record<JoinStep["kind"], string>> = {
+  remove: "it has no data, and is removing its previous identity",
+  add: "it is adding itself as a learner",
+  adopt: "it was added, and is taking the leader's data",
+};
+
 export class Enrollment {
   /** For the counters of the member, which does not exist yet. */
   readonly actions: MaintenanceAction[];
@@ -62,6 +68,8 @@ export class Enrollment {
     const { clusterId, members } = await this.#environment.admin.list(endpoint);
     if (clusterId !== (expectedId ?? clusterId)) throw new Error(`it leads to another cluster, ${idHex(clusterId)}`);
     const step: JoinStep = joinStep(joiner, members);
+    const doing = STEP_TEXTS[step.kind];
+    if (doing !== undefined) this.#environment.activity?.begin("joining", doing);
     switch (step.kind) {
       case "refuse":
         throw new BootstrapError(`cannot join: ${step.reason}${this.#removalAdvice(endpoint, step.conflictId)}`);

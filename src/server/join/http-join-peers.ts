@@ -4,6 +4,7 @@
  */
 import { idHex, utf8Text } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
+import { ACTIVITY_PATH } from "../../base/member-activity.ts";
 import { isJsonObject, parseBigJson } from "../../base/text/big-json.ts";
 import type { EmptyStatus, PeerState } from "../../core/membership/bootstrap-step.ts";
 import { parseIdHex, parseMembers } from "../../core/membership/member.ts";
@@ -20,6 +21,7 @@ import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import { Transport } from "../../net/transport/server/transport.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
+import type { ActivityPorts } from "../activity/activity-ports.ts";
 import { listenAll } from "../listeners.ts";
 import type { MemberConfig } from "../member-config.ts";
 import type { Outside } from "../member-environment.ts";
@@ -30,7 +32,7 @@ const PROBE_TIMEOUT_MS = 3000;
 const RESPONSE_BYTES_MAX = 1024 * 1024;
 const WAITING = "this member is waiting to join or start a cluster";
 
-export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: ServerTls): JoinPeers {
+export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: ServerTls, ports: ActivityPorts): JoinPeers {
   const { clock, logger } = outside;
   // A running member probes too, so no connection outlasts its request.
   const dialing = async <T>(use: (dialer: PeerDialer) => Promise<T>): Promise<T> => {
@@ -47,7 +49,7 @@ export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: Serve
     probe: (url, sender) => dialing((dialer) => probe(dialer, clock, url, sender && senderHeaders(config, sender))),
     isCompatible: (members) => dialing((dialer) => isCompatible(requestsBy(dialer), members, 0n)),
     async listen(member) {
-      const peer = new Transport({ clock, logger, http: (exchange) => servePeer(exchange, member) });
+      const peer = new Transport({ clock, logger, http: (exchange) => servePeer(exchange, member, ports) });
       const health = new Transport({ clock, logger, http: serveHealth });
       const close = async (): Promise<void> => {
         await Promise.all([peer.close(0), health.close(0)]);
@@ -65,9 +67,11 @@ export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: Serve
   };
 }
 
-function servePeer(exchange: HttpExchange, member: EmptyMember): void {
+function servePeer(exchange: HttpExchange, member: EmptyMember, ports: ActivityPorts): void {
+  if (exchange.path.startsWith("/raft")) ports.notePeer();
   if (exchange.header("x-etcd-cluster-id") !== undefined) member.onRaftTraffic(senderOf(exchange)?.urls ?? []);
-  if (exchange.path !== "/members") httpError(exchange, 503, WAITING);
+  if (exchange.path === ACTIVITY_PATH) ports.pages.forPeers(exchange);
+  else if (exchange.path !== "/members") httpError(exchange, 503, WAITING);
   else exchange.respond(503, { "content-type": "application/json" }, JSON.stringify(member.status()));
 }
 

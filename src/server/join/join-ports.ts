@@ -20,6 +20,15 @@ export class JoinPorts implements StartPorts {
     this.#ports = undefined;
   }
 
+  /** Undefined while they are released, or the member's. */
+  get held(): ReservedPorts | undefined {
+    return this.#ports;
+  }
+
+  async hold(): Promise<void> {
+    await this.reserved();
+  }
+
   /** Rejects with ListenError. */
   async reserved(): Promise<ReservedPorts> {
     this.#ports ??= await this.#reserve();

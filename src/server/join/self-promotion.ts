@@ -72,17 +72,19 @@ export class SelfPromotion implements Job {
   }
 
   async #run(): Promise<void> {
-    const { clock, logger } = this.#environment;
+    const { clock, logger, activity } = this.#environment;
     const member = this.#member;
     const logWait = waitLog(this.#environment, "this learner is not promoted yet");
     let stableSinceMs = clock.now();
     while (member.state.cluster.isLocalMemberLearner) {
+      activity?.begin("joining", "it is a learner, and becomes a voter once it keeps up with the leader");
       const lag = await this.#lag();
       if (lag !== undefined) stableSinceMs = clock.now();
       const obstacle =
         clock.now() - stableSinceMs >= STABLE_MS ? ((await this.#doubt()) ?? (await this.#request())) : lag;
       if (this.#isStopped) return;
-      if (obstacle !== undefined) logWait(obstacle);
+      if (obstacle === undefined) activity?.block(undefined);
+      else logWait(obstacle);
       await this.#pauses.wait(CHECK_MS);
       if (this.#isStopped) return;
     }

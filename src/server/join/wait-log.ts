@@ -7,12 +7,13 @@ const REPEAT_MS = 10_000;
 
 /** Call the result after each attempt. A line has the distinct reasons of the last attempts. */
 export function waitLog(
-  { clock, logger }: Pick<Outside, "clock" | "logger">,
+  { clock, logger, activity }: Pick<Outside, "clock" | "logger" | "activity">,
   message: string,
 ): (reason: string) => void {
   const reasons = new Set<string>();
   let dueMs = clock.now() + FIRST_WARNING_MS;
   return (reason) => {
+    activity?.block(reason);
     // Older reasons may be resolved by the time of the line.
     if (clock.now() >= dueMs - FIRST_WARNING_MS / 2) reasons.add(reason);
     if (clock.now() < dueMs) return;

@@ -1,6 +1,7 @@
 /** The families of a member's own work: etcd's `etcd_server_*`, and what goes with them. */
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import { idHex } from "../../base/bytes.ts";
+import { RELEASE } from "../../base/release.ts";
 import { minorVersionText } from "../../base/text/semver.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
@@ -169,6 +170,9 @@ export function versionFamilies(f: MetricFamilies, { member }: RunningMember): v
   );
   f.gauge("etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.", () => [
     { labels: { server_version: SERVER_VERSION_TEXT }, value: 1 },
+  ]);
+  f.gauge("etcd_ts_build_info", "1, with the release of etcd-ts in the label 'version'.", () => [
+    { labels: { version: RELEASE }, value: 1 },
   ]);
   f.gauge(
     "etcd_cluster_version",

@@ -9,6 +9,7 @@ import { PeerRequests } from "../../net/peer/peer-requests.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
+import type { ActivityPorts } from "../activity/activity-ports.ts";
 import { nodeSourceDialer } from "../follow/node-dialer.ts";
 import { grpcClusterAdmin } from "../join/grpc-cluster-admin.ts";
 import { httpJoinPeers } from "../join/http-join-peers.ts";
@@ -28,11 +29,11 @@ const ARCHIVE_END_TIMEOUT_MS = 10_000;
 export function nodeRepairEnvironment(
   config: MemberConfig,
   outside: Outside,
-  tls: ServerTls,
+  { tls, activityPorts }: { readonly tls: ServerTls; readonly activityPorts: ActivityPorts },
   closed: AbortSignal,
 ): RepairEnvironment {
   const { clock } = outside;
-  const peers = httpJoinPeers(config, outside, tls);
+  const peers = httpJoinPeers(config, outside, tls, activityPorts);
   return {
     ...outside,
     config,

@@ -73,6 +73,12 @@ export class RepairJob implements Job {
     return this.#attempt;
   }
 
+  /** Until the member serves, the board shows its start. */
+  get #activity(): RepairEnvironment["activity"] {
+    const { activity } = this.#environment;
+    return activity?.isServing === true ? activity : undefined;
+  }
+
   start(): void {
     this.#job.start();
   }
@@ -86,21 +92,24 @@ export class RepairJob implements Job {
     const { clock, logger, damage } = member;
     if (damage.current === undefined && member.misplacement === undefined) {
       if (this.#prepared !== undefined) await this.#environment.fileSystem.remove(stagedPath(this.#environment.dirs));
+      if (this.#sinceMs !== undefined) this.#activity?.finish();
       this.#sinceMs = this.#logWait = this.#prepared = undefined;
       return;
     }
     this.#sinceMs ??= clock.now();
     // Under CORRUPT the files are evidence, as in etcd.
-    if (clock.now() < this.#dueMs || member.state.alarms.isRaised(AlarmType.CORRUPT)) return;
+    if (clock.now() < this.#dueMs || member.state.alarms.isRaised(AlarmType.CORRUPT)) return this.#activity?.finish();
     try {
       const found = await this.#damage(clock.now() - this.#sinceMs);
       if (found === undefined) return;
+      this.#activity?.begin("repairing", `it is replacing its damaged ${found.part === "wal" ? "WAL" : "database"}`);
       if (found.failedRead !== undefined && clock.now() - this.#sinceMs < FAILED_READ_MS) return;
       const refusal = repeatRefusal(damage.repairs, clock.wallNow());
       if (refusal !== undefined) throw new Error(refusal);
       await this.#repair(found);
     } catch (error) {
       if (member.isStopping) return;
+      this.#activity?.finish();
       logger.error("this member cannot repair itself; `etcdctl doctor` prints the next step", {
         reason: reasonOf(error),
       });
@@ -182,6 +191,7 @@ export class RepairJob implements Job {
       waitedMs: clock.now() - (this.#sinceMs ?? 0),
       keepsId: part === "database",
     });
+    this.#activity?.block(refusal);
     if (refusal === undefined) return true;
     this.#logWait ??= waitLog(this.#member, "waiting to stop this member for its repair");
     this.#logWait(refusal);

@@ -47,6 +47,7 @@ export async function change(
     case "restore":
       assert(search?.kind === "start", "a restore follows an agreement");
       ports.release();
+      environment.activity?.begin("restoring", "it is writing its data directory from the backup or snapshot");
       // Probes must find the process alive meanwhile.
       await whileListening(environment, () => restoreFirstState(environment, search.proposal));
       return { memory: { actions: ["restore"] } };

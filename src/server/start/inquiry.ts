@@ -31,6 +31,8 @@ export interface StartPorts {
   isDialed(): Promise<boolean>;
   /** A search has listeners of its own, and may take long: refused clients go on to other members. */
   release(): void;
+  /** Reserves them again. A survey of a large database takes long, and the ports say meanwhile what goes on. */
+  hold?(): Promise<void>;
 }
 
 /** What earlier rounds in this process have learned. */
@@ -180,6 +182,8 @@ export class Inquiry {
     const patienceMs = { removed: 0, readmitted: 0, alone: ALONE_PATIENCE_MS, member: PEER_PATIENCE_MS }[
       found.standing
     ];
+    const kind = environment.activity?.kind === "repairing" ? "repairing" : "joining";
+    environment.activity?.begin(kind, "it asks whether it may set its data aside and rejoin");
     ports.release();
     return await whileListening(environment, async (dialers, instance) => {
       const listed = async (): Promise<FetchedCluster[]> =>
@@ -224,6 +228,7 @@ export class Inquiry {
   async #hasCopy(): Promise<boolean> {
     const { environment, ports, survey, found, memory } = this.round;
     ports.release();
+    environment.activity?.begin("repairing", "it is making a replacement for its database");
     try {
       this.replacement = await findReplacement(environment, survey, {
         hasPeers: found.standing !== "alone",

@@ -53,6 +53,8 @@ export interface Host {
   readonly closing: AbortController;
   /** Calls `runMember()`. */
   launch(plan: LaunchPlan): Promise<Life>;
+  /** No member will run any more. */
+  readonly onOver?: () => void;
 }
 
 export class MemberLoop implements EtcdServer {
@@ -78,6 +80,7 @@ export class MemberLoop implements EtcdServer {
     this.#retriedMs = Number.NEGATIVE_INFINITY;
     this.ended = this.#run().catch((error: unknown) => {
       host.ports.release();
+      host.onOver?.();
       this.#starting.resolve();
       // A server that was closed has not ended by itself.
       return host.closing.signal.aborted ? new Promise<never>(() => undefined) : (error as Error);
@@ -117,6 +120,7 @@ export class MemberLoop implements EtcdServer {
 
   /** A survey holds the WAL's entries, so nothing of it may outlast this call. */
   async #launch(memory: Memory): Promise<Memory | Launched> {
+    await this.#host.ports.hold?.();
     const step = await startStep(this.#environment, this.#host.ports, memory);
     if (step.kind === "changed") {
       if (step.repaired !== undefined) await this.#record(step.repaired);
@@ -172,6 +176,7 @@ export class MemberLoop implements EtcdServer {
     if (hasServed && ((isOver && !(failure instanceof SnapshotRestart)) || closing.signal.aborted)) throw failure;
     if (hasServed) this.#starting = settlement();
     const ran = identityOf(member);
+    environment.activity?.restart();
     await closeAfterFailure(life);
     this.#host.ports.release();
     await job.idle;

@@ -38,6 +38,7 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
   // The files of a member that is running look damaged.
   if (found.problem !== undefined || found.pending !== "none") await requireUnlocked(environment);
   if (isRepair) logger.warn("repairing this member", { damage: found.problem?.text });
+  if (isRepair) environment.activity?.begin("repairing", "it has found damaged files");
   let refusal: string;
   try {
     let decision = decide(known);

@@ -110,7 +110,7 @@ export class IncomingSockets {
   /** Opens a listener. Resolves to its address once it accepts; rejects with the system's error. */
   async listen(address: ListenAddress, tls?: ListenerTls, options: ListenOptions = {}): Promise<BoundAddress> {
     const { reserved, alsoPlain = false } = options;
-    const accept = tls === undefined ? this.#plainAcceptor() : this.#tlsAcceptor(tls, alsoPlain);
+    const accept = this.acceptor(tls, alsoPlain);
     const server = reserved?.server ?? createServer(SOCKET_OPTIONS, accept);
     this.#servers.push(server);
     this.#connectionLimit.add(server);
@@ -133,6 +133,10 @@ export class IncomingSockets {
     const bound = server.address();
     if (bound === null || typeof bound === "string") return { host: bound ?? "", port: 0 };
     return { host: bound.address, port: bound.port };
+  }
+
+  acceptor(tls: ListenerTls | undefined, alsoPlain: boolean): (socket: Socket) => void {
+    return tls === undefined ? this.#plainAcceptor() : this.#tlsAcceptor(tls, alsoPlain);
   }
 
   #plainAcceptor(): (socket: Socket) => void {

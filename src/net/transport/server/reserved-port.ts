@@ -9,6 +9,14 @@ import type { Clock, Timer } from "../../../io/clock.ts";
 /** A waiting connection is no longer read once it has sent this much. */
 const BUFFERED_BYTES_MAX = 16 * 1024;
 
+/** A port that closes new connections waits this long for their first bytes, if it diverts some. */
+const FIRST_BYTES_MS = 150;
+
+interface Diversion {
+  readonly matches: (first: Buffer) => boolean;
+  readonly accept: (socket: Socket) => void;
+}
+
 interface WaitingRules {
   /** Further connections are accepted and closed. */
   readonly connectionsMax: number;
@@ -22,20 +30,35 @@ export class ReservedPort {
   /** Each waiting socket, with the function that puts its bytes back. */
   readonly #waiting: Map<Socket, () => void>;
   #waitLimit: Timer | undefined;
+  #diversion: Diversion | undefined;
+  #mayWait: WaitingRules["mayWait"];
 
   constructor({ connectionsMax, mayWait }: WaitingRules) {
     this.#waiting = new Map();
     this.#waitLimit = undefined;
-    this.server = createServer({ noDelay: true }, (socket) => this.#hold(socket, mayWait));
+    this.#diversion = undefined;
+    this.#mayWait = mayWait;
+    this.server = createServer({ noDelay: true }, (socket) => this.#hold(socket));
     this.server.maxConnections = connectionsMax;
   }
 
-  #hold(socket: Socket, mayWait: WaitingRules["mayWait"]): void {
+  get hasWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** Until the port is served, passes on the connections whose first chunk `matches`. */
+  divert(matches: Diversion["matches"], accept: Diversion["accept"]): void {
+    this.#diversion = { matches, accept };
+  }
+
+  #hold(socket: Socket): void {
     let received: Buffer = Buffer.alloc(0);
     const onData = (chunk: Buffer): void => {
-      if (received.length === 0 && mayWait?.(chunk) === false) socket.destroy();
+      const isFirst = received.length === 0;
       received = Buffer.concat([received, chunk]);
-      if (received.length >= BUFFERED_BYTES_MAX) socket.pause();
+      if (isFirst && this.#diversion?.matches(chunk) === true) this.#pass(socket, this.#diversion.accept);
+      else if (isFirst && this.#mayWait?.(chunk) === false) socket.destroy();
+      else if (received.length >= BUFFERED_BYTES_MAX) socket.pause();
     };
     const drop = (): void => {
       this.#waiting.delete(socket);
@@ -54,7 +77,16 @@ export class ReservedPort {
   /** After `waitMs`, closes the waiting connections, and each new one until it is served. The first limit counts. */
   limitWait(clock: Clock, waitMs: number): void {
     this.#waitLimit ??= clock.setTimer(waitMs, () => {
-      this.server.removeAllListeners("connection").on("connection", (socket) => socket.destroy());
+      this.#mayWait = () => false;
+      this.server.on("connection", (socket) => {
+        if (this.#diversion === undefined) socket.destroy();
+        else {
+          const timer = clock.setTimer(FIRST_BYTES_MS, () => {
+            if (this.#waiting.has(socket)) socket.destroy();
+          });
+          socket.once("close", () => timer.cancel());
+        }
+      });
       for (const socket of this.#waiting.keys()) socket.destroy();
     });
   }
@@ -63,13 +95,17 @@ export class ReservedPort {
   serve(accept: (socket: Socket) => void): void {
     this.#waitLimit?.cancel();
     this.server.removeAllListeners("error").removeAllListeners("connection").on("connection", accept);
-    for (const [socket, release] of this.#waiting) {
-      if (socket.destroyed) continue;
-      release();
-      accept(socket);
-      socket.resume();
-    }
-    this.#waiting.clear();
+    this.#diversion = undefined;
+    for (const socket of this.#waiting.keys()) this.#pass(socket, accept);
+  }
+
+  #pass(socket: Socket, accept: (socket: Socket) => void): void {
+    const release = this.#waiting.get(socket)!;
+    this.#waiting.delete(socket);
+    if (socket.destroyed) return;
+    release();
+    accept(socket);
+    socket.resume();
   }
 
   /** Stops listening, and closes the connections that still wait. */

@@ -150,6 +150,11 @@ export class Transport {
     return this.#incoming.listen(address, tls, options);
   }
 
+  /** The function that takes connections which another listener has accepted. */
+  acceptor(tls: ListenerTls | undefined, alsoPlain: boolean): (socket: Socket) => void {
+    return this.#incoming.acceptor(tls, alsoPlain);
+  }
+
   #acceptHttp1(socket: Socket, first: Uint8Array): void {
     if (this.#http1 === undefined || this.#incoming.isClosing) socket.destroy();
     else this.#http1.accept(socket, first);

@@ -1,0 +1,99 @@
+/** What this process is doing besides serving. It outlives the runs of the member, and no decision depends on it. */
+import type { Activity, ActivityKind, ActivityReport } from "../../base/member-activity.ts";
+import type { Clock } from "../../io/clock.ts";
+
+/** An election takes about this long, so a shorter time without a leader is no obstacle. */
+const ELECTION_MS = 2000;
+
+interface Timed {
+  readonly text: string;
+  readonly sinceMs: number;
+}
+
+export class ActivityBoard {
+  readonly #clock: Pick<Clock, "now">;
+  #kind: ActivityKind | undefined;
+  #step: Timed;
+  #obstacle: Timed | undefined;
+  #leaderless: Timed | undefined;
+  #servingSinceMs: number | undefined;
+
+  constructor(clock: Pick<Clock, "now">) {
+    this.#clock = clock;
+    this.#kind = "starting";
+    this.#step = { text: "it is reading its data directory", sinceMs: clock.now() };
+    this.#obstacle = this.#leaderless = this.#servingSinceMs = undefined;
+  }
+
+  get kind(): ActivityKind | undefined {
+    return this.#kind;
+  }
+
+  get isServing(): boolean {
+    return this.#servingSinceMs !== undefined;
+  }
+
+  /** Repeating the present step changes nothing, so a retry keeps its obstacle. */
+  begin(kind: ActivityKind, step: string): void {
+    if (kind === this.#kind && step === this.#step.text) return;
+    this.#kind = kind;
+    this.#step = { text: step, sinceMs: this.#clock.now() };
+    this.#obstacle = undefined;
+  }
+
+  /** Undefined: the step goes on. */
+  block(obstacle: string | undefined): void {
+    this.#obstacle = this.#continued(this.#obstacle, obstacle);
+  }
+
+  /** For a member that runs and does not serve yet. Undefined: it has a leader. */
+  lackLeader(reason: string | undefined): void {
+    this.#leaderless = this.#continued(this.#leaderless, reason);
+  }
+
+  /** The member only serves from now on. */
+  finish(): void {
+    this.#kind = this.#obstacle = this.#leaderless = undefined;
+  }
+
+  startServing(): void {
+    this.finish();
+    this.#servingSinceMs = this.#clock.now();
+  }
+
+  /** The member has stopped, and will run again. */
+  restart(): void {
+    this.#servingSinceMs = this.#leaderless = undefined;
+    this.begin(this.#kind === "repairing" ? "repairing" : "starting", "it is checking its data directory");
+  }
+
+  report(): Pick<ActivityReport, "activity" | "servingSeconds"> {
+    const sinceMs = this.#servingSinceMs;
+    return { activity: this.#activity(), servingSeconds: sinceMs === undefined ? undefined : this.#seconds(sinceMs) };
+  }
+
+  #activity(): Activity | undefined {
+    const kind = this.#kind;
+    if (kind === undefined) return undefined;
+    const leaderless = this.#leaderless;
+    const lacksQuorum = leaderless !== undefined && this.#clock.now() - leaderless.sinceMs >= ELECTION_MS;
+    const obstacle = lacksQuorum ? leaderless : this.#obstacle;
+    const blocked = obstacle && {
+      obstacle: obstacle.text,
+      blockedSeconds: this.#seconds(obstacle.sinceMs),
+      ...(lacksQuorum && { lacksLeader: true as const }),
+    };
+    if (lacksQuorum && kind !== "joining" && kind !== "repairing")
+      return { kind: "waiting", step: "it needs a quorum", stepSeconds: this.#seconds(leaderless.sinceMs), ...blocked };
+    const step = { step: this.#step.text, stepSeconds: this.#seconds(this.#step.sinceMs) };
+    return { kind: kind === "starting" && blocked ? "waiting" : kind, ...step, ...blocked };
+  }
+
+  #continued(before: Timed | undefined, text: string | undefined): Timed | undefined {
+    return text === undefined ? undefined : { text, sinceMs: before?.sinceMs ?? this.#clock.now() };
+  }
+
+  #seconds(sinceMs: number): number {
+    return Math.round(this.#clock.now() - sinceMs) / 1000;
+  }
+}
