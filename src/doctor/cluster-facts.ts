@@ -36,6 +36,29 @@ export function isCatchingUp({ catchUp }: MemberSurvey): boolean {
   return catchUp !== undefined && catchUp.problem !== "stalled";
 }
 
+/** A join or a repair that is held up for this long needs an operator. */
+const STUCK_SECONDS = 30;
+
+/** It joins or repairs itself, and has been held up for long. A member that waits for others is not stuck. */
+export function isStuck({
+  activity,
+  isBehind,
+  catchUp,
+}: Pick<MemberSurvey, "activity" | "isBehind" | "catchUp">): boolean {
+  if (activity === undefined || activity.kind === "waiting") return false;
+  if (catchUp !== undefined) return catchUp.problem === "stalled";
+  return (isBehind === true ? activity.stepSeconds : (activity.blockedSeconds ?? 0)) >= STUCK_SECONDS;
+}
+
+/** Undefined if nothing shows it: etcd-ts reports the version of the etcd that it follows. */
+export function productOf(member: MemberSurvey): { name: "etcd" | "etcd-ts"; release: string | undefined } | undefined {
+  const metrics = isResponding(member) ? metricsOf(member) : undefined;
+  const release = member.release ?? (metrics && activeLabels(metrics, "etcd_ts_build_info")[0]?.version);
+  if (release !== undefined || [...(metrics?.keys() ?? [])].some((name) => name.startsWith("etcd_ts_")))
+    return { name: "etcd-ts", release };
+  return isResponding(member) && isStockEtcd(member) ? { name: "etcd", release: undefined } : undefined;
+}
+
 export function metricsOf({ endpoint }: RespondingMember): Metrics | undefined {
   return endpoint.metrics.ok ? endpoint.metrics.value : undefined;
 }
@@ -97,6 +120,7 @@ export function isAvailable(survey: Survey, member: MemberSurvey): boolean {
 
 /** Through a port-forward a failed connection proves nothing, and only the peers' metrics show who is up. */
 export function isAvailabilityUnknown(survey: Survey, member: MemberSurvey): boolean {
+  if (member.activity !== undefined) return false;
   if (!survey.isForwarded || isResponding(member) || isUnstarted(member) || isAvailable(survey, member)) return false;
   return responding(survey).every((peer) => metricsOf(peer) === undefined);
 }
@@ -111,6 +135,7 @@ export function mayBeFrozen(survey: Survey, member: MemberSurvey): boolean {
 /** Why a member that did not respond was not checked. */
 export function silenceOf(survey: Survey, member: MemberSurvey): string {
   if (isCatchingUp(member)) return `${nameOf(member)} is catching up`;
+  if (member.activity !== undefined) return `${nameOf(member)} is ${member.activity.kind}`;
   if (isAvailable(survey, member)) return `${nameOf(member)} is up, but not reachable from here`;
   return `${nameOf(member)} ${isAvailabilityUnknown(survey, member) ? "is not reachable from here" : "did not respond"}`;
 }

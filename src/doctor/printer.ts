@@ -6,7 +6,7 @@ import { shellCommand } from "../base/text/shell-quote.ts";
 import { terminalText } from "../base/text/terminal-text.ts";
 import { wrappedCommand, wrappedText } from "../base/text/wrapped-text.ts";
 import type { Finding } from "./finding.ts";
-import type { CheckReport, MemberReport, Report } from "./report.ts";
+import type { CheckReport, MemberReport, Report, ReportedActivity } from "./report.ts";
 
 /** Headings, and the greatest widths. With the gaps they add up to 100. */
 const COLUMNS = { MEMBER: 22, ID: 16, ROLE: 11, VERSION: 10, LAG: 9, SIZE: 6, "IN USE": 6, QUOTA: 6 };
@@ -38,19 +38,40 @@ function heading({ clusterId, quorum }: Report): string[] {
   return [`Cluster ${clusterId}: ${available} of ${counted(voters, "voter")} available, ${margin}`];
 }
 
-function memberTable({ members, leaderId }: Report): string[] {
-  if (members.length === 0) return [];
-  const rows = [Object.keys(COLUMNS), ...members.map((member) => memberRow(member, leaderId))];
+function memberTable(report: Report): string[] {
+  const { members, unlisted = [], leaderId } = report;
+  if (members.length + unlisted.length === 0) return [];
+  const rows = [
+    Object.keys(COLUMNS),
+    ...members.map((member) => memberRow(member, leaderId)),
+    ...unlisted.map(({ name, activity }) => [terminalText(name), "-", activityWord(activity), "-", "-", "-", "-", "-"]),
+  ];
   const widths = Object.values(COLUMNS);
   const fit = (cell: string, at: number): string =>
     cell.length > widths[at]! ? `${cell.slice(0, widths[at]! - 1)}…` : cell;
   const fitted = rows.map((row) => row.map(fit));
   const note = members.some(isUpElsewhere) ? ["* up according to its peers, but not reachable from here"] : [];
-  return [...alignedColumns(fitted, "left"), ...note];
+  return [...alignedColumns(fitted, "left"), ...note, ...productLines(report)];
 }
 
-function isUpElsewhere({ role, isAvailable }: MemberReport): boolean {
-  return role === "unreachable" && isAvailable === true;
+/** One line for each product and release. */
+function productLines({ members, unlisted = [] }: Report): string[] {
+  const all = [...members, ...unlisted.map((each) => ({ ...each, id: "", product: "etcd-ts" }))];
+  const names = new Map<string, string[]>();
+  for (const { name, id, product, release } of all) {
+    if (product === undefined) continue;
+    const label = terminalText(release === undefined ? product : `${product} ${release}`);
+    names.set(label, [...(names.get(label) ?? []), name || id]);
+  }
+  return [...names].map(([label, list]) => wrappedText(`${label}: ${list.join(", ")}`, "Running "));
+}
+
+function activityWord({ kind, isStuck }: ReportedActivity): string {
+  return isStuck ? "stuck" : kind;
+}
+
+function isUpElsewhere({ role, isAvailable, activity }: MemberReport): boolean {
+  return role === "unreachable" && activity === undefined && isAvailable === true;
 }
 
 function memberRow(member: MemberReport, leaderId: string | undefined): string[] {
@@ -60,7 +81,13 @@ function memberRow(member: MemberReport, leaderId: string | undefined): string[]
   const role = isUpElsewhere(member) ? `${isLearner ? "learner" : voterRole}*` : ownRole;
   const sizes = [state?.sizeBytes, state?.sizeInUseBytes, state?.quotaBytes];
   const lagRole = catchUp && (catchUp.problem === undefined ? "catching up" : "behind");
-  const cells = [name, id, lagRole ?? role, state?.version, lagEntries?.toString()];
+  const cells = [
+    name,
+    id,
+    lagRole ?? (member.activity ? activityWord(member.activity) : role),
+    state?.version,
+    lagEntries?.toString(),
+  ];
   return [...cells, ...sizes.map((bytes = 0) => bytes > 0 && humanBytes(bytes))].map((cell) =>
     terminalText(cell || "-"),
   );

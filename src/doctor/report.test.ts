@@ -304,3 +304,33 @@ etcd_ts_maintenance_root_login{method="${method}",new_user="${user}"} 1`;
     "--endpoints=http://m1:2379 user grant-role m root",
   ]);
 });
+
+test("a join needs no help until it is held up for 30 s, and a member that serves may be firewalled", () => {
+  const silent = (changes: Partial<MemberSurvey>): MemberSurvey => {
+    const own = member("1");
+    const refusal = failure("refused", "connection refused");
+    const endpoint = { ...own.endpoint!, state: undefined, statusFailure: refusal, port: closed(own.endpoint!.url) };
+    return { ...own, isLearner: true, state: undefined, endpoint, release: "1.2.3", ...changes };
+  };
+  const joining = (blockedSeconds: number): MemberSurvey =>
+    silent({
+      activity: { kind: "joining", step: "it is a learner", stepSeconds: 99, obstacle: "no way", blockedSeconds },
+    });
+  assert.deepEqual(codes(joining(29)), ["member-joining", "no-fault-tolerance"]);
+  assert.deepEqual(codes(joining(30)), ["member-stuck", "no-fault-tolerance"]);
+  assert.match(reportText(report(joining(30))), /m1 +1 +stuck.*etcd-ts 1\.2\.3: m1.*held up for 30s: no way/s);
+  assert.match(reportText(report(silent({}))), /client-url-unreachable.*firewall/s);
+});
+
+test("a damaged member that is repairing itself is left alone", () => {
+  const damaged = member("1", 'etcd_ts_disk_damaged{part="database"} 1\n');
+  const activity = { kind: "repairing", step: "it is replacing its damaged database", stepSeconds: 1 } as const;
+  assert.match(reportText(report(damaged)), /--join-replace/);
+  assert.doesNotMatch(reportText(report({ ...damaged, activity })), /--join-replace|Stop it/);
+});
+
+test("the report says which members are etcd, and which are which release of etcd-ts", () => {
+  const members = [member("1", "go_info 1\n"), member("2", 'etcd_ts_build_info{version="1.2.3"} 1\n')] as const;
+  const text = reportText(report(...members, member("3", "etcd_ts_disk_damaged 0\n")));
+  assert.match(text, /\nRunning etcd: m1\nRunning etcd-ts 1\.2\.3: m2\nRunning etcd-ts: m3\n/);
+});

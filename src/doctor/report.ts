@@ -1,8 +1,10 @@
 /** Runs all checks on a survey. The report is plain data that `JSON.stringify` accepts. */
 
 import type { CatchUp } from "../base/catch-up.ts";
+import type { Activity } from "../base/member-activity.ts";
 import type { ServerOptions } from "../base/text/settings-form.ts";
 import type { FollowStatus } from "../proto/follow-methods.ts";
+import { checkActivity } from "./checks/activity.ts";
 import { checkHashes, checkVersions } from "./checks/agreement.ts";
 import { checkLag, checkQuorum, checkUnstarted } from "./checks/consensus.ts";
 import { checkDamage } from "./checks/damage.ts";
@@ -19,8 +21,10 @@ import {
   isAvailabilityUnknown,
   isAvailable,
   isFollower,
+  isStuck,
   isUnstarted,
   leaderIdOf,
+  productOf,
   type Quorum,
   quorumOf,
   responding,
@@ -28,7 +32,14 @@ import {
 } from "./cluster-facts.ts";
 import type { Check, Etcdctl, Finding, Results, Severity } from "./finding.ts";
 import { inMembersForm } from "./remedy-form.ts";
-import { isResponding, type ListedMember, type MemberState, type MemberSurvey, type Survey } from "./survey.ts";
+import {
+  isResponding,
+  type ListedMember,
+  type MemberState,
+  type MemberSurvey,
+  type Survey,
+  type UnlistedMember,
+} from "./survey.ts";
 
 export interface MemberReport extends ListedMember {
   readonly role: "leader" | "follower" | "learner" | "leaderless" | "unreachable" | "unstarted";
@@ -38,8 +49,18 @@ export interface MemberReport extends ListedMember {
   readonly lagEntries: number | undefined;
   readonly state: MemberState | undefined;
   readonly catchUp?: CatchUp;
+  /** Absent if nothing shows it. */
+  readonly product?: "etcd" | "etcd-ts";
+  /** Of etcd-ts. 0.4.0 and earlier do not report it. */
+  readonly release?: string;
+  /** Only while it starts or repairs itself. */
+  readonly activity?: ReportedActivity;
   /** Only for a member with --follow. */
   readonly follow?: FollowStatus;
+}
+
+export interface ReportedActivity extends Activity {
+  readonly isStuck: boolean;
 }
 
 export interface CheckReport {
@@ -57,13 +78,18 @@ export interface Report {
   readonly leaderId?: string | undefined;
   readonly quorum: Quorum | undefined;
   readonly members: readonly MemberReport[];
+  /** Absent if there are none. */
+  readonly unlisted?: readonly (UnlistedMember & { readonly activity: ReportedActivity })[];
   /** Critical ones first. */
   readonly findings: readonly (Finding & { readonly check: string })[];
   readonly checks: readonly CheckReport[];
 }
 
 const CHECKS: Readonly<Record<string, Check>> = {
-  reachability: checkReachability,
+  reachability: function* (survey, etcdctl): Results {
+    yield* checkActivity(survey, etcdctl);
+    yield* checkReachability(survey, etcdctl);
+  },
   quorum: needsOneMember(checkQuorum),
   membership: needsOneMember(checkUnstarted),
   "peer-urls": needsEachMember(checkPeers),
@@ -110,12 +136,17 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl, option
     return { name, status, skipped, ...(notes.length > 0 ? { notes } : {}) };
   });
   findings.sort((a, b) => urgency(b) - urgency(a));
+  const unlisted = (survey.unlisted ?? []).map((each) => ({
+    ...each,
+    activity: { ...each.activity, isStuck: isStuck(each) },
+  }));
   return {
     status: findings[0]?.severity ?? "healthy",
     clusterId: survey.clusterId,
     leaderId: leaderIdOf(survey),
     quorum: quorumOf(survey),
     members: survey.members.map((member) => memberReport(survey, member)),
+    ...(unlisted.length > 0 && { unlisted }),
     findings,
     checks,
   };
@@ -148,7 +179,8 @@ function needsEachMember(check: Check): Check {
 }
 
 function memberReport(survey: Survey, member: MemberSurvey): MemberReport {
-  const { id, name, isLearner, peerUrls, clientUrls, endpoint, lagEntries, state } = member;
+  const { id, name, isLearner, peerUrls, clientUrls, endpoint, lagEntries, state, activity } = member;
+  const product = productOf(member);
   return {
     id,
     name,
@@ -161,6 +193,9 @@ function memberReport(survey: Survey, member: MemberSurvey): MemberReport {
     lagEntries,
     state,
     ...(member.catchUp !== undefined && { catchUp: member.catchUp }),
+    ...(product !== undefined && { product: product.name }),
+    ...(product?.release !== undefined && { release: product.release }),
+    ...(activity !== undefined && { activity: { ...activity, isStuck: isStuck(member) } }),
     ...(endpoint?.follow?.ok === true && { follow: endpoint.follow.value }),
   };
 }

@@ -7,6 +7,7 @@ import { connect, type Socket } from "node:net";
 import { connect as connectTls, type PeerCertificate, type TLSSocket } from "node:tls";
 import { utf8Text } from "../base/bytes.ts";
 import { tlsServerName } from "../base/go/go-address.ts";
+import { ACTIVITY_ALPN, ACTIVITY_PATH } from "../base/member-activity.ts";
 import { type Endpoint, parseEndpoint } from "../client/connection/endpoint.ts";
 import type { EtcdClientOptions } from "../client/etcd-client.ts";
 import { serverNameOf } from "../net/transport/client/dialling.ts";
@@ -44,7 +45,8 @@ export async function fetchPage(url: string, path: string, options: ProbeOptions
     const endpoint = parseEndpoint(url, options.tls !== undefined);
     const tls = tlsFor(endpoint, options);
     const request = withHostLookup((byName) => {
-      const target = { ...tls, ...endpoint.address, ...byName, path, agent: false, signal };
+      const protocols = path === ACTIVITY_PATH && { ALPNProtocols: ["http/1.1", ACTIVITY_ALPN] };
+      const target = { ...tls, ...protocols, ...endpoint.address, ...byName, path, agent: false, signal };
       return tls === undefined ? getHttp(target) : askIfRequestRefused(getHttps(target), tls.secondOpinion);
     });
     const response = await new Promise<IncomingMessage>((resolve, reject) => {

@@ -1,5 +1,6 @@
 /** A survey: everything that was observed of a cluster, as data. `surveyor.ts` takes it; `checks/` judge it. */
 import type { CatchUp } from "../base/catch-up.ts";
+import type { Activity, ActivityReport } from "../base/member-activity.ts";
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
 import type { FollowStatus } from "../proto/follow-methods.ts";
 import type { ResourceContents } from "./key-groups.ts";
@@ -80,6 +81,8 @@ export interface EndpointSurvey {
   readonly port: PortSurvey;
   /** Only for a member with --follow. */
   readonly follow?: Probe<FollowStatus> | undefined;
+  /** Its own report, and then those of its peers. Only etcd-ts has them. */
+  readonly activities?: readonly ActivityReport[] | undefined;
 }
 
 export interface KeyHash {
@@ -105,6 +108,19 @@ export interface MemberSurvey extends ListedMember {
   readonly hash?: Probe<KeyHash> | undefined;
   /** It has authentication, and its peer port accepted the survey's certificate. Only tried if its metrics do not tell. */
   readonly admitsClientAsPeer?: boolean;
+  /** Of etcd-ts, from its activity report. */
+  readonly release?: string | undefined;
+  /** Only while it starts or repairs itself. */
+  readonly activity?: Activity | undefined;
+}
+
+/** A starting member that no member list has: it is replacing itself, or no member serves yet. */
+export interface UnlistedMember {
+  readonly name: string;
+  readonly release: string;
+  readonly peerUrls: readonly string[];
+  readonly endpoint: string | undefined;
+  readonly activity: Activity;
 }
 
 export interface Survey {
@@ -116,6 +132,9 @@ export interface Survey {
   /** If false, `members` holds only those that responded, without names and peer URLs. */
   readonly hasMemberList: boolean;
   readonly members: readonly MemberSurvey[];
+  readonly unlisted?: readonly UnlistedMember[];
+  /** The URLs of the named endpoints that do not serve because their member is starting. */
+  readonly busyEndpoints?: readonly string[];
   /** Members responded, but none at a URL that it advertises: as through a port-forward or a load balancer. */
   readonly isForwarded?: boolean;
   /** Those of the survey's own TLS settings, which are known without a handshake. */

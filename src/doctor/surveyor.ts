@@ -6,6 +6,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { idHex } from "../base/bytes.ts";
 import { DAMAGED_PREFIX } from "../base/errors/damage-refusal.ts";
+import type { ActivityReport } from "../base/member-activity.ts";
 import { asEtcdError, type ErrorKind } from "../client/errors.ts";
 import { EtcdClient, type EtcdClientOptions } from "../client/etcd-client.ts";
 import type { ConnectionFailure } from "../net/transport/client/connection-advice.ts";
@@ -13,6 +14,7 @@ import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
 import { examined, withProxy } from "../net/transport/client/failure-evidence.ts";
 import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../proto/follow-methods.ts";
 import type { StatusResponse } from "../proto/generated/rpc.ts";
+import { readActivities, relayedReports, unreportedPeerUrls, withActivities } from "./activity-survey.ts";
 import { withCatchUp } from "./catch-up-survey.ts";
 import { hasManyClients } from "./checks/memory.ts";
 import type { ResourceContents } from "./key-groups.ts";
@@ -57,6 +59,7 @@ interface Round extends SurveyOptions {
 }
 
 const CATCH_UP_MS = 500;
+const LIST_WAIT_MS = 500;
 const REDIALS_MAX = 10;
 const REDIAL_MS = 200;
 /** Several heartbeat intervals, also in a cluster that is tuned for a slow network. */
@@ -78,6 +81,15 @@ export class Surveyor {
 
   /** Never rejects: failures are part of the survey. */
   async survey(options: SurveyOptions = {}): Promise<Survey> {
+    const startMs = performance.now();
+    const first = await this.#observe(options);
+    // A member that has begun to serve since its port was tried would look firewalled.
+    const isOutdated = 1000 * first.servingSeconds <= performance.now() - startMs;
+    const { survey } = isOutdated ? await this.#observe(options) : first;
+    return options.skipHashes === true ? survey : { ...survey, members: await this.#withHashes(survey.members) };
+  }
+
+  async #observe(options: SurveyOptions): Promise<{ survey: Survey; servingSeconds: number }> {
     const round: Round = { ...options, endpoints: new Map(), peerPorts: new Map() };
     const endpoints = [...new Set(await Promise.all(this.#options.endpoints.map((url) => this.#visit(url, round))))];
     const visited: EndpointSurvey[] = [];
@@ -96,14 +108,24 @@ export class Surveyor {
     );
     const { auth, tls, dialTimeoutMs } = this.#options;
     const heard = await withLeaderContact(probed, (url) => this.metrics(url), Math.max(dialTimeoutMs, SILENCE_MS_MIN));
-    const members = await withPeerAccess(await withCatchUp(heard, this), this.#options, (url) =>
+    const [caughtUp, ...direct] = await Promise.all([
+      withCatchUp(heard, this),
+      ...unreportedPeerUrls(heard, options.skipPeerPorts !== true).map((url) => this.#activities(url)),
+    ]);
+    const accessed = await withPeerAccess(caughtUp, this.#options, (url) =>
       this.#call(url, async (client) => (await client.auth.status()).enabled),
+    );
+    const { members, servingSeconds, ...starting } = withActivities(
+      { members: accessed, endpoints },
+      [...relayedReports(heard, visited), ...direct.flat()],
+      (url) => this.#addressKey(url),
     );
     const access = { hasLogin: auth !== undefined, skipsVerification: tls?.rejectUnauthorized === false };
     const isForwarded =
       membership.hasMemberList && !members.some((member) => this.#respondsAsAdvertised(member, visited));
     const survey = {
       ...membership,
+      ...starting,
       atMs: Date.now(),
       endpoints,
       members,
@@ -112,7 +134,11 @@ export class Surveyor {
       contents: options.skipContents === true ? undefined : await this.#refusedContents(members),
       ownCertificates: ownCertificates(this.#options),
     };
-    return options.skipHashes === true ? survey : { ...survey, members: await this.#withHashes(members) };
+    return { survey, servingSeconds };
+  }
+
+  #activities(url: string): Promise<ActivityReport[]> {
+    return readActivities(url, (at, path) => this.page(at, path));
   }
 
   /** The metrics of one endpoint, for callers that sample them between surveys. */
@@ -159,8 +185,11 @@ export class Surveyor {
 
   async #probeEndpoint(url: string, round: Round): Promise<EndpointSurvey> {
     const sockets = Promise.all([this.metrics(url), probePort(url, this.#options)]);
-    const status = await this.#status(url, sockets);
-    const list = status.ok ? await this.#call(url, listMembers) : status;
+    const asked = this.#status(url, sockets);
+    const listed = asked.then((status) => (status.ok ? this.#call(url, listMembers) : status));
+    // After the list, so that it covers a member that was just added. A port that hangs must not cost two timeouts.
+    const activities = Promise.race([listed, delay(LIST_WAIT_MS, 0, { ref: false })]).then(() => this.#activities(url));
+    const [status, list] = [await asked, await listed];
     for (const member of list.ok ? list.value : []) this.#visitMember(member, round);
     // A damaged member refuses reads, although it takes part in Raft.
     const isDamaged = status.ok && status.value.errors.some((text) => text.startsWith(DAMAGED_PREFIX));
@@ -184,6 +213,7 @@ export class Surveyor {
       list,
       metrics,
       port,
+      activities: await activities,
     };
   }
 

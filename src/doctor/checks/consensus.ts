@@ -42,8 +42,7 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
     yield { skipped: survey.hasMemberList ? "the state of some voters is unknown" : "the member list is unavailable" };
   if (quorum === undefined || quorum.tolerance > 0 || quorum.voters === 1) return;
   const missing = survey.members.filter((member) => !member.isLearner && !isAvailable(survey, member));
-  const awaited = missing.length > 0 ? missing : survey.members.filter(isCatchingUp);
-  const advice = awaited.length > 0 ? adviceOnMissing(awaited) : "Add a third member with etcd --join.";
+  const advice = missing.length > 0 ? adviceOnMissing(missing) : adviceOnTwo(survey);
   yield {
     code: "no-fault-tolerance",
     severity: missing.length > 0 ? "critical" : "warning",
@@ -53,10 +52,22 @@ export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
   };
 }
 
+/** Both voters are available. A third may be on its way. */
+function adviceOnTwo(survey: Survey): string {
+  const behind = survey.members.filter(isCatchingUp);
+  if (behind.length > 0) return adviceOnMissing(behind);
+  const coming = [...survey.members.filter(({ isLearner }) => isLearner), ...(survey.unlisted ?? [])];
+  const names = coming.flatMap(({ name, activity }) => (activity === undefined ? [] : name));
+  if (names.length > 0) return `Let ${names.join(", ")} become a voter before any restart.`;
+  const learners = survey.members.filter((member) => member.isLearner && isAvailable(survey, member));
+  if (learners.length === 0) return "Add a third member with etcd --join.";
+  return `The learner ${namesOf(learners)} can be the third voter. Promote it, unless it joins by itself.`;
+}
+
 function adviceOnMissing(missing: readonly MemberSurvey[]): string {
-  const down = missing.filter((member) => !isCatchingUp(member));
+  const down = missing.filter((member) => !isCatchingUp(member) && member.activity === undefined);
   if (down.length > 0) return `Bring back ${namesOf(down)} before any restart.`;
-  return `Let ${namesOf(missing)} catch up before any restart.`;
+  return `Let ${namesOf(missing)} ${missing.every(isCatchingUp) ? "catch up" : "come back"} before any restart.`;
 }
 
 function outage(member: RespondingMember): string {
@@ -129,7 +140,7 @@ function catchingUp(survey: Survey, member: MemberSurvey, catchUp: CatchUp, etcd
 
 export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
   if (!survey.hasMemberList) yield { skipped: "the member list is unavailable" };
-  for (const member of survey.members.filter((each) => isUnstarted(each) && !isCatchingUp(each)))
+  for (const member of survey.members.filter((each) => isUnstarted(each) && !isCatchingUp(each) && !each.activity))
     yield {
       code: "member-unstarted",
       severity: "warning",
@@ -151,8 +162,11 @@ export function* checkUnstarted(survey: Survey, etcdctl: Etcdctl): Results {
 function statusStep(survey: Survey, etcdctl: Etcdctl, advice: string): Step {
   // --cluster dials the advertised URLs.
   const url = workingEndpoint(survey);
-  const command = survey.isForwarded
-    ? reading`${etcdctl(url)} doctor`
-    : reading`${etcdctl(url)} endpoint status --cluster -w table`;
+  // It also fails for a member that does not serve yet.
+  const isStarting = survey.members.some(({ activity }) => activity) || (survey.unlisted ?? []).length > 0;
+  const command =
+    survey.isForwarded || isStarting
+      ? reading`${etcdctl(url)} doctor`
+      : reading`${etcdctl(url)} endpoint status --cluster -w table`;
   return { text: `${advice} Follow the progress with:`, command };
 }

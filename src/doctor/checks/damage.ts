@@ -3,15 +3,18 @@ import { changing, reading } from "../../base/text/printed-command.ts";
 import {
   damageOf,
   isFollower,
+  isStuck,
   metricsOf,
   nameOf,
   replaceStep,
   responding,
   restoreFlags,
   snapshotName,
+  workingEndpoint,
 } from "../cluster-facts.ts";
 import type { Etcdctl, Results, Step } from "../finding.ts";
 import type { MemberSurvey, RespondingMember, Survey } from "../survey.ts";
+import { activityEvidence } from "./activity.ts";
 
 export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of responding(survey)) {
@@ -32,19 +35,34 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
     const intact = responding(survey).filter((other) => others.includes(other) && damageOf(other).length === 0);
     const isLastResort = survey.hasMemberList && !isAlone && intact.length === 0;
     const silent = others.filter((other) => !responding(survey).some((each) => each === other));
+    const { activity } = member;
+    // A repair that waits for a missing member needs the usual steps, which bring that one back.
+    const isRepairing = activity?.kind === "repairing" && !isStuck(member) && !isLastResort && silent.length === 0;
     yield {
       code: "disk-damaged",
       severity: "critical",
       memberId: member.id,
       summary: `the disk of member ${nameOf(member)} is damaged`,
-      evidence: [...evidence, ...repairs, ...(isLastResort ? [lastResortText(silent)] : [])],
-      remedy: isFollower(member)
-        ? followerSteps(survey, member, etcdctl)
-        : isAlone
-          ? rescueSteps(survey, member, etcdctl)
-          : isLastResort
-            ? lastResortSteps(survey, member, silent, etcdctl)
-            : [replaceStep(survey, member, "Check its disk. Stop it, keep its data directory, and")],
+      evidence: [
+        ...evidence,
+        ...repairs,
+        ...(isLastResort ? [lastResortText(silent)] : []),
+        ...(activity ? activityEvidence(activity) : []),
+      ],
+      remedy: isRepairing
+        ? [
+            {
+              text: "It is repairing itself. Wait, and restart no member until it has. Then check its disk. Follow the progress with:",
+              command: reading`${etcdctl(workingEndpoint(survey))} doctor --skip-hashes`,
+            },
+          ]
+        : isFollower(member)
+          ? followerSteps(survey, member, etcdctl)
+          : isAlone
+            ? rescueSteps(survey, member, etcdctl)
+            : isLastResort
+              ? lastResortSteps(survey, member, silent, etcdctl)
+              : [replaceStep(survey, member, "Check its disk. Stop it, keep its data directory, and")],
     };
   }
 }

@@ -22,9 +22,14 @@ import {
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type Survey } from "../survey.ts";
 
+const ASK_OTHERS: Step = {
+  text: "If its process runs, it may be joining or repairing itself, with its client port closed. Do not restart it: give doctor the URLs of the other members.",
+};
+
 export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of survey.members) {
     if (isResponding(member) || member.endpoint === undefined || member.catchUp !== undefined) continue;
+    if (member.activity !== undefined && !isForeign(survey, member.endpoint)) continue;
     const mayBeUp = isAvailable(survey, member) || isAvailabilityUnknown(survey, member);
     const isNamed = survey.endpoints.includes(member.endpoint);
     if (survey.isForwarded && mayBeUp && !isNamed && !member.endpoint.port.isOpen)
@@ -34,8 +39,14 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   // A member serves no client before it has had a quorum.
   const mayBeStarting = (each: EndpointSurvey): boolean =>
     isHung(each) || each.connectionFailure?.behaviour === "drops";
-  const firstHung = responding(survey).length === 0 ? survey.endpoints.find(mayBeStarting) : undefined;
-  for (const endpoint of survey.endpoints) {
+  const unexplained = survey.endpoints.filter(({ url }) => survey.busyEndpoints?.includes(url) !== true);
+  const firstHung = responding(survey).length === 0 ? unexplained.find(mayBeStarting) : undefined;
+  // Nobody was there to report on a member whose client port is closed.
+  const isBlind = responding(survey).length === 0 && unexplained.length === survey.endpoints.length;
+  const firstClosed = isBlind
+    ? unexplained.find(({ port, statusFailure }) => !port.isOpen && statusFailure?.kind === "refused")
+    : undefined;
+  for (const endpoint of unexplained) {
     if (survey.members.some((member) => member.endpoint === endpoint)) continue;
     const { state } = endpoint;
     if (state === undefined) {
@@ -44,7 +55,11 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
       yield {
         ...finding,
         severity,
-        remedy: [...finding.remedy, ...(endpoint === firstHung ? noQuorumSteps(etcdctl) : [])],
+        remedy: [
+          ...finding.remedy,
+          ...(endpoint === firstHung ? noQuorumSteps(etcdctl) : []),
+          ...(endpoint === firstClosed ? [ASK_OTHERS] : []),
+        ],
       };
     } else if (isForeign(survey, endpoint)) yield foreignEndpoint(survey, endpoint, etcdctl);
   }
@@ -67,12 +82,17 @@ function silentMember(survey: Survey, member: MemberSurvey, endpoint: EndpointSu
   if (isForeign(survey, endpoint)) return foreignEndpoint(survey, endpoint, etcdctl);
   const finding = silentEndpoint(endpoint, `member ${nameOf(member)}`, etcdctl);
   if (finding.code !== "unreachable") return finding;
+  // With a release, it has said itself that it serves.
+  const mayBeJoining = member.isLearner && member.release === undefined && endpoint.statusFailure?.kind === "refused";
+  const advice = mayBeJoining
+    ? "An etcd-ts learner that joins by itself opens its client port once it votes: wait for that. Otherwise its client URL is wrong or blocked."
+    : "Check its --advertise-client-urls and the firewall.";
   if (isAvailable(survey, member))
     return {
       ...finding,
       code: "client-url-unreachable",
       summary: `member ${nameOf(member)} is connected to its peers, but cannot be reached from here`,
-      remedy: [retry("Check its --advertise-client-urls and the firewall.", endpoint, etcdctl)],
+      remedy: [retry(advice, endpoint, etcdctl)],
     };
   const remedy = survey.isForwarded
     ? [
