@@ -35,6 +35,7 @@ export const LONG = [
   "test/cli/failed-starts.test.ts",
   "test/cli/one-step-restore.test.ts",
   "test/cli/own-archive-restore.test.ts",
+  "test/cli/member-activity.test.ts",
   "test/cli/operator-commands.test.ts",
   "test/cli/quotas.test.ts",
   "test/cli/saved-credentials.test.ts",

@@ -159,6 +159,8 @@ export interface Health {
   leaderId?: string | undefined;
   quorum: { voters: number; needed: number; available: number; tolerance: number } | undefined;
   members: readonly Member[];
+  /** Members that are starting, and that no member list has. */
+  unlisted?: readonly UnlistedMember[];
   findings: readonly Finding[];
   checks: readonly {
     name: string;
@@ -179,8 +181,25 @@ export interface Member {
   state:
     | { version: string; revision: number; sizeBytes: number; sizeInUseBytes: number; quotaBytes: number | undefined }
     | undefined;
+  product?: "etcd" | "etcd-ts";
+  release?: string;
+  activity?: MemberActivity;
+  catchUp?: { problem?: string | undefined };
   /** Only with --follow. */
   follow?: Follow;
+}
+
+export interface MemberActivity {
+  kind: "starting" | "waiting" | "joining" | "repairing" | "restoring";
+  step: string;
+  isStuck: boolean;
+}
+
+export interface UnlistedMember {
+  name: string;
+  release: string;
+  endpoint: string | undefined;
+  activity: MemberActivity;
 }
 
 export interface Follow {
@@ -233,7 +252,7 @@ export interface ClusterEvent {
 
 export interface Overview {
   health: Health;
-  availability: "available" | "no-quorum" | "unreachable";
+  availability: "available" | "no-quorum" | "starting" | "unreachable";
   samples: readonly Sample[];
   /** Newest first. */
   events: readonly ClusterEvent[];

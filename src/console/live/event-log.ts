@@ -1,4 +1,5 @@
 /** Derives elections, alarms and repairs from consecutive surveys. A member that does not respond changes nothing. */
+import type { ActivityKind } from "../../base/member-activity.ts";
 import { metricsOf, nameOf, responding } from "../../doctor/cluster-facts.ts";
 import { metricValue, type Sample } from "../../doctor/metrics.ts";
 import type { Survey } from "../../doctor/survey.ts";
@@ -7,6 +8,19 @@ import type { ClusterEvent } from "../protocol.ts";
 type Found = Iterable<Omit<ClusterEvent, "timeMs">>;
 
 const EVENTS_MAX = 100;
+
+const BEGINNINGS: Partial<Record<ActivityKind, string>> = {
+  joining: "began to join the cluster",
+  repairing: "began to repair itself",
+  restoring: "began to restore its data",
+};
+
+/** By the action in `etcd_ts_maintenance_actions_total`. The first that a member has counted is told. */
+const ARRIVALS = [
+  ["replace", "rejoined the cluster under a new ID"],
+  ["restore", "restored its data from a backup or snapshot"],
+  ["join", "joined the cluster"],
+] as const;
 
 export class EventLog {
   #events: readonly ClusterEvent[] = [];
@@ -18,11 +32,20 @@ export class EventLog {
   #alarms = new Map<string, string>();
   /** The last counts, by member ID. */
   readonly #repairs = new Map<string, readonly Sample[]>();
+  /** The beginning that was last told of each member that has not served since, by name. */
+  readonly #begun = new Map<string, ActivityKind>();
+  /** The IDs of the members whose arrival was told. */
+  readonly #arrived = new Set<string>();
 
   /** Returns all events, newest first. */
   add(survey: Survey, leaderId: string | undefined): readonly ClusterEvent[] {
-    if (responding(survey).length === 0) return this.#events;
-    const found = [...this.#elections(survey, leaderId), ...this.#alarmChanges(survey), ...this.#newRepairs(survey)];
+    const isFirst = this.#leaderId === undefined && this.#begun.size === 0;
+    const found = [
+      ...(responding(survey).length === 0 ? [] : [...this.#elections(survey, leaderId), ...this.#alarmChanges(survey)]),
+      ...this.#arrivals(survey, isFirst),
+      ...this.#newRepairs(survey),
+      ...this.#beginnings(survey),
+    ];
     this.#events = [...found.map((event) => ({ ...event, timeMs: survey.atMs })), ...this.#events].slice(0, EVENTS_MAX);
     return this.#events;
   }
@@ -52,6 +75,33 @@ export class EventLog {
     for (const [id, text] of this.#alarms)
       if (!alarms.has(id)) yield { type: "alarm", tone: "good", text: `${text} was cleared` };
     this.#alarms = alarms;
+  }
+
+  *#beginnings(survey: Survey): Found {
+    for (const member of responding(survey)) if (member.activity === undefined) this.#begun.delete(nameOf(member));
+    const listed = survey.members.map((member) => ({ name: nameOf(member), activity: member.activity }));
+    for (const { name, activity } of [...listed, ...(survey.unlisted ?? [])]) {
+      const text = activity && BEGINNINGS[activity.kind];
+      if (activity === undefined || text === undefined || this.#begun.get(name) === activity.kind) continue;
+      this.#begun.set(name, activity.kind);
+      yield { type: "repair", tone: "warn", text: `${name} ${text}` };
+    }
+  }
+
+  /** From the members' counters, so that it is also told if no page was open meanwhile. */
+  *#arrivals(survey: Survey, isFirst: boolean): Found {
+    for (const member of responding(survey)) {
+      const metrics = metricsOf(member);
+      if (metrics === undefined || this.#arrived.has(member.id)) continue;
+      const found = ARRIVALS.find(([action]) => metricValue(metrics, "etcd_ts_maintenance_actions_total", { action }));
+      if (found === undefined) continue;
+      this.#arrived.add(member.id);
+      yield {
+        type: "repair",
+        tone: "good",
+        text: `${nameOf(member)} ${found[1]}${isFirst ? " at its last start" : ""}`,
+      };
+    }
   }
 
   *#newRepairs(survey: Survey): Found {

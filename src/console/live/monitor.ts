@@ -79,8 +79,9 @@ export class Monitor {
 }
 
 /** Members that this machine cannot reach may still form a quorum, so only the word of those that respond counts. */
-function availabilityOf({ endpoints, members }: Survey): Overview["availability"] {
+function availabilityOf({ endpoints, members, unlisted = [] }: Survey): Overview["availability"] {
   if (members.some(({ state }) => state?.hasLeader) || members.some(isFollower)) return "available";
   if (members.some(({ state }) => state !== undefined)) return "no-quorum";
+  if (unlisted.length > 0) return "starting";
   return endpoints.some(({ statusFailure }) => statusFailure?.kind === "denied") ? "available" : "unreachable";
 }

@@ -139,6 +139,7 @@ const BANNERS = {
     "The console process does not respond, so this page may be out of date. Reconnecting…",
   ],
   unreachable: ["No member responds.", "This page may be out of date. Reconnecting…"],
+  starting: ["No member serves yet.", "The overview shows what the members are doing."],
   "no-quorum": [
     "No quorum.",
     "Writes fail until a majority elects a leader. Keys come from one member and may be stale.",
@@ -149,7 +150,7 @@ function Banner({ state }: { state: Overview["availability"] | "disconnected" | 
   if (state === undefined || state === "available") return null;
   const [title, text] = BANNERS[state];
   return (
-    <Notice tone="bad">
+    <Notice tone={state === "starting" ? "warn" : "bad"}>
       <strong>{title}</strong> {text}
     </Notice>
   );

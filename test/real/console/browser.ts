@@ -6,6 +6,8 @@ import { type Browser, chromium, type Locator, type Page } from "playwright-core
 import { findProgram } from "../programs.ts";
 
 export const CHROMIUM = "chromium-headless-shell";
+/** The smallest supported window. */
+const NARROW_WIDTH = 700;
 const SCREENSHOTS = process.env["ETCD_TS_SCREENSHOTS"];
 
 export function launchBrowser(): Promise<Browser> {
@@ -39,7 +41,6 @@ export class ConsolePage {
     );
   }
 
-  /** At the smallest supported width. */
   static async open(browser: Browser, url: string): Promise<ConsolePage> {
     const context = await browser.newContext({
       viewport: { width: 1024, height: 768 },
@@ -113,8 +114,22 @@ export class ConsolePage {
       if ((await this.#violations(rules)).length === 0) continue;
       for (const violation of await this.#violations(rules)) this.#faults.push(`${name}, ${colorScheme}: ${violation}`);
     }
-    if (await page.evaluate("document.documentElement.scrollWidth > innerWidth"))
-      this.#faults.push(`${name}: too wide`);
+    await this.#requireFit(name);
+    const usual = page.viewportSize()!;
+    await page.setViewportSize({ ...usual, width: NARROW_WIDTH });
+    await this.#requireFit(`${name} at ${NARROW_WIDTH} px`);
+    if (SCREENSHOTS) await page.screenshot({ path: join(SCREENSHOTS, `${name}-700.png`), caret: "initial" });
+    await page.setViewportSize(usual);
+  }
+
+  /** Neither the page nor a card or dialog in it may be wider than its place. Charts take a frame to follow. */
+  async #requireFit(name: string): Promise<void> {
+    await this.page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))");
+    const wide: string[] = await this.page.evaluate(`
+      [...document.querySelectorAll("html, .card, dialog[open]")]
+        .filter((each) => each.scrollWidth > each.clientWidth + 1)
+        .map((each) => each.tagName + " " + (each.ariaLabel ?? each.className))`);
+    if (wide.length > 0) this.#faults.push(`${name}: too wide: ${wide.join(", ")}`);
   }
 
   async #violations(runOnly: string[] | undefined): Promise<string[]> {

@@ -168,6 +168,9 @@ async function undeleteNamespace(ui: ConsolePage): Promise<void> {
   await ui.go("keys?show=deleted&search=staging");
   await ui.page.getByRole("option", { name: "deployments" }).click();
   await ui.button("Undelete").click();
+  await ui.sees("The namespace staging was deleted too", "Undelete");
+  assert.doesNotMatch((await ui.page.getByRole("dialog").textContent())!, /cannot be restored|refuse/);
+  await ui.button("Key").click();
   await ui.sees("cannot be restored safely");
   await ui.button("Namespace").click();
   await ui.sees("/registry/secrets/staging/preview", "Undelete");
@@ -182,7 +185,14 @@ async function wipeAndRejoin(ui: ConsolePage, name: string): Promise<void> {
   await ui.button("Wipe member").click();
   await ui.sees("wiped", "Members");
   await ui.button(`Start ${name}`).click();
+  await ui.sees(`${name} is joining`, "Members");
+  await ui.sees("it is a learner", "Doctor");
+  const advice = await ui.labelled("Doctor").textContent();
+  assert.doesNotMatch(advice!, /firewall|third member|member remove|--join-replace/);
+  await ui.audit("overview-rejoin");
   await ui.sees("3 of 3 voters serving");
+  await ui.sees(`${name} rejoined the cluster`, "Events");
+  await ui.sees(/(etcd-ts \d+\.\d+.*){3}/, "Members");
 }
 
 async function loseQuorum(ui: ConsolePage): Promise<void> {

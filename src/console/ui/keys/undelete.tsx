@@ -38,15 +38,24 @@ export function UndeleteButton(props: Props): VNode | null {
 function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () => void }): VNode {
   const { allowWrites, isFollower } = useSession();
   const { key = "" } = selection;
-  const [scope, setScope] = useState<keyof Selection>(key === "" ? "prefix" : "key");
+  const given = key === "" ? "prefix" : "key";
+  const [chosen, setScope] = useState<keyof Selection>();
   const [texts, setTexts] = useState<Selection>({
     prefix: foldersOf(key).at(-1),
-    namespace: parseObjectKey(key)?.namespace,
+    namespace: parseObjectKey(key || `${selection.prefix ?? ""}name`)?.namespace,
     ...selection,
   });
+  const paramsOf = (name: keyof Selection) => ({ ...moment, [name]: texts[name] });
+  const narrow = useRead("undeletePlan", texts[chosen ?? given] ? paramsOf(chosen ?? given) : undefined);
+  // An object cannot come back without its namespace. If that is deleted too, the dialog opens on the namespace.
+  const mayWiden = chosen === undefined && (narrow.data?.refused ?? 0) > 0 && Boolean(texts.namespace);
+  const wide = useRead("undeletePlan", mayWiden ? paramsOf("namespace") : undefined);
+  const isWidened = mayWiden && wide.data !== undefined && restoresNamespace(wide.data, texts.namespace!);
+  const isDeciding = mayWiden && wide.data === undefined && wide.problem === undefined;
+  const scope = chosen ?? (isWidened ? "namespace" : given);
   const text = texts[scope] ?? "";
-  const params = { ...moment, [scope]: text };
-  const load = useRead("undeletePlan", text === "" ? undefined : params);
+  const params = paramsOf(scope);
+  const load = isWidened || isDeciding ? wide : narrow;
   const { revision = 0, restorable = 0, refused = 0 } = load.data ?? {};
   const undelete = useWrite("undelete", ({ restored }) => {
     onClose();
@@ -66,13 +75,21 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
           key={scope}
           label={`${SCOPES[scope]} to restore`}
           value={text}
-          onChange={(value) => setTexts({ ...texts, [scope]: value })}
+          onChange={(value) => {
+            setScope(scope);
+            setTexts({ ...texts, [scope]: value });
+          }}
         />
       </div>
       {!allowWrites && (
         <Notice>
           This is a preview. To restore keys, start the console {isFollower && "on this standby's source, "}with{" "}
           <code>--allow-writes</code>.
+        </Notice>
+      )}
+      {isWidened && (
+        <Notice>
+          The namespace {terminalText(text)} was deleted too, so this plan restores it with all its objects.
         </Notice>
       )}
       {text === "" ? (
@@ -83,6 +100,12 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
         <Loaded load={load}>{(plan) => <Plan {...plan} />}</Loaded>
       )}
     </Dialog>
+  );
+}
+
+function restoresNamespace({ items, refused }: UndeletePreview, namespace: string): boolean {
+  return (
+    refused === 0 && items.some(({ key, action }) => action === "restore" && key.endsWith(`/namespaces/${namespace}`))
   );
 }
 

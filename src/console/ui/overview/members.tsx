@@ -3,7 +3,7 @@ import { Eraser, Play, Power, Unplug } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { terminalText } from "../../../base/text/terminal-text.ts";
-import type { Member, MemberProcess, Overview } from "../../protocol.ts";
+import type { Member, MemberProcess, Overview, UnlistedMember } from "../../protocol.ts";
 import { Button, Dialog } from "../components/controls.tsx";
 import { Badge, Card, Name, Notice, Table, type Tone } from "../components/layout.tsx";
 import { Empty } from "../components/states.tsx";
@@ -13,6 +13,7 @@ import { useWrite } from "../state/calls.ts";
 interface Row {
   name: string;
   member?: Member | undefined;
+  unlisted?: UnlistedMember | undefined;
   process?: MemberProcess | undefined;
 }
 
@@ -25,6 +26,11 @@ const TONES: Readonly<Record<string, Tone>> = {
   learner: "warn",
   unstarted: "warn",
   starting: "warn",
+  waiting: "warn",
+  joining: "warn",
+  repairing: "warn",
+  restoring: "warn",
+  "catching up": "warn",
 };
 
 /** In the order of their colours. A process keeps its row while it is no member, so that it can be started again. */
@@ -33,11 +39,15 @@ export function memberRows({ health, processes = [] }: Overview): Row[] {
     name: process.name,
     process,
     member: health.members.find(({ name }) => name === process.name),
+    unlisted: health.unlisted?.find(({ name }) => name === process.name),
   }));
   const others = health.members
     .filter((member) => !own.some((row) => row.member === member))
     .map((member) => ({ name: memberName(member), member }));
-  return [...own, ...others.sort((a, b) => a.name.localeCompare(b.name))];
+  const unlisted = (health.unlisted ?? [])
+    .filter((each) => !own.some((row) => row.unlisted === each))
+    .map((each) => ({ name: terminalText(each.name), unlisted: each }));
+  return [...own, ...[...others, ...unlisted].sort((a, b) => a.name.localeCompare(b.name))];
 }
 
 export function Members(overview: Overview): VNode {
@@ -55,7 +65,7 @@ export function Members(overview: Overview): VNode {
       ) : (
         <Table
           rows={rows}
-          rowKey={({ process, member }) => process?.name ?? member!.id}
+          rowKey={({ name, process, member }) => process?.name ?? member?.id ?? name}
           columns={[
             {
               title: "Name",
@@ -79,8 +89,12 @@ export function Members(overview: Overview): VNode {
                 </span>
               ),
             },
-            { title: "Endpoint", kind: "wide", cell: ({ member }) => <Name text={member?.endpoint ?? "–"} /> },
-            { title: "Version", cell: ({ member }) => terminalText(member?.state?.version ?? "–") },
+            {
+              title: "Endpoint",
+              kind: "wide",
+              cell: ({ member, unlisted }) => <Name text={(member ?? unlisted)?.endpoint ?? "–"} />,
+            },
+            { title: "Version", cell: (row) => <Version {...row} /> },
             {
               title: "Lag",
               kind: "number",
@@ -102,6 +116,16 @@ export function Members(overview: Overview): VNode {
           ]}
         />
       )}
+      {rows.map(({ name, member, unlisted }) => {
+        const { activity } = member ?? unlisted ?? {};
+        return (
+          activity && (
+            <p key={name} class="footnote">
+              <strong>{name}</strong> is {activity.kind}: {terminalText(activity.step)}.
+            </p>
+          )
+        );
+      })}
       {control.problem && <Notice tone="bad">{control.problem.message}</Notice>}
       {processes?.map(
         ({ name, failure }) =>
@@ -115,8 +139,21 @@ export function Members(overview: Overview): VNode {
   );
 }
 
-function rolesOf({ member, process }: Row, leaderId: string | undefined): string[] {
+/** etcd-ts has a release of its own, beside the version of etcd that it reports. */
+function Version({ member, unlisted }: Row): VNode {
+  const version = member?.state?.version;
+  const product = unlisted === undefined ? member?.product : "etcd-ts";
+  const number = product === "etcd-ts" ? (member ?? unlisted)?.release : version;
+  const title = product === "etcd-ts" && version !== undefined ? `Reports etcd ${version}` : undefined;
+  return <span title={title}>{terminalText([product, number].filter(Boolean).join(" ") || "–")}</span>;
+}
+
+function rolesOf({ member, unlisted, process }: Row, leaderId: string | undefined): string[] {
   if (process !== undefined && process.state !== "running") return [process.state];
+  const { activity } = member ?? unlisted ?? {};
+  if (activity?.isStuck === true) return ["stuck"];
+  if (activity !== undefined) return member?.state === undefined ? [activity.kind] : [member.role, activity.kind];
+  if (member?.catchUp !== undefined) return [member.catchUp.problem === undefined ? "catching up" : "behind"];
   if (member?.follow !== undefined) return ["standby"];
   if (member?.role !== "unreachable") return [member?.role ?? "starting"];
   if (member.isAvailable !== false) return member.id === leaderId ? ["leader", OUT_OF_REACH] : [OUT_OF_REACH];

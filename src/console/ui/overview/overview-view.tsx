@@ -26,6 +26,7 @@ const VERDICTS = {
   warning: { tone: "warn", text: "Warning" },
   critical: { tone: "bad", text: "Critical" },
   "no-quorum": { tone: "bad", text: "No quorum" },
+  starting: { tone: "warn", text: "Starting" },
   unreachable: { tone: "bad", text: "Unreachable" },
 } as const;
 
