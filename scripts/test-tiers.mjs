@@ -61,6 +61,7 @@ export const LONG = [
   "test/process/descriptor-limit.test.ts",
   "test/process/service.test.ts",
   "test/process/signals.test.ts",
+  "test/project/bundled-sdks.test.ts",
   "test/proxy/grpc-proxy-",
   "test/proxy/leasing-proxy.test.ts",
   "test/proxy/leasing-silent-member.test.ts",
