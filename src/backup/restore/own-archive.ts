@@ -6,11 +6,18 @@
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { Archive } from "../archive/archive.ts";
 import { parseHistoryId, ROOT } from "../archive/object-names.ts";
+import { isMissingLocation } from "../open-archive.ts";
 import { listAndPlan, type RestorePlan, type RestoreTarget } from "./restore-plan.ts";
 
 const COPY_ADVICE =
   "copy the archive of the machine that printed the line to another directory here, and put that directory in the " +
   "line in place of the URL.";
+
+/** On a new machine, the line's directory does not exist at all. */
+export function withCopyHint(error: unknown): unknown {
+  if (!(error instanceof ToolError) || !isMissingLocation(error)) return error;
+  return error.withHint(`check that its volume is mounted. Otherwise ${COPY_ADVICE}`);
+}
 
 /** Rejects with ToolError. */
 export async function planPrintedLine(
@@ -20,9 +27,7 @@ export async function planPrintedLine(
 ): Promise<RestorePlan> {
   const wanted = parseHistoryId(target.history ?? "");
   if (wanted === undefined) return await listAndPlan(archive, target, onProgress);
-  const ids = await archive.store.folders(ROOT).catch((error: unknown) => {
-    throw error instanceof ToolError ? new ToolError(error.message).withHint(COPY_ADVICE) : error;
-  });
+  const ids = await archive.store.folders(ROOT);
   if (ids.includes(target.history!)) return await listAndPlan(archive, target, onProgress);
   const reasons: string[] = [];
   for (const history of ids.filter((id) => parseHistoryId(id)?.clusterId === wanted.clusterId).toReversed()) {

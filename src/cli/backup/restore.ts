@@ -7,7 +7,7 @@ import type { Archive } from "../../backup/archive/archive.ts";
 import { momentText, parseMoment, pointText } from "../../backup/moment.ts";
 import { restoreInOneStep } from "../../backup/restore/one-step.ts";
 import { oneStepLines, otherCommands, type SourceText } from "../../backup/restore/one-step-text.ts";
-import { planPrintedLine } from "../../backup/restore/own-archive.ts";
+import { planPrintedLine, withCopyHint } from "../../backup/restore/own-archive.ts";
 import { defaultRevisionBump, restoreMember } from "../../backup/restore/restore-member.ts";
 import { listAndPlan, type RestorePlan, type RestoreTarget } from "../../backup/restore/restore-plan.ts";
 import { buildDatabase, type Reached, snapshotAt } from "../../backup/restore/snapshot-at.ts";
@@ -81,7 +81,7 @@ export async function restore(
       withProgress(environment.clock, (onProgress) =>
         write({ environment, archive, url, invocation, fixed, flags, target, onProgress }),
       ),
-    ),
+    ).catch((error: unknown) => Promise.reject(flags.changed("expect-state") ? withCopyHint(error) : error)),
   );
   for (const warning of outcome.warnings) stderr(`Warning: ${terminalText(warning)}\n`);
   const lines = [
