@@ -108,6 +108,7 @@ test("runbook.md ends a lease, and replaces an outdated JWT", { skip }, () => {
   const jwt = "--bcrypt-cost 4 --auth-token jwt,sign-method=ES256,priv-key=tls.key";
   const output = runShell(
     CLUSTER,
+    "unset ETCD_TRUSTED_CA_FILE",
     startAll(`etcd ${jwt}`),
     "lease=$(etcdctl lease grant 600 | cut -d' ' -f2); etcdctl put leased 1 --lease $lease",
     inline("runbook", "etcdctl lease revoke ID").replace("ID", "$lease"),

@@ -24,7 +24,8 @@ after(async () => {
 });
 
 /** These say that the test's machine is busy, and nothing about the configuration. */
-const LOAD_FINDING = /slow|cpu|latency|leader-changes/;
+const LOAD_FINDING = /^(slow-disk|slow-peer|short-of-cpu)$/;
+const RESTORE_STEPS = guide("runbook", "Restoring a backup");
 const ARCHIVE = "/var/lib/etcd-backup";
 let workstation: Machine;
 let members: Machine[] = [];
@@ -72,7 +73,7 @@ function checkCluster(): void {
   assert.match(workstation.paste("ETCDCTL_CERT=shop.crt ETCDCTL_KEY=shop.key etcdctl get greeting || true"), /denied/);
   const report = JSON.parse(workstation.paste("etcdctl doctor --dial-timeout 20s -w json || true")) as Report;
   assert.deepEqual(
-    report.findings.filter(({ check }) => !LOAD_FINDING.test(check)),
+    report.findings.filter(({ code }) => !LOAD_FINDING.test(code)),
     [],
   );
   assert.equal(workstation.paste("etcdctl member list").match(/, started, .*, false$/gm)?.length, 3);
@@ -84,9 +85,13 @@ function awaitBackups(): void {
     member.paste(`until sudo etcdutl backup list ${ARCHIVE} | grep 'revision ${revision})$'; do sleep 0.5; done`);
 }
 
+function lineFor({ name }: Machine, printed: string): string {
+  return new RegExp(`etcdutl .*--member=${name} .*`).exec(printed)![0];
+}
+
 /** Steps 1 to 6 of the runbook, beginning on a. `adapt` returns the line to run on another machine. */
 function restore(adapt: (member: Machine, line: string) => string = (_member, line) => line): void {
-  const [stop, list, placeKey, fromArchive, , startAgain] = guide("runbook", "Restoring a backup");
+  const [stop, list, placeKey, fromArchive] = RESTORE_STEPS;
   for (const member of members) member.paste(stop!);
   assert.match(members[0]!.paste(list!), /, encrypted\n/);
   for (const member of members) {
@@ -94,11 +99,9 @@ function restore(adapt: (member: Machine, line: string) => string = (_member, li
     member.paste(placeKey!);
   }
   const printed = members[0]!.paste(fromArchive!);
-  for (const member of members.slice(1)) {
-    const [line] = new RegExp(`etcdutl .*--member=${member.name} .*`).exec(printed)!;
-    member.paste(`sudo ${adapt(member, line)}`);
-  }
-  for (const member of members) member.paste(startAgain!, "test ! -e /run/backup-key.txt -a ! -e ~/backup-key.txt");
+  for (const member of members.slice(1)) member.paste(`sudo ${adapt(member, lineFor(member, printed))}`);
+  for (const member of members)
+    member.paste(RESTORE_STEPS.at(-1)!, "test ! -e /run/backup-key.txt -a ! -e ~/backup-key.txt");
 }
 
 describe("the guides' path under systemd", { skip }, () => {
@@ -190,6 +193,23 @@ describe("the guides' path under systemd", { skip }, () => {
     assert.notEqual(idOfB(), before);
   });
 
+  step("two members lose their data, and the third recovers the cluster", () => {
+    const [a, ...others] = members as [Machine, ...Machine[]];
+    for (const member of others)
+      member.paste("sudo systemctl stop etcd; sudo rm -r /var/lib/etcd; sudo systemctl start --no-block etcd");
+    for (const member of members) member.paste(RESTORE_STEPS[0]!);
+    const [plan] = codeBlocks("docs/guide/recover.md", { language: "", heading: "Steps" });
+    const printed = a.paste(`sudo ${plan!.trim().replace(" /mnt/b/etcd", "")} --yes`);
+    const [file] = /\S+recovered-\w+\.db/.exec(printed)!;
+    a.paste(`sudo cat ${file} > ~/recovered.db`);
+    for (const member of others) {
+      member.receive(a.home("recovered.db"), "recovered.db");
+      member.paste(`sudo ${lineFor(member, printed).replace(file, "~/recovered.db")}`);
+    }
+    for (const member of members) member.paste(RESTORE_STEPS.at(-1)!);
+    checkCluster();
+  });
+
   step("all three lose their data, and each restores from its own archive", () => {
     awaitBackups();
     for (const member of members) member.paste("sudo systemctl kill --signal=STOP etcd");
@@ -198,7 +218,7 @@ describe("the guides' path under systemd", { skip }, () => {
         "sudo rm -r /var/lib/etcd; sudo systemctl kill --signal=KILL etcd; sudo systemctl start --no-block etcd",
       );
     // The members do not begin an empty cluster.
-    members[0]!.paste("until sudo journalctl -u etcd | grep 'etcdutl backup restore'; do sleep 0.5; done");
+    members[0]!.paste("until sudo journalctl -u etcd | grep 'Restoring a backup'; do sleep 0.5; done");
     restore();
     checkCluster();
   });
@@ -210,9 +230,11 @@ describe("the guides' path under systemd", { skip }, () => {
     restore((member, line) => {
       if (member.name !== "c") return line;
       assert.match(member.paste(`! sudo ${line}`), /copy .*archive/i);
-      members[0]!.paste(`sudo cp -r ${ARCHIVE} ~/archive`);
-      member.receive(members[0]!.home("archive"), "archive");
-      return line.replace(`file://${ARCHIVE}`, "~/archive");
+      const [pack, unpack] = RESTORE_STEPS.slice(-3);
+      members[0]!.paste(pack!);
+      member.receive(members[0]!.home("archive.tar"), "archive.tar");
+      member.paste(unpack!);
+      return line.replace(`file://${ARCHIVE}`, "~/etcd-backup");
     });
     checkCluster();
   });
