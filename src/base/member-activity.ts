@@ -19,8 +19,6 @@ export interface Activity {
   readonly obstacle?: string | undefined;
   /** Since when it has had one obstacle or another. */
   readonly blockedSeconds?: number | undefined;
-  /** The obstacle is that it runs, and has no leader. */
-  readonly lacksLeader?: true | undefined;
 }
 
 export interface ActivityReport {
@@ -30,6 +28,8 @@ export interface ActivityReport {
   readonly clientUrls: readonly string[];
   /** Absent for a member that only serves. */
   readonly activity?: Activity | undefined;
+  /** It runs on data from an earlier run or a restore, whose peer URLs may be out of date. */
+  readonly isRestarted?: boolean | undefined;
   /** Absent until its client port serves. */
   readonly servingSeconds?: number | undefined;
 }
@@ -57,6 +57,7 @@ function parseReport(json: unknown): ActivityReport | undefined {
     peerUrls: textsOf(fields.peerUrls),
     clientUrls: textsOf(fields.clientUrls),
     activity: parseActivity(fields.activity),
+    isRestarted: fields.isRestarted === true,
     servingSeconds: secondsOf(fields.servingSeconds),
   };
 }
@@ -72,7 +73,6 @@ function parseActivity(json: unknown): Activity | undefined {
     stepSeconds: secondsOf(fields.stepSeconds) ?? 0,
     obstacle: textOf(fields.obstacle),
     blockedSeconds: secondsOf(fields.blockedSeconds),
-    lacksLeader: fields.lacksLeader === true || undefined,
   };
 }
 

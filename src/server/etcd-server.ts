@@ -128,7 +128,7 @@ async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartPart
     activity: activityPorts.pages,
     areServed: () => board.isServing,
   });
-  activityPorts.pages.run = { member: running.member, network };
+  activityPorts.pages.run = { member: running.member, network, isRestarted: running.isRestarted };
   if (board.kind !== "joining") board.begin(board.kind ?? "starting", "it is catching up with its cluster");
   return new ListeningMember(
     { running, ended, transports, tls, tracing },

@@ -104,6 +104,7 @@ describe("doctor, with TLS and a peer CA", { skip: SKIP_WITHOUT_PROGRAM }, () =>
     const report = await reportWith(/m0 is waiting for other members.*m1 does not respond.*m2 does not respond/);
     assert.deepEqual(codesOf(report), ["member-waiting", "unreachable", "unreachable"]);
     assert.equal(report.status, "critical");
+    assert.doesNotMatch(reportText(report), /Stop them/);
     const refusals = [await surveyor.status(secure(a.url)), await surveyor.page(secure(a.url), "/health")];
     assert.deepEqual(
       refusals.map((probe) => !probe.ok && probe.kind),

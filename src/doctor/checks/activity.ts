@@ -28,6 +28,7 @@ const VERBS: Readonly<Record<Activity["kind"], string>> = {
 interface Subject {
   readonly id?: string;
   readonly name: string;
+  readonly peerUrls: readonly string[];
   readonly activity: Activity;
   readonly isStuck: boolean;
 }
@@ -37,7 +38,13 @@ export function* checkActivity(survey: Survey, etcdctl: Etcdctl): Results {
   const listed = survey.members.flatMap((member) =>
     member.activity === undefined || member.catchUp !== undefined || isResponding(member)
       ? []
-      : { id: member.id, name: nameOf(member), activity: member.activity, isStuck: isStuck(member) },
+      : {
+          id: member.id,
+          name: nameOf(member),
+          peerUrls: member.peerUrls,
+          activity: member.activity,
+          isStuck: isStuck(member),
+        },
   );
   const unlisted = (survey.unlisted ?? []).map((each) => ({ ...each, isStuck: isStuck(each) }));
   for (const subject of [...listed, ...unlisted]) yield findingOf(survey, subject, etcdctl);
@@ -53,10 +60,12 @@ export function activityEvidence({ kind, step, stepSeconds, obstacle, blockedSec
   ];
 }
 
-function findingOf(survey: Survey, { id, name, activity, isStuck }: Subject, etcdctl: Etcdctl): Finding {
+function findingOf(survey: Survey, subject: Subject, etcdctl: Etcdctl): Finding {
+  const { id, name, activity, isStuck } = subject;
+  const url = responding(survey).length === 0 ? survey.busyEndpoints?.[0] : undefined;
   const follow = (text: string): Step => ({
     text: `${text} Follow the progress with:`,
-    command: reading`${etcdctl(workingEndpoint(survey))} doctor --skip-hashes`,
+    command: reading`${etcdctl(url ?? workingEndpoint(survey))} doctor --skip-hashes`,
   });
   const { kind } = activity;
   return {
@@ -68,12 +77,12 @@ function findingOf(survey: Survey, { id, name, activity, isStuck }: Subject, etc
     remedy: isStuck
       ? [follow("Its log has the details. Fix what holds it up: it keeps trying, and then goes on by itself.")]
       : kind === "waiting"
-        ? waitingSteps(survey, activity, follow, etcdctl)
+        ? waitingSteps(survey, subject, follow, etcdctl)
         : [follow("It needs no help. Wait, and restart no member until it serves.")],
   };
 }
 
-function waitingSteps(survey: Survey, own: Activity, follow: (text: string) => Step, etcdctl: Etcdctl): Step[] {
+function waitingSteps(survey: Survey, own: Subject, follow: (text: string) => Step, etcdctl: Etcdctl): Step[] {
   if (responding(survey).some(isServing))
     return [
       follow("The others have a quorum. If this lasts, check its path to their peer URLs, and its certificates."),
@@ -84,5 +93,7 @@ function waitingSteps(survey: Survey, own: Activity, follow: (text: string) => S
   const start = follow(
     "Leave it running, and start the members that it waits for. If they run, check the network between them.",
   );
-  return [start, peerCertificateStep(etcdctl), ...(own.lacksLeader === true ? [movedMembersStep("")] : [])];
+  const usesTls = own.peerUrls.some((url) => url.startsWith("https:"));
+  const mayHaveMoved = survey.endpoints.some(({ activities }) => activities?.[0]?.isRestarted === true);
+  return [start, ...(usesTls ? [peerCertificateStep(etcdctl)] : []), ...(mayHaveMoved ? [movedMembersStep("")] : [])];
 }

@@ -81,7 +81,6 @@ export class ActivityBoard {
     const blocked = obstacle && {
       obstacle: obstacle.text,
       blockedSeconds: this.#seconds(obstacle.sinceMs),
-      ...(lacksQuorum && { lacksLeader: true as const }),
     };
     if (lacksQuorum && kind !== "joining" && kind !== "repairing")
       return { kind: "waiting", step: "it needs a quorum", stepSeconds: this.#seconds(leaderless.sinceMs), ...blocked };

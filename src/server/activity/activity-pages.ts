@@ -28,6 +28,7 @@ const PAGE_BYTES_MAX = 64 * 1024;
 export interface Run {
   readonly member: Member;
   readonly network: PeerNetwork;
+  readonly isRestarted: boolean;
 }
 
 export class ActivityPages {
@@ -62,7 +63,13 @@ export class ActivityPages {
   #respond(exchange: HttpExchange, peers: readonly ActivityReport[]): void {
     const { name, advertisePeerUrls, advertiseClientUrls } = this.#config;
     const urls = { peerUrls: urlTexts(advertisePeerUrls), clientUrls: urlTexts(advertiseClientUrls) };
-    const own: ActivityReport = { name, release: RELEASE, ...urls, ...this.#board.report() };
+    const own: ActivityReport = {
+      name,
+      release: RELEASE,
+      ...urls,
+      isRestarted: this.run?.isRestarted,
+      ...this.#board.report(),
+    };
     const headers = { "content-type": "application/json", "cache-control": "no-store" };
     exchange.respond(200, headers, JSON.stringify({ members: [own, ...peers] }));
   }

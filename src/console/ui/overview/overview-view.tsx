@@ -26,7 +26,7 @@ const VERDICTS = {
   warning: { tone: "warn", text: "Warning" },
   critical: { tone: "bad", text: "Critical" },
   "no-quorum": { tone: "bad", text: "No quorum" },
-  starting: { tone: "warn", text: "Starting" },
+  starting: { tone: "bad", text: "Starting" },
   unreachable: { tone: "bad", text: "Unreachable" },
 } as const;
 
