@@ -36,24 +36,30 @@ const LENGTH_BYTES_MAX = 4;
 /** The elements that follow each other in `bytes`; undefined when they are not DER. */
 export function readDer(bytes: Uint8Array): DerElement[] | undefined {
   const elements: DerElement[] = [];
-  let at = 0;
-  while (at < bytes.length) {
-    const tag = bytes[at++]!;
-    // Tags of several bytes occur neither in certificates nor in revocation lists.
-    if ((tag & 0x1f) === 0x1f || at >= bytes.length) return undefined;
-    let length = bytes[at++]!;
-    if (length >= 0x80) {
-      const count = length & 0x7f;
-      if (count === 0 || count > LENGTH_BYTES_MAX || at + count > bytes.length) return undefined;
-      length = 0;
-      for (let i = 0; i < count; i++) length = length * 256 + bytes[at++]!;
-    }
-    const end = at + length;
-    if (end > bytes.length) return undefined;
-    elements.push({ tag, contents: bytes.subarray(at, end) });
-    at = end;
+  for (let at = 0; at < bytes.length; ) {
+    const element = derElementAt(bytes, at);
+    if (element === undefined) return undefined;
+    elements.push({ tag: element.tag, contents: element.contents });
+    at = element.end;
   }
   return elements;
+}
+
+/** The element that begins at `start`, with the offset after it. Undefined if it is malformed or cut off. */
+export function derElementAt(bytes: Uint8Array, start: number): (DerElement & { readonly end: number }) | undefined {
+  let at = start;
+  const tag = bytes[at++]!;
+  // Tags of several bytes occur neither in certificates nor in revocation lists.
+  if ((tag & 0x1f) === 0x1f || at >= bytes.length) return undefined;
+  let length = bytes[at++]!;
+  if (length >= 0x80) {
+    const count = length & 0x7f;
+    if (count === 0 || count > LENGTH_BYTES_MAX || at + count > bytes.length) return undefined;
+    length = 0;
+    for (let i = 0; i < count; i++) length = length * 256 + bytes[at++]!;
+  }
+  const end = at + length;
+  return end > bytes.length ? undefined : { tag, contents: bytes.subarray(at, end), end };
 }
 
 /** An element of these contents. */

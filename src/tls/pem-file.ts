@@ -3,8 +3,7 @@
  * around it, or DER. For other formats it names the format and the way to convert it. DIVERGES: etcd takes only PEM in
  * ASCII (ADR 0020).
  */
-import { markedEncoding } from "../base/text/byte-order-mark.ts";
-import { type DerElement, DerTag, readDer } from "../codec/der.ts";
+import { type DerElement, DerTag, derElementAt, readDer } from "../codec/der.ts";
 import { readTlsFile, TlsFileError } from "./followed-files.ts";
 import { pemText, plainPem } from "./pem-blocks.ts";
 
@@ -48,19 +47,30 @@ export function pemOf(bytes: Uint8Array): string {
   return plainPem(pemSource(bytes));
 }
 
-/** A file's content as text, with DER as PEM blocks. Broken blocks stay. */
+/**
+ * A file's content as text, with DER as PEM blocks. Broken blocks stay. A bundle may have been joined from files in
+ * different forms, so each DER structure and each block is read by itself.
+ */
 export function pemSource(bytes: Uint8Array): string {
-  const elements = bytes[0] === DerTag.Sequence ? (readDer(bytes) ?? []) : [];
-  const labels = elements.map(derLabel);
-  if (labels.length === 0 || labels.includes(undefined)) return new TextDecoder(markedEncoding(bytes)).decode(bytes);
-  let start = 0;
-  const blocks = elements.map(({ contents }, at) => {
-    const end = contents.byteOffset - bytes.byteOffset + contents.length;
-    const block = pemText(labels[at]!, bytes.subarray(start, end));
-    start = end;
-    return block;
-  });
-  return blocks.join("");
+  let text = "";
+  let textStart = 0;
+  for (let at = bytes.indexOf(DerTag.Sequence); at >= 0; ) {
+    const element = derElementAt(bytes, at);
+    const label = element && derLabel(element);
+    const before = label === undefined ? undefined : asciiOf(bytes.subarray(textStart, at));
+    // After anything else, the element is a part of a structure that is cut off or in another format.
+    if (before !== undefined && /(?:^|-----)$/.test(before.trimEnd())) {
+      text += `${before}\n${pemText(label!, bytes.subarray(at, element!.end))}`;
+      textStart = element!.end;
+    }
+    at = bytes.indexOf(DerTag.Sequence, Math.max(at + 1, textStart));
+  }
+  return text + asciiOf(bytes.subarray(textStart));
+}
+
+/** PEM is ASCII, so UTF-16 differs only by zeros and a byte order mark. */
+function asciiOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes.filter((byte) => byte !== 0 && byte < 0x80)).toString("latin1");
 }
 
 function derLabel({ tag, contents }: DerElement): string | undefined {
@@ -85,6 +95,7 @@ export function foreignFormat(bytes: Uint8Array): string | undefined {
     return "a PKCS #7 bundle (.p7b); convert it to PEM with `openssl pkcs7 -print_certs`";
   if (/BEGIN OPENSSH PRIVATE KEY|^(?:PuTTY-User-Key|ssh-\w+ AAAA|ecdsa-sha2-)/.test(text))
     return "an SSH key; convert it to PEM";
+  if (/-----BEGIN [A-Z0-9 ]+-----(?:\\r)?\\n/.test(text)) return "PEM with \\n in place of its line breaks, as in JSON";
   if (/^\s*LS0tLS1CRUdJT/.test(text))
     return "PEM encoded once more in base64, as in a Kubernetes Secret; decode it with `base64 -d`";
   if (/^\s*M[A-Za-z0-9+/=\s]{60,}$/.test(text)) return "base64 without the BEGIN and END lines of PEM; add them";

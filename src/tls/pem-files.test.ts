@@ -109,6 +109,20 @@ for (const [name, save] of Object.entries(SAVED_PEM_FORMS))
     for (const pem of pems.map(String)) assert.equal(pemOf(save(pem)), pem);
   });
 
+test("a bundle that was joined from files in any two forms has both certificates", () => {
+  for (const [first, saveFirst] of Object.entries(SAVED_PEM_FORMS))
+    for (const [second, saveSecond] of Object.entries(SAVED_PEM_FORMS)) {
+      // DER cannot be told from other binary data after free text.
+      if (first === "PEM within other text" && second === "DER") continue;
+      const bundle = Buffer.concat([saveFirst(retired.cert), saveSecond(authority.cert), Buffer.from("\n")]);
+      assert.equal(pemOf(bundle), retired.cert + authority.cert, `${first}, then ${second}`);
+    }
+});
+
+test("the parts of a DER certificate that is cut off are not read as blocks", () => {
+  assert.equal(pemOf(SAVED_PEM_FORMS["DER"]!(authority.cert).subarray(0, -10)), "");
+});
+
 test("a format that is not taken is named", () => {
   const encrypted = { type: "pkcs8", cipher: "aes-128-cbc", passphrase: "word" } as const;
   const data = derObjectId("1.2.840.113549.1.7.1");
@@ -119,6 +133,7 @@ test("a format that is not taken is named", () => {
     [derSequence(data, der(0xa0, new Uint8Array(900))), /PKCS #7/],
     [Buffer.from("feedfeed00000002", "hex"), /Java keystore/],
     [pemText("OPENSSH PRIVATE KEY", Buffer.from("openssh-key-v1\0")), /an SSH key/],
+    [JSON.stringify(key), /in place of its line breaks/],
     [btoa(key), /once more in base64/],
     [key.replace(/-----.*/g, ""), /without the BEGIN and END lines/],
   ];
