@@ -73,6 +73,17 @@ test("a login passes over a byte order mark and a carriage return, but not a wro
   assert.match(await etcdctl("x r\n", "--user=root", "user", "list"), /authentication failed/);
 });
 
+test("a file in Latin-1 logs in, and so does one in UTF-16 that etcd's etcdctl has stored", { skip }, async () => {
+  const latin1 = Buffer.from("s\xe9cret\n", "latin1");
+  assert.match(await etcdctl(latin1, "--user=root:r", "user", "add", "latin", "--interactive=false"), /^0 .*not UTF-8/);
+  assert.ok(await logsIn("latin", "s\ufffdcret"));
+  assert.match(await etcdctl(latin1, "--user=latin", "user", "get", "latin"), /^0 /);
+
+  await using root = new EtcdClient({ endpoints: etcd.clientUrl, auth: { username: "root", password: "r" } });
+  await root.auth.addUser("wide", "\ufffd\ufffda\0b\0");
+  assert.match(await etcdctl(Buffer.from("\ufeffab\r\n", "utf16le"), "--user=wide", "user", "get", "wide"), /^0 /);
+});
+
 test("a member warns of a root password that differs from what an editor shows", async (t) => {
   const authRootPasswordFile = `${scratchFolder(t)}/password`;
   writeFileSync(authRootPasswordFile, "p\xe4ss \n", "latin1");

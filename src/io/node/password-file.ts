@@ -19,8 +19,7 @@ export function readPasswordFile(path: string, refusal: (reason: string) => Erro
   const text = new TextDecoder(encoding, { ignoreBOM: encoding === "utf-8" }).decode(bytes);
   const password = visibleLine(text);
   if (password === "") throw refusal(`the first line of ${path} is empty`);
-  // Without a mark, UTF-16 is also valid UTF-8, and other programs store it with its zero bytes.
-  const decodings = bytes[0]! < 0xfe ? [text, bytes.toString()] : [text];
-  const lines = decodings.map((each) => each.split("\n", 1)[0]!);
+  // etcd's etcdctl reads UTF-16 as UTF-8, and stores it with its zero bytes.
+  const lines = [text, bytes.toString()].map((each) => each.split("\n", 1)[0]!);
   return possiblePasswords(password, lines);
 }

@@ -2,7 +2,7 @@
 
 import { readSync } from "node:fs";
 import { markedEncoding } from "../../../base/text/byte-order-mark.ts";
-import { hasRawBytes, rawText } from "../../../base/text/raw-text.ts";
+import { rawText } from "../../../base/text/raw-text.ts";
 import { type Passwords, possiblePasswords, trimmedLine } from "../../../base/text/saved-password.ts";
 import { writeError, writeOut } from "../../print/output.ts";
 
@@ -79,7 +79,7 @@ export async function* arrivingLines(): AsyncGenerator<string> {
   }
 }
 
-/** A line as text. UTF-16 without a byte order mark has a second decoding, as UTF-8, which etcd's etcdctl uses. */
+/** A line as text. UTF-16 has a second decoding, as UTF-8, which etcd's etcdctl uses. */
 export type LineDecodings = readonly [string, ...string[]];
 
 /** Known from the first line that has two bytes. */
@@ -97,10 +97,13 @@ export function readPipedLine(): LineDecodings {
     if (isWholeUnit && newline.every((each, at) => bytes.at(at - newline.length) === each)) break;
   }
   const line = Uint8Array.from(bytes);
-  const raw = rawText(line).split("\n", 1)[0]!;
+  // As in Go's fmt.Scanf, each byte that is not UTF-8 becomes U+FFFD.
+  const raw = rawText(line)
+    .replace(/\p{Surrogate}/gu, "\ufffd")
+    .split("\n", 1)[0]!;
   if (pipedEncoding === undefined || pipedEncoding === "utf-8") return [raw];
   const text = new TextDecoder(pipedEncoding).decode(line).split("\n", 1)[0]!;
-  return hasRawBytes(raw) ? [text] : [text, raw];
+  return [text, raw];
 }
 
 const NEWLINES = { "utf-8": [10], "utf-16le": [10, 0], "utf-16be": [0, 10] } as const;

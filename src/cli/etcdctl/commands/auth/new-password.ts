@@ -18,6 +18,9 @@ const FIRST_WORD_WARNING =
 const MARK_WARNING =
   "the input begins with a byte order mark, which was stored as part of the password, as in etcd. The same file " +
   "logs in, but the typed password does not. Save the file without the mark, and set it with `etcdctl user passwd`.";
+const ENCODING_WARNING =
+  "the input is not UTF-8, so U+FFFD was stored in place of some characters, as in etcd. The same file logs in, but " +
+  "the typed password does not. Save the file as UTF-8, and set it with `etcdctl user passwd`.";
 const EMPTY_WARNING = "the first line of the input is empty, so an empty password was stored.";
 
 export async function readNewPassword(name: string, isInteractive: boolean): Promise<NewPassword> {
@@ -27,6 +30,7 @@ export async function readNewPassword(name: string, isInteractive: boolean): Pro
     ...(password === "" ? [EMPTY_WARNING] : []),
     ...(password === trimmedLine(line) ? [] : [FIRST_WORD_WARNING]),
     ...(password === withoutMark(password) ? [] : [MARK_WARNING]),
+    ...(password.includes("\ufffd") ? [ENCODING_WARNING] : []),
   ];
   return { password, warnings };
 }
