@@ -47,9 +47,12 @@ function real(...args: string[]): Ran {
   return { code, stdout, stderr: lines.join("\n") };
 }
 
-/** The help of etcd's etcdutl has no description above the usage, and no examples. */
-function withoutOurHelp(text: string): string {
-  return text.replace(/^(?!Error)(?:.+\n)+\n(?=Usage:)/, "").replace(/\n\nExamples:(?:\n .*)+/, "");
+/** etcd's etcdutl prints no description above the usage, no examples, and no release after its version. */
+function withoutOurAdditions(text: string): string {
+  return text
+    .replace(/^(?!Error)(?:.+\n)+\n(?=Usage:)/, "")
+    .replace(/\n\nExamples:(?:\n .*)+/, "")
+    .replace(/(?<=^API version: .*\n)etcd-ts: .*\n/m, "");
 }
 
 async function fill(command: readonly string[], name: string): Promise<void> {
@@ -183,7 +186,7 @@ for (const command of COMMANDS) {
         const mask = (text: string): string =>
           real_.reduce(
             (t, word, i) => t.replaceAll(word.length > 20 ? word : "\0", args[i]!),
-            withoutOurHelp(etcdPart(text)),
+            withoutOurAdditions(etcdPart(text)),
           );
         results.push({ code: ran.code, stdout: mask(ran.stdout), stderr: mask(ran.stderr) });
       }
