@@ -7,6 +7,7 @@ import { absoluteArchiveUrl, isArchiveUrl, parseArchiveUrl } from "../../src/bac
 import { absoluteValue } from "../../src/cli/absolute-paths.ts";
 import { surveyBackup } from "../../src/cli/etcdctl/commands/doctor/archive-age.ts";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
+import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { repository } from "../support/repository.ts";
@@ -30,7 +31,7 @@ test("a relative location is the same archive, and is printed as an absolute one
   cpSync(`${repository}/test/golden/backup`, "My Backup", { recursive: true });
   const expected = await etcdutl("backup", "list", `${folder}/My Backup`);
   assert.match(expected.stdout, /restorable/);
-  for (const url of ["My Backup", "./My Backup/", "file:My Backup", "file://My%20Backup", "file://./x/../My Backup"]) {
+  for (const url of ["My Backup", "./My Backup/", "file:My Backup", "file:My%20Backup", "file://./x/../My Backup"]) {
     assert.deepEqual(await etcdutl("backup", "list", url), expected, url);
     assert.ok(isArchiveUrl(url), url);
     assert.equal(absoluteValue("from", url), `${folder}/My Backup`);
@@ -47,6 +48,8 @@ test("a relative location is the same archive, and is printed as an absolute one
 test("a mistyped URL is not taken for a directory", () => {
   for (const url of ["", "s3:/b", "s3:b", "s3//b", "gs://b", "nfs:/x", '"s3://b"', "b/p?region=r", "~/x", "file://"])
     assert.equal(parseArchiveUrl(url).ok, false, url);
+  for (const url of ["file://mnt/backup", "file://backup", "file://.hidden/x"])
+    assert.match(JSON.stringify(parseArchiveUrl(url)), /needs three slashes/, url);
 });
 
 test("every command that reads fails on a directory that does not exist, and creates none", async (t) => {
@@ -70,9 +73,18 @@ test("so does a bucket that does not exist", async (t) => {
   assert.equal((await surveyBackup(url, undefined, 30_000)).isMissing, true);
 });
 
+test("listing a prefix without objects fails", async (t) => {
+  const { code, stderr } = await etcdutl("backup", "list", await new MockBucket().serve(t));
+  assert.equal(code, 1);
+  assert.match(stderr, /no backup at this URL: nothing is stored under its prefix/);
+});
+
 test("a first start creates a relative archive, also one that it would restore from", async (t) => {
   enterScratchFolder(t);
-  await using etcd = await startEtcd({ config: { backupUrl: "new/backup", backupRefuseEmptyStart: true } });
+  const warnings: string[] = [];
+  const logger = { ...SILENT_LOGGER, warn: (message: string) => void warnings.push(message) };
+  await using etcd = await startEtcd({ logger, config: { backupUrl: "new/backup", backupRefuseEmptyStart: true } });
+  assert.match(warnings.join("\n"), /the backup directory does not exist, so the cluster starts empty/);
   await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
   await client.put("a", "1");
   await until(async () => /restorable {2}/.test((await etcdutl("backup", "list", "new/backup")).stdout));

@@ -1,6 +1,6 @@
 /**
  * Archive URLs: a directory, `file:///dir`, `s3://bucket/prefix?options` and `azblob://container/prefix?options`. `dir`,
- * `file:dir` and `file://dir` are relative to the working directory. Errors never quote the URL, which may hold a secret.
+ * `file:dir` and `file://./dir` are relative to the working directory. Errors never quote the URL, which may hold a secret.
  */
 import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
@@ -45,7 +45,7 @@ export const AZURE_ACCOUNT: RegExp = /^[a-z0-9]{3,24}$/;
 const SCHEME = /^(?:(?:s3|azblob):\/\/|file:)/i;
 /** Another scheme, `host:/path`, or a bucket's URL with a slip. Taking it for a directory would hide the mistake. */
 const MISTYPED_URL = /^[^/]*:\/|^(?:s3|azblob)(?::|\/\/)|\?[\w-]+=/i;
-const RELATIVE_FILE_URL = /^file:(?:\/\/(?!localhost\/))?(?=[^/])/i;
+const RELATIVE_FILE_URL = /^file:(?:\/\/(?=\.\.?(?:\/|$)))?(?=[^/])/i;
 const NO_CREDENTIALS = "credentials do not belong in the URL: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
 const NO_AZURE_CREDENTIALS = "credentials do not belong in the URL: set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN";
 
@@ -79,7 +79,7 @@ function locationOrReason(text: string): ArchiveLocation | string {
   if (/^\.{0,2}\//.test(text) || (text !== "" && !SCHEME.test(text) && !MISTYPED_URL.test(text)))
     return directoryOrReason(text);
   const relative = RELATIVE_FILE_URL.test(text) ? text.replace(RELATIVE_FILE_URL, "") : undefined;
-  // As a URL, the first name of a relative path would be a host, and `..` would be dropped.
+  // As a URL, a relative path would lose its `..`.
   const whole = relative === undefined ? text : `file:///${relative}`;
   if (!SCHEME.test(whole) || !URL.canParse(whole))
     return "expected s3://bucket/prefix, azblob://container/prefix, file:///directory or a directory";
@@ -98,6 +98,8 @@ function locationOrReason(text: string): ArchiveLocation | string {
   }
   if (url.protocol === "s3:") return s3Location(url, path);
   if (isAzure) return azureLocation(url, path);
+  // Usually a slash is missing. As a relative path, it would put the backup on another disk than the intended one.
+  if (url.host !== "") return "a file URL needs three slashes: file:///directory, or ./directory for a relative path";
   if (url.search !== "") return "a file URL takes no options";
   return directoryOrReason(relative === undefined ? `/${path}` : path);
 }

@@ -7,7 +7,9 @@ import type { Lineage } from "../../backup/lineage/lineage.ts";
 import { pointText } from "../../backup/moment.ts";
 import { originTexts } from "../../backup/restore/history-choice.ts";
 import { selectHistories } from "../../backup/restore/restore-plan.ts";
+import { parseArchiveUrl } from "../../backup/store/archive-url.ts";
 import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
@@ -30,8 +32,16 @@ export async function list({ environment, stdout }: CommandSurroundings, { args,
     ...firstLines("problem", catalog.problems),
     ...firstLines("ignored foreign object", catalog.foreign),
   ];
+  if (lines.length === 0 && hasPrefix(args[0]!))
+    throw new ToolError("there is no backup at this URL: nothing is stored under its prefix");
   const json = { ...listing, histories, heads: lineage.heads };
   stdout(format(json, lines.length > 0 ? lines : ["There is no backup at this URL."]));
+}
+
+/** Unlike a directory or a bucket, a prefix exists only while it has objects. */
+function hasPrefix(url: string): boolean {
+  const parsed = parseArchiveUrl(url);
+  return parsed.ok && parsed.location.kind !== "file" && parsed.location.prefix !== "";
 }
 
 function lineageLines(lineage: Lineage, id: string): string[] {

@@ -5,12 +5,17 @@ import { callWorker } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { JoinEnvironment } from "../join/join-environment.ts";
+import { warnOfMissingDirectory } from "../join/worker-archive.ts";
 import type { MemberConfig } from "../member-config.ts";
 
 /** Undefined if a cluster may be founded. Nothing is created, so the printed restore finds the data directory vacant. */
-export async function emptyStartRefusal({ config }: JoinEnvironment): Promise<string | undefined> {
+export async function emptyStartRefusal(environment: JoinEnvironment): Promise<string | undefined> {
+  const { config } = environment;
   const advice = await restoreAdvice(config);
-  if (advice === undefined) return undefined;
+  if (advice === undefined) {
+    await warnOfMissingDirectory(config, environment);
+    return undefined;
+  }
   return (
     `${config.dataDir} has no data, but --backup-url holds a backup, and --backup-refuse-empty-start is set. ` +
     "Check that the volume is mounted. To start an empty cluster, use another --backup-url or switch that flag off. " +

@@ -1,6 +1,7 @@
 /** The archive at --backup-url or a snapshot file, as a first start uses it. Each request has a backup worker of its own. */
 import { rm, rmdir } from "node:fs/promises";
 import type { FirstStartRequest, PointWithWarnings } from "../../backup/restore/first-start.ts";
+import { parseArchiveUrl } from "../../backup/store/archive-url.ts";
 import { callWorker } from "../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
@@ -21,6 +22,18 @@ export function workerArchive(config: MemberConfig, outside: Outside): JoinArchi
 export function workerSnapshot(config: MemberConfig, outside: Outside): Omit<JoinArchive, "isEmpty"> {
   const url = config.initialClusterFromSnapshot;
   return workerSource(config, outside, { method: "snapshotStart", flag: "--initial-cluster-from-snapshot", url });
+}
+
+/** A missing backup directory counts as empty, because a first start creates it. It may also be an unmounted volume. */
+export async function warnOfMissingDirectory(
+  { backupUrl }: MemberConfig,
+  { fileSystem, logger }: Pick<Outside, "fileSystem" | "logger">,
+): Promise<void> {
+  const parsed = parseArchiveUrl(backupUrl);
+  if (!parsed.ok || parsed.location.kind !== "file") return;
+  const { path } = parsed.location;
+  if ((await fileSystem.stat(path)) === undefined)
+    logger.warn("the backup directory does not exist, so the cluster starts empty; is its volume mounted?", { path });
 }
 
 function workerSource(
@@ -52,6 +65,7 @@ function workerSource(
         logger.warn("there is no backup to restore, so the cluster starts empty; is the backup's volume mounted?", {
           "backup-url": config.backupUrl,
         });
+      else if (isEmpty) await warnOfMissingDirectory(config, { fileSystem, logger });
       return isEmpty;
     },
     newestPoint: () => requestPoint({ kind: "newestPoint" }),
