@@ -24,6 +24,8 @@ export interface ClusterSighting {
   readonly members: readonly Member[];
   /** The responder's {@link tokenClaim}; undefined from etcd and from earlier releases. */
   readonly tokenClaim?: string | undefined;
+  /** The responder's own ID; likewise. */
+  readonly memberId?: bigint | undefined;
 }
 
 export interface Candidate {

@@ -25,7 +25,7 @@ export type JoinStep =
   /** `conflictId`: a member whose removal would let the join go on. */
   | { readonly kind: "wait" | "refuse"; readonly reason: string; readonly conflictId?: bigint };
 
-/** `members` must come from a linearizable read: that proves a quorum without the predecessor. */
+/** `members` must come from a linearizable read: that proves a quorum. A removal also needs `missingQuorum()`. */
 export function joinStep(joiner: Joiner, members: readonly Member[]): JoinStep {
   const conflict = members.find((member) => conflicts(joiner, member));
   if (conflict !== undefined) {

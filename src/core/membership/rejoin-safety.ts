@@ -1,5 +1,6 @@
 /** When a member may give up its data and rejoin, and whether its flags would lead it back after losing that data. */
 import { idHex } from "../../base/bytes.ts";
+import type { PeerState } from "./bootstrap-step.ts";
 import { hasSameUrls, type Joiner } from "./join-step.ts";
 import { isStarted, type Member } from "./member.ts";
 import { quorumOf } from "./reconfig-check.ts";
@@ -21,8 +22,8 @@ export function placeHolder(place: Place, members: readonly Member[]): Member | 
 }
 
 /**
- * `members` must come from a linearizable read in the data's own cluster, made after `urlOwner` was found. It proves
- * that a quorum without this member has every acknowledged write.
+ * `members` must come from a linearizable read in the data's own cluster, made after `urlOwner` was found. Together
+ * with {@link missingQuorum} it proves that a quorum without this member has every acknowledged write.
  */
 export function setAsideStep(own: Place & Pick<Joiner, "urlOwner">, members: readonly Member[]): SetAsideStep {
   const holder = placeHolder(own, members);
@@ -30,6 +31,30 @@ export function setAsideStep(own: Place & Pick<Joiner, "urlOwner">, members: rea
   if (own.urlOwner === "self") return { kind: "set-aside" };
   const reason = `member ${idHex(holder.id)} may still run: its peer URL ${holder.peerURLs.join()} does not lead to this process`;
   return { kind: "wait", reason };
+}
+
+/**
+ * Why the voter `leaving` must keep its data and its ID. A linearizable read does not settle that: a clone of that voter
+ * can complete the quorum. So a quorum of the others must each respond at its own peer URL (`states`, by URL).
+ */
+export function missingQuorum(
+  { clusterId, members }: { readonly clusterId: bigint; readonly members: readonly Member[] },
+  leaving: bigint,
+  states: ReadonlyMap<string, PeerState>,
+): string | undefined {
+  const runs = ({ id, peerURLs, clientURLs }: Member): boolean =>
+    peerURLs.some((url) => {
+      const state = states.get(url);
+      if (state?.kind !== "member" || state.clusterId !== clusterId) return false;
+      // etcd does not say which member responds. A member has client URLs once it has run.
+      return state.memberId === undefined ? clientURLs.length > 0 : state.memberId === id;
+    });
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const others = voters.filter(({ id }) => id !== leaving);
+  const missing = others.filter((voter) => !runs(voter));
+  if (others.length - missing.length >= quorumOf(voters.length)) return undefined;
+  const names = missing.map(({ id, name, peerURLs }) => `${name || idHex(id)} does not run at ${peerURLs.join()}`);
+  return [`the cluster has no quorum without member ${idHex(leaving)}`, ...names].join("; ");
 }
 
 export interface StartFlags {

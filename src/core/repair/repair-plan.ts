@@ -50,6 +50,8 @@ export interface OtherMember {
   readonly isLearner: boolean;
   /** For how long it has been connected without a break; undefined if it is not. */
   readonly connectedMs: number | undefined;
+  /** False if its files have vanished, or it has yet to say. Without them it stays connected, but acknowledges nothing. */
+  readonly keepsFiles: boolean;
 }
 
 export interface StopRequest {
@@ -74,7 +76,9 @@ export function stopRefusal({ memberId, isLearner, others, waitedMs, keepsId }: 
   const connected = voters.filter(({ connectedMs }) => connectedMs !== undefined && connectedMs >= turnMs + TURN_MS);
   // One of two voters can never stop without a pause in the writes.
   const needed = Math.min(quorumOf(voters.length + 1), keepsId ? voters.length : Number.POSITIVE_INFINITY);
-  if (connected.length < needed) return "the other voters would have no quorum";
+  // A member that gives up its ID closes its copy for good, and comes back only through a quorum that takes writes.
+  const counted = keepsId ? connected : connected.filter(({ keepsFiles }) => keepsFiles);
+  if (counted.length < needed) return "the other voters would have no quorum";
   if (connected.length < others.length && waitedMs < ABSENCE_MS_MAX) return "another member may be repairing itself";
   return waitedMs < turnMs ? "members with a lower ID go first" : undefined;
 }

@@ -64,6 +64,7 @@ test("a member stops for its repair only when the others can spare it", () => {
       id: BigInt(i + 2),
       isLearner: false,
       connectedMs: is ? 1e6 : undefined,
+      keepsFiles: true,
     }));
     return stopRefusal({ memberId: 1n, isLearner: false, others, waitedMs: 0, keepsId: true, ...request }) ?? "stops";
   };
@@ -74,6 +75,9 @@ test("a member stops for its repair only when the others can spare it", () => {
   assert.match(stop([true, true, true, false]), /another member/);
   assert.equal(stop([true, true, true, false], { waitedMs: 1e6 }), "stops");
   assert.match(stop([true, true], { memberId: 9n }), /lower ID/);
+  const others = [2n, 3n].map((id) => ({ id, isLearner: false, connectedMs: 1e6, keepsFiles: id === 2n }));
+  assert.match(stop([], { others, keepsId: false }), /no quorum/);
+  assert.equal(stop([], { others }), "stops");
 });
 
 test("only a majority of the voters decides about a hash", () => {

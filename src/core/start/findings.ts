@@ -4,7 +4,8 @@
  */
 import { idHex } from "../../base/bytes.ts";
 import type { DamagedPart } from "../../base/errors/damage-error.ts";
-import { sortedIds } from "../membership/member.ts";
+import { hasSameUrls, type Joiner } from "../membership/join-step.ts";
+import { type Member, sortedIds } from "../membership/member.ts";
 import { repeatRefusal } from "../repair/repair-plan.ts";
 import { type Facts, isFaulty } from "./facts.ts";
 import { LOST, MARKERS, type WalMark } from "./markers.ts";
@@ -29,9 +30,10 @@ export const FINDINGS = {
   /**
    * - `copied`: the member's own files, copied or put back from a file backup.
    * - `restored`: never started since a restore. `earlier`: from before an earlier start of the only voter.
+   * - `swapped`: one member's data, with the name and the peer URLs of another member of its list.
    * - `unflagged`: a follower's copy, without --follow. `uncopied`: no copy, with --follow. `discarded`: a copy that was given up.
    */
-  origin: ["own", "copied", "restored", "earlier", "foreign", "unflagged", "uncopied", "discarded"],
+  origin: ["own", "copied", "restored", "earlier", "foreign", "swapped", "unflagged", "uncopied", "discarded"],
   /** `readmitted`: removed, under another --join-incarnation. */
   standing: ["member", "alone", "removed", "readmitted"],
 } as const;
@@ -57,6 +59,8 @@ export interface Settings {
   readonly listsOnlyItself: boolean;
   readonly hasBackup: boolean;
   readonly follows?: boolean;
+  /** The member's configured name and peer URLs. */
+  readonly place?: Pick<Joiner, "name" | "peerUrls">;
   /** Undefined if a change of --join-incarnation readmits nobody. */
   readonly incarnation: string | undefined;
 }
@@ -86,7 +90,7 @@ export function assess(facts: Facts, settings: Settings, observed: Observed = {}
   const standing = standingOf(facts, settings, observed);
   const mark = ownMark(facts);
   const [database, databaseText] = judgeDatabase(facts, observed);
-  const origin = followingOf(facts, settings) ?? originOf(facts, settings);
+  const origin = followingOf(facts, settings) ?? (swapOf(facts, settings) ? "swapped" : originOf(facts, settings));
   const isCopy = origin === "copied" && observed.damage?.part !== "wal";
   const lack = isCopy ? lackOfCopy(facts, mark, { database, standing }) : undefined;
   const [log, logText] = lack === undefined ? judgeLog(facts, settings, observed, mark) : (["behind", lack] as const);
@@ -119,6 +123,22 @@ export function knownVoters(facts: Facts, { origin }: Pick<Findings, "origin">):
   const members = origin === "foreign" ? [] : facts.database.members;
   if (members.length === 0 && facts.log.roles.size === 0) return "unknown";
   return isAlone({ ...facts, database: { ...facts.database, members } }) ? "one" : "several";
+}
+
+/**
+ * The member whose data this is, and the other member of its list that the flags describe. A name alone, or a URL alone,
+ * changes in ordinary procedures. The default name describes nobody: a restart needs neither flag.
+ */
+export function swapOf(
+  { log, database }: Facts,
+  { place, forcesNewCluster }: Settings,
+): { readonly owner: Member; readonly described: Member } | undefined {
+  if (place === undefined || place.name === "default" || forcesNewCluster) return undefined;
+  // The log may have removals that the database has yet to apply.
+  const members = database.members.filter(({ id }) => log.state !== "intact" || log.roles.has(id));
+  const owner = members.find(({ id }) => id === log.owner?.memberId);
+  const described = members.find((member) => member.name === place.name && hasSameUrls(place, member));
+  return owner === undefined || described === undefined || owner === described ? undefined : { owner, described };
 }
 
 /** A damaged record may have counted the last repair that is allowed. */

@@ -95,6 +95,7 @@ export const ROWS: readonly Row[] = [
   [{ origin: "unflagged" }, "refuse", "it is a standby's copy, and --follow is not set"],
   [{ origin: "uncopied" }, "refuse", "--follow is set, and the data is no standby's copy"],
   [{ origin: "discarded" }, "reset", "the operator has given this standby's copy up"],
+  [{ origin: "swapped" }, "refuse", "the data is one member's, and the name and the peer URLs are another's"],
   [{ standing: "readmitted" }, "rejoin", "its cluster has removed it, and --join-incarnation has changed"],
   [{ log: "misplaced" }, "refuse", "its log is in another folder"],
   [{ database: "unsupported" }, "refuse", "this release cannot open the database"],

@@ -22,6 +22,9 @@ const JSON_TYPE = { "content-type": "application/json" };
 /** A `GET /members` with this header gets the member's token claim in it. etcd neither sends nor reads it. */
 export const TOKEN_CLAIM_HEADER = "x-etcd-ts-token";
 
+/** The response that has the token claim also names the member that responds. */
+export const MEMBER_ID_HEADER = "x-etcd-ts-member";
+
 export const DISK_STATE_PATH = "/members/disk";
 
 /** Texts that etcd's peers look for in an answer. */
@@ -56,7 +59,7 @@ function answerMembers(exchange: HttpExchange, { local, server }: MemberParts): 
   const headers = {
     ...clusterHeader(local),
     ...JSON_TYPE,
-    ...(claim === undefined ? {} : { [TOKEN_CLAIM_HEADER]: claim }),
+    ...(claim === undefined ? {} : { [TOKEN_CLAIM_HEADER]: claim, [MEMBER_ID_HEADER]: idHex(local.memberId) }),
   };
   exchange.respond(200, headers, `${membersText(server.members())}\n`);
 }

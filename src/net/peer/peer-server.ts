@@ -38,8 +38,11 @@ export interface PeerServer {
   renewLeases(ids: readonly bigint[]): Promise<readonly number[]>;
 }
 
-/** `outvoted`: its pages are intact, but its hash differs from that of a majority. */
-export const DISK_STATES = ["intact", "damaged", "outvoted"] as const;
+/**
+ * - `outvoted`: its pages are intact, but its hash differs from that of a majority.
+ * - `misplaced`: its files were removed, moved or replaced, so it acknowledges no entries.
+ */
+export const DISK_STATES = ["intact", "damaged", "outvoted", "misplaced"] as const;
 export type DiskState = (typeof DISK_STATES)[number];
 
 export interface DatabaseCopy {

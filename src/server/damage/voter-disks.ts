@@ -1,6 +1,6 @@
 /**
  * What a damaged member knows about the disks of the other voters. Refusing clients, and handing over the leadership,
- * only help if an intact voter is up. A healthy member asks nothing.
+ * only help if an intact voter is up. A member whose files have vanished asks too. A healthy member asks nothing.
  */
 import type { Member } from "../../core/membership/member.ts";
 import type { Timer } from "../../io/clock.ts";
@@ -11,7 +11,7 @@ import type { Job } from "../upkeep/job.ts";
 
 const ASK_MS = 500;
 
-type Parts = Pick<MemberHost, "clock" | "logger" | "memberId" | "clusterId" | "state" | "damage"> & {
+type Parts = Pick<MemberHost, "clock" | "logger" | "memberId" | "clusterId" | "state" | "damage" | "misplacement"> & {
   readonly peers: Pick<MemberHost["peers"], "activeSinceMs">;
 };
 
@@ -59,13 +59,24 @@ export class VoterDisks implements Job {
   /** The voters that would lead no better than this damaged member, or have yet to say. */
   unfitSuccessors(): bigint[] {
     const isUnfit = (id: bigint): boolean =>
-      this.#member.damage.isOutvoted ? this.#states.get(id) === "outvoted" : this.#isDamaged(id);
+      this.#member.damage.isOutvoted
+        ? this.#states.get(id) === "outvoted" || this.#isMisplaced(id)
+        : this.#isDamaged(id);
     return this.#connected().flatMap(({ id }) => (!this.#states.has(id) || isUnfit(id) ? [id] : []));
+  }
+
+  /** The voter has responded, and has not said that its files are gone. One with damaged files still votes. */
+  keepsFiles(id: bigint): boolean {
+    return this.#states.has(id) && !this.#isMisplaced(id);
+  }
+
+  #isMisplaced(id: bigint): boolean {
+    return this.#states.get(id) === "misplaced";
   }
 
   #isDamaged(id: bigint): boolean {
     const state = this.#states.get(id);
-    return state === "damaged" || state === "outvoted";
+    return state === "damaged" || state === "outvoted" || state === "misplaced";
   }
 
   #connected(): Member[] {
@@ -74,14 +85,17 @@ export class VoterDisks implements Job {
   }
 
   readonly #askAll = (): void => {
-    const { damage, logger } = this.#member;
-    if (damage.current === undefined) {
+    const { damage, logger, misplacement, peers } = this.#member;
+    if (damage.current === undefined && misplacement === undefined) {
       this.#states.clear();
       this.#wasLastResort = false;
       return;
     }
-    const isLastResort = !damage.isOutvoted && !this.hasAlternative;
-    if (isLastResort !== this.#wasLastResort)
+    // It may come back as a server that does not respond to this request.
+    for (const id of this.#states.keys())
+      if (this.#isMisplaced(id) && peers.activeSinceMs(id) === undefined) this.#states.delete(id);
+    const isLastResort = damage.current !== undefined && !damage.isOutvoted && !this.hasAlternative;
+    if (isLastResort !== this.#wasLastResort && damage.current !== undefined)
       logger.warn(
         isLastResort
           ? "no intact voter is up; this member keeps serving what is intact"
@@ -95,7 +109,8 @@ export class VoterDisks implements Job {
     this.#asking.add(id);
     const state = await this.#requests.diskState(peerURLs, { clusterId: this.#member.clusterId, memberId: id });
     this.#asking.delete(id);
-    this.#states.set(id, state ?? "unknown");
+    // A failed request does not show that the files are back.
+    if (state !== undefined || !this.#isMisplaced(id)) this.#states.set(id, state ?? "unknown");
     this.onResponse?.();
   }
 }

@@ -13,6 +13,7 @@ import type { InitialCluster } from "../bootstrap/bootstrap.ts";
 import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
 import { findUrlOwner, type JoinEnvironment, mayReplace, otherPeerUrls } from "./join-environment.ts";
 import { etcdctlWords } from "./printed-commands.ts";
+import { reasonToStay } from "./remaining-quorum.ts";
 import { rejoinRecordOf } from "./set-aside.ts";
 
 export type EnrollmentResult =
@@ -84,11 +85,14 @@ export class Enrollment {
           "cluster-id": idHex(clusterId),
         });
         return { kind: "joined", cluster: { clusterId, members, localId: step.id } };
-      case "remove":
+      case "remove": {
         await this.#requireCompatible(members);
+        const reason = await reasonToStay(this.#environment, { clusterId, members }, step.id);
+        if (reason !== undefined) return { kind: "wait", reason };
         await this.#remember({ clusterId, members }, step.id);
         await this.#removePredecessor(endpoint, step.id);
         return { kind: "progress" };
+      }
       case "add":
         await this.#requireCompatible(members);
         this.#hasRequestedAdd = true;

@@ -14,7 +14,7 @@ import type { Clock } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { DialError, type PeerDialer } from "../../net/peer/dialer.ts";
 import { isCompatible } from "../../net/peer/join-cluster.ts";
-import { TOKEN_CLAIM_HEADER } from "../../net/peer/member-handler.ts";
+import { MEMBER_ID_HEADER, TOKEN_CLAIM_HEADER } from "../../net/peer/member-handler.ts";
 import { senderOf } from "../../net/peer/peer-headers.ts";
 import { PeerRequests } from "../../net/peer/peer-requests.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
@@ -100,7 +100,9 @@ async function probe(
     const body = utf8Text(await response.body(RESPONSE_BYTES_MAX));
     const clusterId = parseIdHex(response.header("x-etcd-cluster-id") ?? "");
     const tokenClaim = response.header(TOKEN_CLAIM_HEADER);
-    if (clusterId !== undefined) return { kind: "member", clusterId, members: parseMembers(body) ?? [], tokenClaim };
+    const memberId = parseIdHex(response.header(MEMBER_ID_HEADER) ?? "");
+    if (clusterId !== undefined)
+      return { kind: "member", clusterId, members: parseMembers(body) ?? [], tokenClaim, memberId };
     const status = response.status === 503 ? parseStatus(body) : undefined;
     return status === undefined
       ? { kind: "silent", reason: `HTTP status ${response.status}` }

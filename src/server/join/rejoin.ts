@@ -16,6 +16,7 @@ import { memberLists } from "../repair/peer-search.ts";
 import type { RunningMember } from "../running-member.ts";
 import { type Job, periodicJob } from "../upkeep/job.ts";
 import { findUrlOwner, type JoinEnvironment, otherPeerUrls, voterEndpoints } from "./join-environment.ts";
+import { reasonToStay } from "./remaining-quorum.ts";
 import type { FormerIdentity } from "./set-aside.ts";
 import { waitLog } from "./wait-log.ts";
 
@@ -51,8 +52,11 @@ export async function awaitPlace(
       if (current.clusterId !== seen.clusterId)
         throw new Error(`it leads to another cluster, ${idHex(current.clusterId)}`);
       const step = setAsideStep({ ...place, urlOwner }, current.members);
-      if (step.kind !== "wait") return step.kind === "set-aside" ? current : undefined;
-      logWait(step.reason);
+      if (step.kind === "stay-out") return undefined;
+      const { id } = placeHolder(place, current.members)!;
+      const reason = step.kind === "wait" ? step.reason : await reasonToStay(environment, current, id);
+      if (reason === undefined) return current;
+      logWait(reason);
     } catch (error) {
       if (error instanceof BootstrapError) throw error;
       const cluster = endpoint === undefined ? "" : `the cluster at ${endpoint} is unreachable or has no quorum: `;

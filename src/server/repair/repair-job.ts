@@ -179,14 +179,15 @@ export class RepairJob implements Job {
   }
 
   #mayStop({ part }: DamageError): boolean {
-    const { clock, memberId, peers, state } = this.#member;
+    const { clock, memberId, peers, state, voterDisks } = this.#member;
     const others = state.cluster.members().filter(({ id }) => id !== memberId);
     const refusal = stopRefusal({
       memberId,
       isLearner: state.cluster.isLocalMemberLearner,
       others: others.map(({ id, isLearner }) => {
         const sinceMs = peers.activeSinceMs(id);
-        return { id, isLearner, connectedMs: sinceMs === undefined ? undefined : clock.now() - sinceMs };
+        const connectedMs = sinceMs === undefined ? undefined : clock.now() - sinceMs;
+        return { id, isLearner, connectedMs, keepsFiles: voterDisks.keepsFiles(id) };
       }),
       waitedMs: clock.now() - (this.#sinceMs ?? 0),
       keepsId: part === "database",

@@ -21,7 +21,8 @@ export function peerServer(running: () => RunningMember): PeerServer {
       running().member.snapshotFiles.databases.receive(index, chunks, undefined, totalBytes),
     openDatabase: () => openDatabaseCopy(running().member),
     diskState: () => {
-      const { damage } = running().member;
+      const { damage, misplacement } = running().member;
+      if (misplacement !== undefined) return "misplaced";
       return damage.isOutvoted ? "outvoted" : damage.current === undefined ? "intact" : "damaged";
     },
     versions: () => running().member.state.versions(),

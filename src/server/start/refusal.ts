@@ -5,6 +5,7 @@ import { DamageError } from "../../base/errors/damage-error.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { type Facts, isFaulty, type Owner } from "../../core/start/facts.ts";
+import { swapOf } from "../../core/start/findings.ts";
 import type { Situation } from "../../core/start/start-table.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { RESTORE_MARK } from "../../storage/data-dir.ts";
@@ -15,7 +16,7 @@ import { mayBeReadmitted, recordRemoval } from "../join/readmission.ts";
 import type { RepairEnvironment } from "../repair/repair-environment.ts";
 import { findClusterCase } from "./cluster-case.ts";
 import type { Inquiry } from "./inquiry.ts";
-import { searches } from "./start-flags.ts";
+import { searches, startSettings } from "./start-flags.ts";
 
 /** The member's own database records its removal. */
 export class RecordedRemovalError extends BootstrapError {}
@@ -53,6 +54,8 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
       `--follow: ${dirs.root} has the data of a cluster, and is no standby's copy. Remove the flag to run that cluster, ` +
         "or give the standby an empty --data-dir",
     );
+  // DIVERGES: etcd runs as the data's member, so that two processes may vote under one ID.
+  if (found.origin === "swapped") return new BootstrapError(swapText(survey, environment.config));
   if (found.log === "misplaced") return new BootstrapError(found.logProblem);
   if (found.database === "unsupported") return new BootstrapError(found.databaseProblem);
   if (answers.founders === "known") return new BootstrapError(`${name} has already been bootstrapped`);
@@ -125,6 +128,18 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
   const { part, text } = found.problem!;
   const place = { part, path: part === "wal" ? dirs.wal : dirs.db, offset: -1, reason: text };
   return new UnusableFilesError(text, await findClusterCase(inquiry), { cause: new DamageError(text, place) });
+}
+
+function swapText(facts: Facts, config: RepairEnvironment["config"]): string {
+  const { owner, described } = swapOf(facts, startSettings(config))!;
+  const [ownerName, name] = [owner.name || idHex(owner.id), described.name].map((text) => JSON.stringify(text));
+  const folders = config.walDir === "" ? facts.dirs.member : `${facts.dirs.member} and the files in ${facts.dirs.wal}`;
+  return (
+    `${facts.dirs.root} holds the data of member ${ownerName}, but this member's name and peer URLs are those of member ${name}. ` +
+    `After a restore with the wrong name, move ${folders} elsewhere, and run the line with ` +
+    `${shellCommand([`--member=${described.name}`])} that the restore has printed. Otherwise give ${name} its own data ` +
+    `directory. If ${ownerName} has moved here and runs nowhere else, start it under its own name`
+  );
 }
 
 export function repairHint({ repairs }: Situation, facts: Facts): string | undefined {

@@ -4,6 +4,7 @@ import { repairsLeft, type Settings } from "../../core/start/findings.ts";
 import type { Flags } from "../../core/start/start-table.ts";
 import { mayReplace } from "../join/join-environment.ts";
 import { mayBeReadmitted } from "../join/readmission.ts";
+import { placeOf } from "../join/rejoin.ts";
 import type { MemberConfig } from "../member-config.ts";
 
 export function startSettings(config: MemberConfig): Settings {
@@ -12,6 +13,7 @@ export function startSettings(config: MemberConfig): Settings {
     replaces: mayReplace(config),
     listsOnlyItself: listsOnlyItself(config),
     hasBackup: config.backupUrl !== "",
+    place: placeOf(config),
     follows: config.follow.length > 0,
     incarnation: mayBeReadmitted(config) ? config.joinIncarnation : undefined,
   };

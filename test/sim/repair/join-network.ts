@@ -112,6 +112,7 @@ export class JoinNetwork {
         clusterId: running.member.clusterId,
         members: running.cluster.members(),
         tokenClaim: tokenClaim(running.member.config),
+        memberId: running.member.memberId,
       };
     const status = this.emptyMember(node)?.status();
     return status === undefined ? { kind: "silent", reason: "connection refused" } : { kind: "empty", status };
