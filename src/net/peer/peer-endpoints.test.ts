@@ -240,6 +240,13 @@ test("peers are told members, versions and the time", async () => {
   assert.ok(Math.abs(Date.parse(now) - Date.now()) < 60_000);
 });
 
+test("a member names itself beside its token claim, and only on request", async () => {
+  Object.assign(node.server, { tokenClaim: () => "claim" });
+  const named = async (headers: Record<string, string>) =>
+    (await ask("GET", "/members", headers)).headers["x-etcd-ts-member"];
+  assert.deepEqual([await named({ "x-etcd-ts-token": "?" }), await named({})], ["1", undefined]);
+});
+
 test("hashes are asked for and told in Go's JSON", async () => {
   const reply = await ask("GET", "/members/hashkv", { "X-Etcd-Cluster-ID": "abc" }, '{"revision":7}');
   assert.equal(reply.body, '{"header":{"revision":12},"hash":4000000000,"compact_revision":-1,"hash_revision":7}');

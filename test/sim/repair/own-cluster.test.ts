@@ -208,10 +208,12 @@ testRules([
       assert.ok(await has(cluster, node, "set-aside/1/member/snap/db"));
     },
     defeat: {
-      change({ admin }, _, cluster) {
+      change({ admin, peers }, _, cluster) {
         const { member, cluster: local } = cluster.nodes[1]!.running!;
         const stale = async () => ({ clusterId: member.clusterId, members: local.members() });
-        return { admin: { ...admin, list: (url) => admin.list(url).catch(stale) } };
+        const probe = async (url: string): Promise<PeerState> =>
+          url === cluster.nodes[0]!.peerUrls[0] ? { kind: "member", ...(await stale()) } : peers.probe(url);
+        return { admin: { ...admin, list: (url) => admin.list(url).catch(stale) }, peers: { ...peers, probe } };
       },
     },
     violation: /set aside without a quorum/,
