@@ -10,6 +10,10 @@ export const ACTIVITY_ALPN = "etcd-ts-activity";
 export const ACTIVITY_KINDS = ["starting", "waiting", "joining", "repairing", "restoring"] as const;
 export type ActivityKind = (typeof ACTIVITY_KINDS)[number];
 
+/** `stored`: it runs on data from an earlier run. `unusable`: it must set its data aside, and rejoin. */
+export const DATA_STATES = ["none", "restored", "stored", "damaged-database", "unusable"] as const;
+export type DataState = (typeof DATA_STATES)[number];
+
 export interface Activity {
   readonly kind: ActivityKind;
   /** A clause that begins with "it". */
@@ -19,6 +23,14 @@ export interface Activity {
   readonly obstacle?: string | undefined;
   /** Since when it has had one obstacle or another. */
   readonly blockedSeconds?: number | undefined;
+  /** What the member's log advises against the obstacle. */
+  readonly nextStep?: string | undefined;
+  /** What it has found in its data directory. */
+  readonly data?: DataState | undefined;
+  /** Only once it runs on its data. */
+  readonly clusterId?: string | undefined;
+  /** By its member list, or else by --initial-cluster. */
+  readonly voters?: number | undefined;
 }
 
 export interface ActivityReport {
@@ -30,6 +42,10 @@ export interface ActivityReport {
   readonly activity?: Activity | undefined;
   /** It runs on data from an earlier run or a restore, whose peer URLs may be out of date. */
   readonly isRestarted?: boolean | undefined;
+  /** It has --initial-cluster-state=auto. */
+  readonly isAuto?: boolean | undefined;
+  /** It has --backup-url. */
+  readonly hasBackupUrl?: boolean | undefined;
   /** Absent until its client port serves. */
   readonly servingSeconds?: number | undefined;
 }
@@ -58,7 +74,9 @@ function parseReport(json: unknown): ActivityReport | undefined {
     clientUrls: textsOf(fields.clientUrls),
     activity: parseActivity(fields.activity),
     isRestarted: fields.isRestarted === true,
-    servingSeconds: secondsOf(fields.servingSeconds),
+    isAuto: fields.isAuto === true,
+    hasBackupUrl: fields.hasBackupUrl === true,
+    servingSeconds: numberOf(fields.servingSeconds),
   };
 }
 
@@ -70,9 +88,13 @@ function parseActivity(json: unknown): Activity | undefined {
     // A later release may have more kinds.
     kind: ACTIVITY_KINDS.find((kind) => kind === fields.kind) ?? "starting",
     step,
-    stepSeconds: secondsOf(fields.stepSeconds) ?? 0,
+    stepSeconds: numberOf(fields.stepSeconds) ?? 0,
     obstacle: textOf(fields.obstacle),
-    blockedSeconds: secondsOf(fields.blockedSeconds),
+    blockedSeconds: numberOf(fields.blockedSeconds),
+    nextStep: textOf(fields.nextStep),
+    data: DATA_STATES.find((state) => state === fields.data),
+    clusterId: textOf(fields.clusterId),
+    voters: numberOf(fields.voters),
   };
 }
 
@@ -88,6 +110,6 @@ function textsOf(json: unknown): string[] {
   return Array.isArray(json) ? json.flatMap((each) => textOf(each) ?? []) : [];
 }
 
-function secondsOf(json: unknown): number | undefined {
+function numberOf(json: unknown): number | undefined {
   return typeof json === "number" && json >= 0 ? json : undefined;
 }

@@ -156,7 +156,7 @@ export function workingEndpoint(survey: Survey, except?: MemberSurvey): string {
 }
 
 /** The flags of a one-step restore in the member's own directory. */
-export function restoreFlags({ name }: MemberSurvey): string[] {
+export function restoreFlags({ name }: Pick<MemberSurvey, "name">): string[] {
   return [`--member=${name || "NAME"}`, "--data-dir=DATA_DIR"];
 }
 
@@ -207,6 +207,12 @@ export function replaceStep(survey: Survey, member: MemberSurvey, lead: string):
     };
   const url = workingEndpoint(survey, member);
   const isTls = survey.endpoints.some((endpoint) => endpoint.url === url && endpoint.port.isTls);
+  if (rejoinsByItself(survey, member))
+    return {
+      text:
+        `${lead} start it on an empty data directory: with --initial-cluster-state=auto it rejoins by itself. ` +
+        'If it does not, read its log, and see "One member is lost" in the runbook.',
+    };
   const given = /^(https?|unixs?):/.test(url) ? url : `${isTls ? "https" : "http"}://${url}`;
   // The new member cannot use this machine's port-forward.
   const advertised = responding(survey).find(({ endpoint }) => endpoint.url === url)?.clientUrls[0];
@@ -215,6 +221,16 @@ export function replaceStep(survey: Survey, member: MemberSurvey, lead: string):
     text: `${lead} start etcd-ts in its place on an empty data directory, with its usual flags and:`,
     command: changing`etcd ${identityFlags(member)} --join=${join} --join-replace ${joinCredentials(survey, isTls)}`,
   };
+}
+
+/** A member that is down is taken to be configured like the others. */
+function rejoinsByItself(survey: Survey, member: MemberSurvey): boolean {
+  return (isResponding(member) ? [member] : responding(survey)).every(
+    (each) =>
+      each.endpoint.activities?.[0]?.isAuto === true &&
+      rejoinRisk(each, "credentials") !== true &&
+      rejoinRisk(each, "client-urls") !== true,
+  );
 }
 
 /** Undefined if the member does not report it: it is stock etcd, or does not join by itself. */

@@ -76,8 +76,12 @@ function rewordedStep(step: Step, wording: Wording): Step {
   if (lines.length === 0) {
     const text = reworded(step.text, wording);
     if (text === step.text || path === "") return { ...step, text };
-    // A colon leads to the step's command.
-    return { ...step, text: text.endsWith(":") ? `In ${path}: ${text}` : `${text} The settings are in ${path}.` };
+    // A last sentence that ends with a colon leads to the step's command.
+    const [, advice, lead = ""] = (text.endsWith(":") ? /^(.*\.)( [A-Z].*)$/s.exec(text) : [text, text]) ?? [];
+    return {
+      ...step,
+      text: advice === undefined ? `In ${path}: ${text}` : `${advice} The settings are in ${path}.${lead}`,
+    };
   }
   const place = usual === "file" ? `these keys in ${path || "its configuration file"}` : "these variables";
   const lead = reworded(step.text.replace(USUAL_FLAGS, ""), wording).trimEnd();

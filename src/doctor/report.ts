@@ -11,6 +11,7 @@ import { checkDamage } from "./checks/damage.ts";
 import { checkBackup, checkCertificates } from "./checks/expiry.ts";
 import { checkFollow, isTakingSnapshot, lacksCopy } from "./checks/follow.ts";
 import { checkDisks, checkPeerLatency } from "./checks/latency.ts";
+import { checkLostMajority } from "./checks/lost-majority.ts";
 import { checkMemory } from "./checks/memory.ts";
 import { checkPeerAccess } from "./checks/peer-access.ts";
 import { checkPeers } from "./checks/peers.ts";
@@ -90,7 +91,10 @@ const CHECKS: Readonly<Record<string, Check>> = {
     yield* checkActivity(survey, etcdctl);
     yield* checkReachability(survey, etcdctl);
   },
-  quorum: needsOneMember(checkQuorum),
+  *quorum(survey, etcdctl) {
+    yield* checkLostMajority(survey);
+    yield* needsOneMember(checkQuorum)(survey, etcdctl);
+  },
   membership: needsOneMember(checkUnstarted),
   "peer-urls": needsEachMember(checkPeers),
   rejoin: needsEachMember(checkRejoin),
@@ -111,6 +115,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
 };
 
 const CHECKS_WITHOUT_COPY = ["follow", "reachability", "damage", "memory", "certificates"];
+
+/** Causes come before their effects. An invalid certificate causes failed handshakes and lost quorums. */
+const FIRST = ["certificate-invalid", "majority-lost"];
+/** A recovery stops all members, and a damaged one may have the last copy of the data only while it runs. */
+const FIRST_WITHOUT_QUORUM = ["disk-damaged", ...FIRST];
 
 const plainEtcdctl: Etcdctl = (url, user) => ["etcdctl", `--endpoints=${url}`, ...(user ? [`--user=${user}`] : [])];
 
@@ -135,7 +144,8 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl, option
     const status = found.length > 0 ? "failed" : skipped.length > 0 ? "incomplete" : "passed";
     return { name, status, skipped, ...(notes.length > 0 ? { notes } : {}) };
   });
-  findings.sort((a, b) => urgency(b) - urgency(a));
+  const first = findings.some(({ code }) => code === "no-quorum") ? FIRST_WITHOUT_QUORUM : FIRST;
+  findings.sort((a, b) => urgency(b, first) - urgency(a, first));
   const unlisted = (survey.unlisted ?? []).map((each) => ({
     ...each,
     activity: { ...each.activity, isStuck: isStuck(each) },
@@ -159,9 +169,8 @@ function standbyReason(survey: Survey, check: string): string | undefined {
   return check === "quorum" && members.some(isTakingSnapshot) ? "the standby is taking a snapshot" : undefined;
 }
 
-/** An invalid certificate comes first, since it causes failed handshakes and lost quorums. */
-function urgency({ code, severity }: Finding): number {
-  return code === "certificate-invalid" ? 2 : Number(severity === "critical");
+function urgency({ code, severity }: Finding, first: readonly string[]): number {
+  return first.includes(code) ? 1 + first.length - first.indexOf(code) : Number(severity === "critical");
 }
 
 function needsOneMember(check: Check): Check {

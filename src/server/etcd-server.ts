@@ -107,6 +107,7 @@ interface StartParts {
 async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartParts): Promise<Life> {
   const { config, stored } = plan;
   const { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword } = parts;
+  board.noteData(undefined);
   // A join has named this step already.
   if (board.kind !== "joining")
     board.begin(board.kind === "waiting" ? "starting" : (board.kind ?? "starting"), "it is opening its database");
@@ -129,6 +130,7 @@ async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartPart
     areServed: () => board.isServing,
   });
   activityPorts.pages.run = { member: running.member, network, isRestarted: running.isRestarted };
+  if (running.isRestarted) board.noteData("stored");
   if (board.kind !== "joining") board.begin(board.kind ?? "starting", "it is catching up with its cluster");
   return new ListeningMember(
     { running, ended, transports, tls, tracing },

@@ -1,6 +1,6 @@
 /** What doctor says of members that start or repair themselves, with a client certificate that no peer port accepts. */
 import assert from "node:assert/strict";
-import { rmSync, writeFileSync } from "node:fs";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { RELEASE } from "../../src/base/release.ts";
@@ -154,6 +154,21 @@ describe("doctor, with TLS and a peer CA", { skip: SKIP_WITHOUT_PROGRAM }, () =>
     assert.equal(told[0], "m2 began to repair itself");
     cluster.spawn(b, "new");
     await reportWith(/m2 \w+ joining/);
+  });
+
+  test("says that two wiped members of three cannot rejoin", async () => {
+    await reportWith(/3 of 3 voters/);
+    for (const member of [b, c]) await cluster.stop(member, "SIGKILL");
+    for (const member of [b, c]) renameSync(member.dataDir, `${member.dataDir}.kept`);
+    for (const member of [b, c]) cluster.spawn(member, "new");
+    const report = await reportWith(/m1 has no data - m2 has no data.*etcdutl recover .*--backup-url/);
+    assert.doesNotMatch(reportText(report), /needs no help|loses no data/);
+    for (const member of [b, c]) {
+      await wipe(member);
+      renameSync(`${member.dataDir}.kept`, member.dataDir);
+      cluster.spawn(member, "new");
+    }
+    await reportWith(/3 of 3 voters/);
   });
 
   test("shows a restore, while no member serves", async () => {

@@ -27,6 +27,11 @@ const JOIN = "--join=CLIENT_URL_OF_ANOTHER_MEMBER";
 export function failureAdvice(error: unknown, config: ServerConfig): Advice | undefined {
   if (error instanceof ListenError) return listenAdvice(error, config);
   if (error instanceof TlsFileError || error instanceof TlsSettingsError) return tlsAdvice(error, config);
+  if (error instanceof Error && error.cause instanceof TlsSettingsError && error.message.startsWith("cannot join: "))
+    return {
+      cause: "a TLS file for the join cannot be used",
+      step: "check --join-cert, --join-key and --join-cacert: each file must exist, the member's user must have access to it, and the key must belong to the certificate",
+    };
   if (error instanceof MemberRemovedError || error instanceof RecordedRemovalError)
     return { cause: "the member was removed from its cluster", step: removalStep(config) };
   if (error instanceof StaleLeaderLogError) return staleLeaderAdvice(error);

@@ -5,6 +5,7 @@ import {
   isAvailable,
   isCatchingUp,
   isServing,
+  isStuck,
   isUnstarted,
   mayBeFrozen,
   nameOf,
@@ -12,11 +13,11 @@ import {
   peerCertificateStep,
   quorumOf,
   responding,
-  restoreFlags,
   workingEndpoint,
 } from "../cluster-facts.ts";
 import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
 import { LAG_ENTRIES_MAX, type MemberSurvey, type RespondingMember, type Survey } from "../survey.ts";
+import { lostMajority, recoverySteps, SEE_MAJORITY_LOST } from "./lost-majority.ts";
 
 export function* checkQuorum(survey: Survey, etcdctl: Etcdctl): Results {
   const members = responding(survey);
@@ -67,6 +68,8 @@ function adviceOnTwo(survey: Survey): string {
 function adviceOnMissing(missing: readonly MemberSurvey[]): string {
   const down = missing.filter((member) => !isCatchingUp(member) && member.activity === undefined);
   if (down.length > 0) return `Bring back ${namesOf(down)} before any restart.`;
+  const held = missing.filter((member) => member.activity?.kind === "waiting" || isStuck(member));
+  if (held.length > 0) return `Follow the steps for ${namesOf(held)} before you restart any other member.`;
   return `Let ${namesOf(missing)} ${missing.every(isCatchingUp) ? "catch up" : "come back"} before any restart.`;
 }
 
@@ -82,24 +85,23 @@ function noQuorum(survey: Survey, etcdctl: Etcdctl): Finding {
   const evidence = members.filter((member) => !isServing(member)).map(outage);
   if (quorum !== undefined)
     evidence.unshift(`${count} of ${quorum.voters} voters responded, and a quorum needs ${quorum.needed}`);
-  const [newest] = members.toSorted((a, b) => b.state.committedIndex - a.state.committedIndex);
   return {
     code: "no-quorum",
     severity: "critical",
     summary: "the members that respond have no quorum",
     evidence,
-    remedy: [
-      { text: "If the leader has just failed, wait a few seconds for an election and run doctor again." },
-      { text: "Start the missing members, or fix the network between the members. That loses no data." },
-      ...(survey.isForwarded
-        ? [{ text: "The members that are not reachable from here may have a quorum: run doctor on them too." }]
-        : []),
-      ...(survey.hasMemberList && !survey.isForwarded ? [] : [peerCertificateStep(etcdctl)]),
-      {
-        text: "Only if a majority is lost for good: stop the survivors, and print a plan for recovery from their data:",
-        command: reading`etcdutl recover DATA_DIR ${restoreFlags(newest!)}`,
-      },
-    ],
+    remedy:
+      lostMajority(survey).length > 0
+        ? [SEE_MAJORITY_LOST]
+        : [
+            { text: "If the leader has just failed, wait a few seconds for an election and run doctor again." },
+            { text: "Start the missing members, or fix the network between the members. That loses no data." },
+            ...(survey.isForwarded
+              ? [{ text: "The members that are not reachable from here may have a quorum: run doctor on them too." }]
+              : []),
+            ...(survey.hasMemberList && !survey.isForwarded ? [] : [peerCertificateStep(etcdctl)]),
+            ...recoverySteps(survey, "Only if a majority is lost for good:"),
+          ],
   };
 }
 

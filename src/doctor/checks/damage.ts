@@ -3,6 +3,7 @@ import { changing, reading } from "../../base/text/printed-command.ts";
 import {
   damageOf,
   isFollower,
+  isServing,
   isStuck,
   metricsOf,
   nameOf,
@@ -37,7 +38,8 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
     const silent = others.filter((other) => !responding(survey).some((each) => each === other));
     const { activity } = member;
     // A repair that waits for a missing member needs the usual steps, which bring that one back.
-    const isRepairing = activity?.kind === "repairing" && !isStuck(member) && !isLastResort && silent.length === 0;
+    const canFinish = !isLastResort && silent.length === 0 && responding(survey).some(isServing);
+    const isRepairing = activity?.kind === "repairing" && !isStuck(member) && canFinish;
     yield {
       code: "disk-damaged",
       severity: "critical",

@@ -26,6 +26,10 @@ const ASK_OTHERS: Step = {
   text: "If its process runs, it may be joining or repairing itself, with its client port closed. Do not restart it: give doctor the URLs of the other members.",
 };
 
+const NOT_LISTENING =
+  "It is not listening. If it was started, read its log first: it may be exiting in a loop, and its last line says why. " +
+  "Otherwise start it, or correct its address.";
+
 export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of survey.members) {
     if (isResponding(member) || member.endpoint === undefined || member.catchUp !== undefined) continue;
@@ -64,6 +68,28 @@ export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
     } else if (isForeign(survey, endpoint)) yield foreignEndpoint(survey, endpoint, etcdctl);
   }
   yield* failedCalls(survey, etcdctl);
+  yield* lostMeanwhile(survey, etcdctl);
+}
+
+/** The hash is the survey's last call. */
+function* lostMeanwhile(survey: Survey, etcdctl: Etcdctl): Results {
+  for (const member of responding(survey)) {
+    const { hash, endpoint } = member;
+    if (hash?.ok !== false || hash.kind !== "refused" || endpoint.statusFailure !== undefined) continue;
+    yield {
+      code: "unreachable",
+      severity: "warning",
+      memberId: member.id,
+      summary: `member ${nameOf(member)} became unreachable while doctor ran`,
+      evidence: [hash.reason],
+      remedy: [
+        {
+          text: "The rest of this report is from before that. Run it again:",
+          command: reading`${etcdctl(workingEndpoint(survey, member))} doctor`,
+        },
+      ],
+    };
+  }
 }
 
 function noQuorumSteps(etcdctl: Etcdctl): Step[] {
@@ -146,7 +172,11 @@ function silentEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcd
         : `the ${port.isTls ? "TLS" : "gRPC"} handshake with ${subject} failed`,
       advice,
     );
-  return finding("unreachable", `${subject} is unreachable`, advice);
+  return finding(
+    "unreachable",
+    `${subject} is unreachable`,
+    advice.startsWith("It is not listening") ? NOT_LISTENING : advice,
+  );
 }
 
 function retry(advice: string, { url }: EndpointSurvey, etcdctl: Etcdctl): Step {

@@ -1,5 +1,5 @@
 /** What this process is doing besides serving. It outlives the runs of the member, and no decision depends on it. */
-import type { Activity, ActivityKind, ActivityReport } from "../../base/member-activity.ts";
+import type { Activity, ActivityKind, ActivityReport, DataState } from "../../base/member-activity.ts";
 import type { Clock } from "../../io/clock.ts";
 
 /** An election takes about this long, so a shorter time without a leader is no obstacle. */
@@ -17,12 +17,14 @@ export class ActivityBoard {
   #obstacle: Timed | undefined;
   #leaderless: Timed | undefined;
   #servingSinceMs: number | undefined;
+  #nextStep: string | undefined;
+  #data: DataState | undefined;
 
   constructor(clock: Pick<Clock, "now">) {
     this.#clock = clock;
     this.#kind = "starting";
     this.#step = { text: "it is reading its data directory", sinceMs: clock.now() };
-    this.#obstacle = this.#leaderless = this.#servingSinceMs = undefined;
+    this.#obstacle = this.#leaderless = this.#servingSinceMs = this.#nextStep = this.#data = undefined;
   }
 
   get kind(): ActivityKind | undefined {
@@ -38,11 +40,18 @@ export class ActivityBoard {
     if (kind === this.#kind && step === this.#step.text) return;
     this.#kind = kind;
     this.#step = { text: step, sinceMs: this.#clock.now() };
-    this.#obstacle = undefined;
+    this.#obstacle = this.#nextStep = undefined;
+    if (kind === "restoring") this.#data = undefined;
+  }
+
+  /** Holds for all steps until the member serves. */
+  noteData(data: DataState | undefined): void {
+    this.#data = data;
   }
 
   /** Undefined: the step goes on. */
-  block(obstacle: string | undefined): void {
+  block(obstacle: string | undefined, nextStep?: string): void {
+    this.#nextStep = nextStep;
     this.#obstacle = this.#continued(this.#obstacle, obstacle);
   }
 
@@ -53,7 +62,7 @@ export class ActivityBoard {
 
   /** The member only serves from now on. */
   finish(): void {
-    this.#kind = this.#obstacle = this.#leaderless = undefined;
+    this.#kind = this.#obstacle = this.#leaderless = this.#data = undefined;
   }
 
   startServing(): void {
@@ -63,7 +72,7 @@ export class ActivityBoard {
 
   /** The member has stopped, and will run again. */
   restart(): void {
-    this.#servingSinceMs = this.#leaderless = undefined;
+    this.#servingSinceMs = this.#leaderless = this.#data = undefined;
     this.begin(this.#kind === "repairing" ? "repairing" : "starting", "it is checking its data directory");
   }
 
@@ -81,11 +90,13 @@ export class ActivityBoard {
     const blocked = obstacle && {
       obstacle: obstacle.text,
       blockedSeconds: this.#seconds(obstacle.sinceMs),
+      ...(!lacksQuorum && this.#nextStep !== undefined && { nextStep: this.#nextStep }),
     };
+    const details = { ...blocked, ...(this.#data !== undefined && { data: this.#data }) };
     if (lacksQuorum && kind !== "joining" && kind !== "repairing")
-      return { kind: "waiting", step: "it needs a quorum", stepSeconds: this.#seconds(leaderless.sinceMs), ...blocked };
+      return { kind: "waiting", step: "it needs a quorum", stepSeconds: this.#seconds(leaderless.sinceMs), ...details };
     const step = { step: this.#step.text, stepSeconds: this.#seconds(this.#step.sinceMs) };
-    return { kind: kind === "starting" && blocked ? "waiting" : kind, ...step, ...blocked };
+    return { kind: kind === "starting" && blocked ? "waiting" : kind, ...step, ...details };
   }
 
   #continued(before: Timed | undefined, text: string | undefined): Timed | undefined {

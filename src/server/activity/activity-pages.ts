@@ -2,10 +2,17 @@
  * `GET /etcd-ts/activity`. On a peer port it has the member's own report. On a client port it also has those of its
  * peers, which it asks at that moment: the caller may lack a peer certificate, and their client ports may be closed.
  */
-import { utf8Text } from "../../base/bytes.ts";
+import { idHex, utf8Text } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
-import { ACTIVITY_ALPN, ACTIVITY_PATH, type ActivityReport, parseActivityPage } from "../../base/member-activity.ts";
+import {
+  ACTIVITY_ALPN,
+  ACTIVITY_PATH,
+  type Activity,
+  type ActivityReport,
+  parseActivityPage,
+} from "../../base/member-activity.ts";
 import { RELEASE } from "../../base/release.ts";
+import { parseUrlsMap } from "../../core/membership/member-urls.ts";
 import { sleep } from "../../io/clock.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { DialError, type PeerDialer } from "../../net/peer/dialer.ts";
@@ -16,6 +23,7 @@ import type { ServerTls } from "../../tls/server-tls.ts";
 import type { ServerConfig } from "../config.ts";
 import type { Member } from "../member.ts";
 import type { Outside } from "../member-environment.ts";
+import { redactUrls } from "../options/secrets.ts";
 import { peerDialer } from "../peers.ts";
 import type { ActivityBoard } from "./activity-board.ts";
 
@@ -23,6 +31,7 @@ import type { ActivityBoard } from "./activity-board.ts";
 const PEER_TIMEOUT_MS = 1200;
 /** A starting member's peer port is closed for a moment between two of its listeners. */
 const REDIAL_MS = 100;
+const NAMED_ENTRY = /entry "(?:[^"\\]|\\.)*" cannot be read[^;]*/g;
 const PAGE_BYTES_MAX = 64 * 1024;
 
 export interface Run {
@@ -63,15 +72,31 @@ export class ActivityPages {
   #respond(exchange: HttpExchange, peers: readonly ActivityReport[]): void {
     const { name, advertisePeerUrls, advertiseClientUrls } = this.#config;
     const urls = { peerUrls: urlTexts(advertisePeerUrls), clientUrls: urlTexts(advertiseClientUrls) };
+    const { activity, servingSeconds } = this.#board.report();
     const own: ActivityReport = {
       name,
       release: RELEASE,
       ...urls,
       isRestarted: this.run?.isRestarted,
-      ...this.#board.report(),
+      isAuto: this.#config.autoBootstrap === true,
+      hasBackupUrl: this.#config.backupUrl !== "",
+      activity: activity && this.#published(activity),
+      servingSeconds,
     };
     const headers = { "content-type": "application/json", "cache-control": "no-store" };
     exchange.respond(200, headers, JSON.stringify({ members: [own, ...peers] }));
+  }
+
+  /** The page needs no login, and an obstacle may quote a URL with a password, or a damaged entry such as a user. */
+  #published(activity: Activity): Activity {
+    const member = this.run?.member;
+    const listed = parseUrlsMap(this.#config.initialCluster);
+    return {
+      ...activity,
+      obstacle: activity.obstacle && redactUrls(activity.obstacle).replace(NAMED_ENTRY, "an entry cannot be read"),
+      clusterId: member && idHex(member.clusterId),
+      voters: member?.state.cluster.votingMembers().length ?? (listed.ok ? listed.members.size : undefined),
+    };
   }
 
   /** Never rejects. */

@@ -125,6 +125,7 @@ class ClusterSearch implements EmptyMember {
   async run(): Promise<SearchResult> {
     const { config, clock } = this.#environment;
     this.#environment.activity?.begin("starting", "it has no data, and looks for its cluster");
+    this.#environment.activity?.noteData("none");
     const logWait = waitLog(this.#environment, "waiting to join or start a cluster");
     for (;;) {
       const result = await (config.join.length > 0 ? this.#join(config.join) : this.#survey());
@@ -140,7 +141,9 @@ class ClusterSearch implements EmptyMember {
 
   #join(endpoints: readonly string[], clusterId?: bigint): Promise<EnrollmentResult> {
     const { activity } = this.#environment;
-    if (activity?.kind !== "joining") activity?.begin("joining", "it has no data, and asks for the member list");
+    // With --join, nothing shows that a cluster exists until it has responded.
+    if (clusterId !== undefined && activity?.kind !== "joining")
+      activity?.begin("joining", "it has no data, and asks for the member list");
     this.#retryMs = JOIN_RETRY_MS;
     return this.enrollment.advance(endpoints, clusterId);
   }

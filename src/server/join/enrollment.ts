@@ -69,8 +69,9 @@ export class Enrollment {
     const { clusterId, members } = await this.#environment.admin.list(endpoint);
     if (clusterId !== (expectedId ?? clusterId)) throw new Error(`it leads to another cluster, ${idHex(clusterId)}`);
     const step: JoinStep = joinStep(joiner, members);
-    const doing = STEP_TEXTS[step.kind];
-    if (doing !== undefined) this.#environment.activity?.begin("joining", doing);
+    const { activity } = this.#environment;
+    const doing = STEP_TEXTS[step.kind] ?? (activity?.kind === "joining" ? undefined : "it has found its cluster");
+    if (doing !== undefined) activity?.begin("joining", doing);
     switch (step.kind) {
       case "refuse":
         throw new BootstrapError(`cannot join: ${step.reason}${this.#removalAdvice(endpoint, step.conflictId)}`);

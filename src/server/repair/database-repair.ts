@@ -93,7 +93,8 @@ async function firstFitting(
     try {
       return await replacementFrom(environment, search, source);
     } catch (error) {
-      search.reasons.set(source, reasonOf(error));
+      // The archive names the flag of etcdutl.
+      search.reasons.set(source, reasonOf(error).replace("(--identity)", "(--backup-identity-file)"));
       await environment.fileSystem.remove(stagedPath(environment.dirs));
     }
   }

@@ -184,6 +184,7 @@ export class Inquiry {
     ];
     const kind = environment.activity?.kind === "repairing" ? "repairing" : "joining";
     environment.activity?.begin(kind, "it asks whether it may set its data aside and rejoin");
+    environment.activity?.noteData("unusable");
     ports.release();
     return await whileListening(environment, async (dialers, instance) => {
       const listed = async (): Promise<FetchedCluster[]> =>
@@ -229,6 +230,7 @@ export class Inquiry {
     const { environment, ports, survey, found, memory } = this.round;
     ports.release();
     environment.activity?.begin("repairing", "it is making a replacement for its database");
+    environment.activity?.noteData("damaged-database");
     try {
       this.replacement = await findReplacement(environment, survey, {
         hasPeers: found.standing !== "alone",

@@ -28,14 +28,15 @@ const LINGER_MS = 400;
 const STAGING_FOLDER = "adopting";
 
 export function awaitRestoredPeers(environment: JoinEnvironment, own: RestoredMember): Promise<RestoredStep> {
-  const { clock, logger, activity } = environment;
+  const { clock, activity } = environment;
+  activity?.noteData("restored");
   activity?.begin("waiting", "it was restored, and starts together with the other restored members");
   const endMs = clock.now() + (hasDerivedId(own) ? DERIVED_PATIENCE_MS : Number.POSITIVE_INFINITY);
   const others = own.members.filter(({ id, isLearner }) => id !== own.memberId && !isLearner);
   const hint =
     "to restore the cluster, stop each member that has other data or none, and run the line that the restore has printed " +
     "for it. To keep the data of a cluster that runs, replace this member instead (runbook: One member is lost)";
-  const logWait = waitLog({ clock, activity, logger: logger.with({ hint }) }, "waiting for the other restored members");
+  const logWait = waitLog(environment, "waiting for the other restored members", hint);
   // An empty member that lists only itself learns of this one in no other way.
   const peers = { ...environment.peers, probe: (url: string) => environment.peers.probe(url, own) };
   const wait = async (): Promise<RestoredStep> => {
