@@ -33,6 +33,12 @@ export interface Activity {
   readonly voters?: number | undefined;
 }
 
+export interface JoinCertificate {
+  readonly serial: string;
+  readonly notBeforeMs: number;
+  readonly notAfterMs: number;
+}
+
 export interface ActivityReport {
   readonly name: string;
   readonly release: string;
@@ -46,6 +52,8 @@ export interface ActivityReport {
   readonly isAuto?: boolean | undefined;
   /** It has --backup-url. */
   readonly hasBackupUrl?: boolean | undefined;
+  /** Of --join-cert, which no port presents. */
+  readonly joinCertificate?: JoinCertificate | undefined;
   /** Absent until its client port serves. */
   readonly servingSeconds?: number | undefined;
 }
@@ -76,6 +84,7 @@ function parseReport(json: unknown): ActivityReport | undefined {
     isRestarted: fields.isRestarted === true,
     isAuto: fields.isAuto === true,
     hasBackupUrl: fields.hasBackupUrl === true,
+    joinCertificate: parseCertificate(fields.joinCertificate),
     servingSeconds: numberOf(fields.servingSeconds),
   };
 }
@@ -96,6 +105,13 @@ function parseActivity(json: unknown): Activity | undefined {
     clusterId: textOf(fields.clusterId),
     voters: numberOf(fields.voters),
   };
+}
+
+function parseCertificate(json: unknown): JoinCertificate | undefined {
+  const fields = fieldsOf(json);
+  const notAfterMs = numberOf(fields.notAfterMs);
+  if (notAfterMs === undefined) return undefined;
+  return { serial: textOf(fields.serial) ?? "", notBeforeMs: numberOf(fields.notBeforeMs) ?? 0, notAfterMs };
 }
 
 function fieldsOf(json: unknown): Readonly<Record<string, unknown>> {

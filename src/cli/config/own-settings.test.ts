@@ -76,6 +76,10 @@ test("a setting that cannot work is named by the start and by --check-config, an
     [peers({ serverAuth: false }), /lacks the extended key usage serverAuth/],
     [peers({ hosts: ["other"] }), /does not name 127.0.0.1.*names are: other/],
     [peers({ notAfterMs: Date.now() - 5000 }), /expired on/],
+    [
+      [`--join-cert=${write(new CertificateAuthority("join").issue({ notAfterMs: Date.now() - 5000 }).cert)}`],
+      /join-cert expired on/,
+    ],
     [peers({ notBeforeMs: Date.now() + 3_600_000 }), /is not valid before/],
     [peers({}, new CertificateAuthority("other CA")), /is not signed by a CA in --peer-trusted-ca-file/],
   ];

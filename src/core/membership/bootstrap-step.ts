@@ -7,6 +7,9 @@
  */
 import type { ClusterSighting } from "./cluster-recognition.ts";
 
+/** Begins the `configuration` of a restored member that waits for the others. */
+export const RESTORED_PREFIX = "restored ";
+
 export interface BootstrapProposal {
   readonly token: string;
   /** The state of the backup archive that all members restore; empty for an empty cluster. */
@@ -58,6 +61,7 @@ function obstacleOf(own: EmptyStatus, name: string, state: PeerState): string | 
   const { status } = state;
   if (status.name !== name) return `the peer URL of ${name} leads to ${status.name}`;
   if (status.configuration === "") return `${name} is starting, restoring or joining another cluster`;
+  if (status.configuration.startsWith(RESTORED_PREFIX)) return `${name} was restored, and this member was not`;
   if (status.configuration !== own.configuration) return `${name} has another --initial-cluster or token`;
   return undefined;
 }

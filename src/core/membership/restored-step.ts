@@ -6,11 +6,9 @@
  * ever has a majority.
  */
 import { idHex } from "../../base/bytes.ts";
-import type { EmptyStatus, PeerState } from "./bootstrap-step.ts";
+import { type EmptyStatus, type PeerState, RESTORED_PREFIX } from "./bootstrap-step.ts";
 import { clusterIdOf, type Member, parseIdHex, sortedIds } from "./member.ts";
 import { quorumOf } from "./reconfig-check.ts";
-
-const PREFIX = "restored ";
 
 export interface RestoredMember {
   readonly clusterId: bigint;
@@ -27,13 +25,13 @@ export type RestoredStep =
 /** What the member reports on its peer port while it waits. */
 export function restoredStatus(own: RestoredMember): Pick<EmptyStatus, "configuration" | "proposal"> {
   return {
-    configuration: PREFIX + idHex(derivedId(own)),
+    configuration: RESTORED_PREFIX + idHex(derivedId(own)),
     proposal: { token: idHex(own.clusterId), restorePoint: "" },
   };
 }
 
 export function isRestoredPeer(state: PeerState): boolean {
-  return state.kind === "empty" && state.status.configuration.startsWith(PREFIX);
+  return state.kind === "empty" && state.status.configuration.startsWith(RESTORED_PREFIX);
 }
 
 /** A restore with etcd's flags gives the same cluster ID on every machine, so there is nothing to agree on. */

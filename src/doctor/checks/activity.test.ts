@@ -133,6 +133,20 @@ test("a member that is down needs no join flags where its peers have auto", () =
   assert.doesNotMatch(text(true), /join-replace|In \/e.yaml: It/);
 });
 
+test("a join certificate that no port presents is checked too", () => {
+  const text = (notAfterMs: number): string => {
+    const member = up("a");
+    const own = {
+      ...member.endpoint!.activities![0]!,
+      joinCertificate: { serial: "1", notBeforeMs: -1e11, notAfterMs },
+    };
+    return textOf(listed({ ...member, endpoint: { ...member.endpoint!, activities: [own] } }));
+  };
+  assert.match(text(-1), /join certificate of member a expired .*\[cannot-rejoin]/);
+  assert.match(text(1e9), /join certificate of member a expires in 12 days \[certificate-expiring]/);
+  assert.doesNotMatch(text(1e10), /join certificate/);
+});
+
 test("a member that refuses the survey's last call is a finding", () => {
   assert.match(
     textOf(listed(up("a"), up("b"), { ...up("c"), hash: REFUSED })),

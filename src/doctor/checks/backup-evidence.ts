@@ -38,6 +38,12 @@ export function* checkBackupEvidence(survey: Survey): Results {
   if (newestMs?.ok === true && isInFuture(survey, newestMs.value)) yield clockAhead("the archive", newestMs.value);
 }
 
+/** Doctor often runs on another machine than the one that has the directory. */
+function placeOf(url: string): string {
+  const isDirectory = url.startsWith("file:") || url.startsWith("/");
+  return isDirectory ? "Run these commands on the machine that has this directory, as its owner or with sudo. " : "";
+}
+
 function rivalHistories(url: string, evidence: string, history: string): Finding {
   return {
     code: "backup-rival-histories",
@@ -46,7 +52,7 @@ function rivalHistories(url: string, evidence: string, history: string): Finding
     evidence: [evidence, "an empty restart, an old volume or a second cluster at the same URL causes this"],
     remedy: [
       {
-        text: "Compare the histories. If this cluster has lost its data, stop it and restore the other one:",
+        text: `${placeOf(url)}Compare the histories. If this cluster has lost its data, stop it and restore the other one:`,
         command: reading`etcdutl backup list ${url}`,
       },
       {

@@ -1,6 +1,6 @@
 /** Certificates that are about to expire, and backups that are out of date. */
 import { reading } from "../../base/text/printed-command.ts";
-import { metricsOf, responding } from "../cluster-facts.ts";
+import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Finding, Results, Skip } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import type { Certificate, Survey } from "../survey.ts";
@@ -37,9 +37,11 @@ export function* checkCertificates(survey: Survey): Results {
     const verdict = validity(certificate, survey.atMs);
     if (verdict === undefined) continue;
     const { role, commonName, serial, notBeforeMs, notAfterMs } = certificate;
+    const isPeer =
+      role === "server" && urls.every((url) => survey.members.some(({ peerUrls }) => peerUrls.includes(url)));
     yield {
       ...verdict,
-      summary: `the ${role} certificate ${commonName === "" ? "" : `"${commonName}" `}${verdict.summary}`,
+      summary: `the ${isPeer ? "peer" : role} certificate ${commonName === "" ? "" : `"${commonName}" `}${verdict.summary}`,
       evidence: [
         role === "client"
           ? "given with --cert"
@@ -56,10 +58,31 @@ export function* checkCertificates(survey: Survey): Results {
       ],
     };
   }
+  yield* checkJoinCertificates(survey);
+}
+
+/** A warning even once it has expired: the member needs it only to rejoin. */
+function* checkJoinCertificates(survey: Survey): Results {
+  for (const member of responding(survey)) {
+    const certificate = member.endpoint.activities?.[0]?.joinCertificate;
+    const verdict = certificate && validity(certificate, survey.atMs);
+    if (certificate === undefined || verdict === undefined) continue;
+    const { serial, notBeforeMs, notAfterMs } = certificate;
+    yield {
+      code: verdict.code === "certificate-invalid" ? "cannot-rejoin" : verdict.code,
+      severity: "warning",
+      memberId: member.id,
+      summary: `the join certificate of member ${nameOf(member)} ${verdict.summary}`,
+      evidence: [`serial ${serial}, valid from ${timeText(notBeforeMs)} to ${timeText(notAfterMs)}`],
+      remedy: [
+        { text: "It needs that to rejoin after a loss of its data. Renew it, and replace the file at --join-cert." },
+      ],
+    };
+  }
 }
 
 function validity(
-  { notBeforeMs, notAfterMs }: Certificate,
+  { notBeforeMs, notAfterMs }: Pick<Certificate, "notBeforeMs" | "notAfterMs">,
   nowMs: number,
 ): Pick<Finding, "code" | "severity" | "summary"> | undefined {
   const leftMs = notAfterMs - nowMs;

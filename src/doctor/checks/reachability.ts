@@ -26,9 +26,7 @@ const ASK_OTHERS: Step = {
   text: "If its process runs, it may be joining or repairing itself, with its client port closed. Do not restart it: give doctor the URLs of the other members.",
 };
 
-const NOT_LISTENING =
-  "It is not listening. If it was started, read its log first: it may be exiting in a loop, and its last line says why. " +
-  "Otherwise start it, or correct its address.";
+const LOG_FIRST = "If it was started, read its log first: it may be exiting in a loop, and the last line says why.";
 
 export function* checkReachability(survey: Survey, etcdctl: Etcdctl): Results {
   for (const member of survey.members) {
@@ -175,7 +173,7 @@ function silentEndpoint(endpoint: EndpointSurvey, subject: string, etcdctl: Etcd
   return finding(
     "unreachable",
     `${subject} is unreachable`,
-    advice.startsWith("It is not listening") ? NOT_LISTENING : advice,
+    advice.replace(" Start etcd,", ` ${LOG_FIRST} Start etcd if it is stopped,`),
   );
 }
 

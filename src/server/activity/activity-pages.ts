@@ -2,6 +2,7 @@
  * `GET /etcd-ts/activity`. On a peer port it has the member's own report. On a client port it also has those of its
  * peers, which it asks at that moment: the caller may lack a peer certificate, and their client ports may be closed.
  */
+import { readFileSync } from "node:fs";
 import { idHex, utf8Text } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import {
@@ -20,6 +21,7 @@ import type { PeerNetwork } from "../../net/peer/peer-network.ts";
 import { isMethod } from "../../net/transport/http/http-answer.ts";
 import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { ServerTls } from "../../tls/server-tls.ts";
+import { readCertificates } from "../../tls/shared-authority.ts";
 import type { ServerConfig } from "../config.ts";
 import type { Member } from "../member.ts";
 import type { Outside } from "../member-environment.ts";
@@ -73,6 +75,7 @@ export class ActivityPages {
     const { name, advertisePeerUrls, advertiseClientUrls } = this.#config;
     const urls = { peerUrls: urlTexts(advertisePeerUrls), clientUrls: urlTexts(advertiseClientUrls) };
     const { activity, servingSeconds } = this.#board.report();
+    const [join] = readCertificates(this.#config.joinCert ?? "", (path) => readFileSync(path));
     const own: ActivityReport = {
       name,
       release: RELEASE,
@@ -80,6 +83,11 @@ export class ActivityPages {
       isRestarted: this.run?.isRestarted,
       isAuto: this.#config.autoBootstrap === true,
       hasBackupUrl: this.#config.backupUrl !== "",
+      joinCertificate: join && {
+        serial: join.serialNumber,
+        notBeforeMs: Date.parse(join.validFrom),
+        notAfterMs: Date.parse(join.validTo),
+      },
       activity: activity && this.#published(activity),
       servingSeconds,
     };

@@ -16,7 +16,8 @@ import { redactUrls } from "../options/secrets.ts";
 type Settings = Pick<
   ServerConfig,
   "name" | "dataDir" | "walDir" | "advertisePeerUrls" | "autoBootstrap" | "join" | "backupUrl"
->;
+> &
+  Partial<Pick<ServerConfig, "backupRecipients" | "backupIdentityFile">>;
 
 /** The damage for which a member has ended or refused to start; undefined if it had another reason. */
 export function fatalDamage(error: unknown, config: Settings): DamageError | undefined {
@@ -154,9 +155,11 @@ function rebuildCommand(way: Way, config: Settings, clusterCase: ClusterCase): P
     ...(clusterCase === "alone" ? [`--initial-cluster=${itself}`] : []),
   ];
   const archive = config.backupUrl ? redactUrls(absoluteArchiveUrl(config.backupUrl)) : undefined;
+  const keyFile = config.backupIdentityFile ? resolve(config.backupIdentityFile) : "BACKUP_KEY_FILE";
+  const key = config.backupIdentityFile || config.backupRecipients?.length ? [`--identity=${keyFile}`] : [];
   if (way === "recover")
-    return changing`etcdutl recover ${root} ${archive === undefined ? [] : [`--backup-url=${archive}`]} ${target}`;
-  if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${target}`;
+    return changing`etcdutl recover ${root} ${archive === undefined ? [] : [`--backup-url=${archive}`, ...key]} ${target}`;
+  if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${key} ${target}`;
   return changing`etcdutl snapshot restore SNAPSHOT_FILE ${target}`;
 }
 
