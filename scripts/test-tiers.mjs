@@ -86,6 +86,7 @@ export const LONG = [
   "test/sim/planted-bugs.test.ts",
   "test/sim/repair/copies.test.ts",
   "test/sim/repair/damage.test.ts",
+  "test/sim/repair/false-quorum.test.ts",
   "test/sim/repair/fault-pairs.test.ts",
   "test/sim/repair/long-log.test.ts",
   "test/sim/repair/maintenance.test.ts",

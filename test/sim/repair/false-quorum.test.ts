@@ -154,3 +154,20 @@ test("a member restarts with the default name and URL, although another member h
   stopped(async (cluster, [a, , c]) => {
     assert.equal(await cluster.outcome(a, { name: "default", advertisePeerUrls: c.config.advertisePeerUrls }), "runs");
   }, "default"));
+
+test("after `member update`, a member's directory moves to a new machine with another name", () =>
+  stopped(async (cluster, [a, b, c]) => {
+    cluster.startAll();
+    await cluster.requireRepaired();
+    const { memberId } = c.running!.member;
+    const moved = cluster.prepareJoin();
+    moved.onStart = undefined;
+    cluster.crash(c, false);
+    cluster.forget(c);
+    await cluster.requireWritable();
+    await cluster.await(a.running!.cluster.updateMember(memberId, moved.peerUrls), 10_000, "the update");
+    moved.swapDisk(c.swapDisk(undefined));
+    assert.equal(await cluster.outcome(moved), "runs");
+    await cluster.requireRepaired();
+    assert.equal(b.running!.member.state.cluster.member(memberId)?.name, moved.name);
+  }));
