@@ -20,7 +20,7 @@ export function beginWithLargerHeap(database: string, logger?: ServerLogger): vo
   const { execve } = process as { execve?: Execve };
   const { execArgv, env, execPath, argv } = process;
   if (execve === undefined || CHOSEN_HEAP.test(`${execArgv.join(" ")} ${env.NODE_OPTIONS}`)) return;
-  const databaseBytes = statSync(database, { throwIfNoEntry: false })?.size ?? 0;
+  const databaseBytes = sizeOf(database);
   const heapBytes = getHeapStatistics().heap_size_limit;
   const largerBytes = memoryLimit() / 2;
   if (databaseBytes * HEAP_PER_DATABASE <= heapBytes || largerBytes <= heapBytes) return;
@@ -39,4 +39,13 @@ export function beginWithLargerHeap(database: string, logger?: ServerLogger): vo
       NODE_OPTIONS: `${env.NODE_OPTIONS ?? ""} ${option}`,
     });
   execve(execPath, [execPath, ...execArgv, option, ...argv.slice(1)], env);
+}
+
+/** 0 if the file cannot be examined. Whatever opens it next reports that, with its advice. */
+function sizeOf(path: string): number {
+  try {
+    return statSync(path).size;
+  } catch {
+    return 0;
+  }
 }
