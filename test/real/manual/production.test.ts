@@ -185,6 +185,31 @@ describe("the guides' path under systemd", { skip }, () => {
     a.paste(guide("backup", "Continuous backup"), guide("backup", "Encryption"), guide("backup", "Verify"));
   });
 
+  step("both CAs are replaced, and the cluster serves after every change of a member", () => {
+    const [trustBoth, placeCas, issueClients, dropOld] = guide("tls-and-users", "Replace the CAs");
+    const [issue, place] = guide("tls-and-users", "Renew a certificate");
+    const distribute = (block: string): void => {
+      for (const member of members) {
+        member.receive(workstation.home(`etcd-admin/${member.name}`), "etcd-member");
+        member.paste(block);
+        workstation.paste("etcdctl endpoint health --dial-timeout 20s --command-timeout 30s");
+      }
+    };
+    workstation.paste("cp root.crt former.crt; cp root.key former.key", trustBoth!);
+    distribute(placeCas!);
+    // Too early: the members still have their old certificates.
+    workstation.paste(dropOld!, "test -e new-ca.crt");
+    for (const { name, address } of members)
+      workstation.paste(issue!.replace(/ a(?=[ /])/g, ` ${name}`).replaceAll("10.0.0.1", address));
+    distribute(place!);
+    workstation.paste(issueClients!, dropOld!, "test ! -e old-cas");
+    distribute(placeCas!);
+    workstation.paste("if ETCDCTL_CERT=former.crt ETCDCTL_KEY=former.key etcdctl get greeting; then exit 1; fi");
+    // The peers must accept each other on new connections too.
+    members[0]!.paste(guide("cluster", "Restart a member"));
+    checkCluster();
+  });
+
   step("a wiped member rejoins", () => {
     const idOfB = (): string => workstation.paste("etcdctl member list | grep ', b, '");
     const before = idOfB();
