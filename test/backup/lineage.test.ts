@@ -86,6 +86,40 @@ test("after an empty restart every reader refuses, its command works, and the ar
   assert.deepEqual([after.stdout, after.stderr], ["later\n", ""]);
 });
 
+/** The first history ends at revision 2. One restore of it reaches revision 4, and then a second one revision 3. */
+async function restoredTwice(t: TestContext) {
+  const { folder, url, dataDir, start, live } = await machine(t);
+  const restore = ["etcdutl", "backup", "restore", url];
+  await live("first");
+  const { stdout } = await pasted([...restore, "--member=m", `--data-dir=${dataDir}`, "--bump-revision=0", "-w=json"]);
+  await live("abandoned");
+  {
+    await using etcd = await start();
+    await using client = new EtcdClient({ endpoints: [etcd.clientUrl] });
+    await client.put("key", "last");
+    await untilArchived(url, 4);
+  }
+  const again = [`--history=${JSON.parse(stdout).history}`, "--bump-revision=0"];
+  assert.equal((await pasted([...restore, "--member=m", `--data-dir=${dataDir}`, ...again])).code, 0);
+  await live("current");
+  const valueIn = async (path: string) =>
+    (await pasted(["etcdctl", "get", "key", `--from=${path}`, "--print-value-only"])).stdout;
+  return { folder, restore, valueIn };
+}
+
+test("a refusal offers no command for a history that lacks the target", async (t) => {
+  const { folder, restore, valueIn } = await restoredTwice(t);
+  for (const [i, flags] of [[], ["--history=unknown"]].entries()) {
+    const { code, stderr } = await pasted([...restore, `--output=${folder}/${i}.db`, "--to-revision=4", ...flags]);
+    assert.deepEqual([code, commandsIn(stderr).length], [1, 1], stderr);
+    assert.match(stderr, /in this history, revision 4 cannot be restored\n +nearest before: .*revision 3/);
+    assert.equal((await pasted(commandsIn(stderr)[0]!)).code, 0);
+    assert.equal(await valueIn(`${folder}/${i}.db`), "last\n");
+  }
+  const { stderr } = await pasted([...restore, `--output=${folder}/none.db`, "--to-revision=9", "--history=unknown"]);
+  assert.deepEqual([commandsIn(stderr), /no history can be used/.test(stderr)], [[], true]);
+});
+
 test("a member on the wrong line shows it in its log, metrics and doctor, whose command ends that", async (t) => {
   const { url, log, start, live, wipe } = await machine(t);
   await live("real");

@@ -14,6 +14,8 @@ export const SEVERAL_LINES = "the archive holds histories that do not continue e
 export interface Candidate {
   readonly id: string;
   readonly description: readonly string[];
+  /** Why the command would fail with this history. Such a candidate is described, but gets no command. */
+  readonly obstacle: string | undefined;
 }
 
 /** A caller that knows its own command line adds one to each candidate with {@link withCommands}. */
@@ -21,10 +23,17 @@ export class HistoryChoiceError extends ToolError {
   readonly reason: string;
   readonly candidates: readonly Candidate[];
 
-  constructor(reason: string, catalog: Pick<Catalog, "lineage">, histories: readonly History[]) {
+  /** By default, the command is taken to need the newest state of the history. */
+  constructor(
+    reason: string,
+    catalog: Pick<Catalog, "lineage">,
+    histories: readonly History[],
+    obstacleOf: (history: History) => string | undefined = endObstacle,
+  ) {
     const candidates = histories.map((history) => ({
       id: history.id,
       description: describe(catalog.lineage, history),
+      obstacle: obstacleOf(history),
     }));
     super(choiceText(reason, candidates));
     this.reason = reason;
@@ -37,11 +46,18 @@ export class HistoryChoiceError extends ToolError {
 
   /** For a log line. Commands stand in backquotes. */
   oneLine(commandFor: (history: string) => PrintedCommand): string {
-    const choices = this.candidates.map(
-      ({ id, description }) => `For the history ${description.join(", ")}, run ${inlineCommand(commandFor(id))}`,
+    const choices = this.candidates.map(({ id, description, obstacle }) =>
+      obstacle === undefined
+        ? `For the history ${description.join(", ")}, run ${inlineCommand(commandFor(id))}`
+        : `In the history ${description.join(", ")}, ${obstacle.replace(/\n */g, "; ")}`,
     );
     return [this.reason, ...choices].join(". ");
   }
+}
+
+function endObstacle({ isEndDamaged, periods, problems }: History): string | undefined {
+  if (isEndDamaged) return ["the newest state cannot be restored", ...problems].join("\n  ");
+  return periods.length === 0 ? "there is no complete base" : undefined;
 }
 
 function choiceText(
@@ -49,12 +65,14 @@ function choiceText(
   candidates: readonly Candidate[],
   commandFor?: (history: string) => PrintedCommand,
 ): string {
-  const lines = candidates.flatMap(({ id, description }) => [
+  const lines = candidates.flatMap(({ id, description, obstacle }) => [
     `  ${id}`,
     ...description.map((line) => `    ${line}`),
-    ...(commandFor === undefined ? [] : [`      ${shellCommand(commandFor(id))}`]),
+    ...(obstacle === undefined ? [] : `in this history, ${obstacle}`.split("\n").map((line) => `    ${line}`)),
+    ...(commandFor === undefined || obstacle !== undefined ? [] : [`      ${shellCommand(commandFor(id))}`]),
   ]);
-  return [`${reason}; choose one with --history:`, ...lines].join("\n");
+  const hasChoice = candidates.some(({ obstacle }) => obstacle === undefined);
+  return [`${reason}; ${hasChoice ? "choose one with --history" : "no history can be used"}:`, ...lines].join("\n");
 }
 
 function describe(lineage: Lineage, { id, periods, end, bytes, bases }: History): string[] {

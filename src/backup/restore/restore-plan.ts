@@ -40,6 +40,41 @@ type Found = Omit<Location, "evidence">;
 /** Needs no private key. Rejects with ToolError, which is a HistoryChoiceError if --history would help. */
 export async function planRestore(archive: Archive, target: RestoreTarget, catalog?: Catalog): Promise<RestorePlan> {
   if (catalog === undefined) return await listAndPlan(archive, target);
+  try {
+    return await planIn(archive, target, catalog);
+  } catch (error) {
+    if (!(error instanceof HistoryChoiceError)) throw error;
+    // With a name, the histories that it does not match were listed only narrowly.
+    throw await withObstacles(
+      error,
+      archive,
+      target,
+      target.history === undefined ? catalog : await listArchive(archive),
+    );
+  }
+}
+
+/** Plans the target in each candidate, so that the refusal offers only the choices that lead to a restore. */
+async function withObstacles(
+  { reason, candidates }: HistoryChoiceError,
+  archive: Archive,
+  target: RestoreTarget,
+  catalog: Catalog,
+): Promise<HistoryChoiceError> {
+  const histories = catalog.histories.filter(({ id }) => candidates.some((each) => each.id === id));
+  const obstacles = new Map<string, string>();
+  for (const { id } of histories) {
+    try {
+      await planIn(archive, { ...target, history: id }, catalog);
+    } catch (error) {
+      if (!(error instanceof ToolError)) throw error;
+      obstacles.set(id, error.message);
+    }
+  }
+  return new HistoryChoiceError(reason, catalog, histories, ({ id }) => obstacles.get(id));
+}
+
+async function planIn(archive: Archive, target: RestoreTarget, catalog: Catalog): Promise<RestorePlan> {
   const histories = selectHistories(catalog, target.history);
   const axis = (["timeMs", "revision", "index"] as const).find((each) => target[each] !== undefined);
   const goal = axis === undefined ? undefined : { axis, value: target[axis]! };
