@@ -107,6 +107,37 @@ async function restoredTwice(t: TestContext) {
   return { folder, restore, valueIn };
 }
 
+test("a restore names an abandoned history with other data for the target, and its command restores that", async (t) => {
+  const { folder, restore, valueIn } = await restoredTwice(t);
+  for (const flags of [
+    [`--output=${folder}/file`],
+    [`--data-dir=${folder}/dir`],
+    ["--member=m", `--data-dir=${folder}/m`],
+  ]) {
+    const first = await pasted([...restore, ...flags, "--to-revision=3", "-w=json"]);
+    assert.equal(await valueIn(JSON.parse(first.stdout).path), "current\n");
+    assert.match(first.stderr, /Warning: history \S+ has other data for this target/);
+    const second = await pasted(commandsIn(first.stderr)[0]!);
+    assert.equal(await valueIn(JSON.parse(second.stdout).path), "abandoned\n");
+    assert.doesNotMatch(second.stderr, /other data/);
+  }
+  assert.equal((await pasted([...restore, `--output=${folder}/newest`])).stderr, "");
+});
+
+test("after a restore that was too early, a later target gives the abandoned data or says which state lacks it", async (t) => {
+  const { folder, url, dataDir, live } = await machine(t);
+  const restore = ["etcdutl", "backup", "restore", url];
+  await live("wanted");
+  await pasted([...restore, "--member=m", `--data-dir=${dataDir}`, "--to-revision=1"]);
+  const between = new Date().toISOString();
+  assert.equal(await live("later"), undefined);
+  const inside = await pasted([...restore, `--output=${folder}/inside`, "--to-revision=2"]);
+  assert.match(inside.stdout, /^Restored .*revision 2\)/);
+  assert.match(inside.stderr, /^Warning: this state has changes after revision 1 that a later restore left behind\n$/);
+  const refused = await pasted([...restore, `--output=${folder}/between`, `--to-time=${between}`]);
+  assert.match(refused.stderr, /nearest after: .*\n.*from a restore to revision 1, and lacks revisions 2 to 2/);
+});
+
 test("a refusal offers no command for a history that lacks the target", async (t) => {
   const { folder, restore, valueIn } = await restoredTwice(t);
   for (const [i, flags] of [[], ["--history=unknown"]].entries()) {

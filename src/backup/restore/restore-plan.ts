@@ -33,6 +33,8 @@ export interface RestorePlan {
   /** For the restored data directory. */
   readonly origin: RestoreOrigin;
   readonly warnings: readonly string[];
+  /** Histories that were passed over although they have other data for the target. `warnings` describes them. */
+  readonly otherHistories: readonly string[];
 }
 
 type Found = Omit<Location, "evidence">;
@@ -80,10 +82,12 @@ async function planIn(archive: Archive, target: RestoreTarget, catalog: Catalog)
   const goal = axis === undefined ? undefined : { axis, value: target[axis]! };
   const isNamed = target.history !== undefined;
   let found: Found;
+  let others: Found[] = [];
   if (goal === undefined) found = isNamed ? endOf(histories[0]!) : newestState(catalog);
   else {
-    const all = await locateIn(archive, histories, goal);
+    const all = await locateIn(archive, catalog.lineage, histories, goal);
     found = isNamed ? bestOf(catalog, all, goal) : stateOnLine(catalog, all, goal);
+    others = passedOver(catalog.lineage, found, all);
   }
   const { history, period, point } = found;
   const bases = history.bases
@@ -97,7 +101,8 @@ async function planIn(archive: Archive, target: RestoreTarget, catalog: Catalog)
     untilRevision: target.revision,
     highestRevision: Math.max(...catalog.histories.map(({ end }) => end.revision)),
     origin: restoreOrigin(catalog.lineage, parent, goal !== undefined && point.index < history.end.index),
-    warnings: [...history.problems, ...found.warnings],
+    warnings: [...history.problems, ...found.warnings, ...others.map(passedOverWarning)],
+    otherHistories: others.map((other) => other.history.id),
   };
 }
 
@@ -175,10 +180,15 @@ function uncertaintyWarnings({ histories, lineage }: Catalog, head: string): str
 }
 
 /** Never empty. */
-async function locateIn(archive: Archive, histories: readonly History[], goal: Goal): Promise<Location[]> {
+async function locateIn(
+  archive: Archive,
+  lineage: Lineage,
+  histories: readonly History[],
+  goal: Goal,
+): Promise<Location[]> {
   const all: Location[] = [];
   for (const history of histories) all.push(...(await locations(archive, history, goal)));
-  if (all.length === 0) throw refusal(goalText(goal), histories, goal);
+  if (all.length === 0) throw refusal(goalText(goal), histories, goal, lineage);
   return all;
 }
 
@@ -206,6 +216,28 @@ function stateOnLine(catalog: Catalog, all: readonly Location[], goal: Goal): Fo
   if (branch !== undefined)
     warnings.push(`this state has changes after revision ${branch.revision} that a later restore left behind`);
   return { ...found, warnings };
+}
+
+/** One location in each other history whose state at the goal is not part of the chosen one's past. */
+function passedOver(lineage: Lineage, chosen: Found, all: readonly Location[]): Found[] {
+  const line = lineOf(lineage, chosen.history.id);
+  const restoredFrom = (ids: readonly string[]) =>
+    lineage.outlines.flatMap((outline) => (ids.includes(outline.id) ? (parentOf(outline) ?? []) : []));
+  const hasOtherData = ({ history: { id, clusterId }, point }: Location): boolean => {
+    // A twin or a duplicate holds the same log.
+    if (line.includes(id) && clusterId === chosen.history.clusterId) return false;
+    if (restoredFrom(line).some(({ history, revision }) => history === id && point.revision <= revision)) return false;
+    // Without a revision bump, a restored history begins with a revision of its parent.
+    return !restoredFrom([id]).some(
+      ({ history, revision }) =>
+        line.includes(history) && revision === point.revision && revision === chosen.point.revision,
+    );
+  };
+  return [...new Map(all.filter(hasOtherData).map((each) => [each.history.id, each])).values()];
+}
+
+function passedOverWarning({ history: { id }, point }: Found): string {
+  return `history ${id} has other data for this target, at ${pointText(point)}; use --history if you need that one`;
 }
 
 /** Whether a state is older than all that a head's line has of its own, by the order of creation and by time. */
@@ -245,7 +277,7 @@ function goalText({ axis, value }: Goal): string {
   return axis === "timeMs" ? momentText(value) : `${axis} ${value}`;
 }
 
-function refusal(what: string, histories: readonly History[], { axis, value }: Goal): ToolError {
+function refusal(what: string, histories: readonly History[], { axis, value }: Goal, lineage?: Lineage): ToolError {
   const ends = histories
     .flatMap(({ periods }) => periods.flatMap(({ from, to }) => [from, to]))
     .sort((a, b) => a[axis] - b[axis]);
@@ -253,6 +285,15 @@ function refusal(what: string, histories: readonly History[], { axis, value }: G
   const hints = Object.entries(nearest).flatMap(([side, point]) =>
     point ? `nearest ${side}: ${pointText(point)}` : [],
   );
+  // The start of a restored history is later by its time and revision, but its data may be older.
+  const next = histories.find(({ periods }) => periods.some(({ from }) => from === nearest.after));
+  const outline = lineage?.outlines.find(({ id }) => id === next?.id);
+  const parent = outline && parentOf(outline);
+  const abandoned = histories.find(({ id, end }) => id === parent?.history && end.revision > parent.revision);
+  if (parent !== undefined && abandoned !== undefined)
+    hints.push(
+      `the later state comes from a restore to revision ${parent.revision}, and lacks revisions ${parent.revision + 1} to ${abandoned.end.revision}`,
+    );
   if (axis === "timeMs" && histories.some(({ clockSteps }) => clockSteps.length > 0))
     hints.push("the clock went back at times that `etcdutl backup list` shows; --to-revision is exact");
   return new ToolError(

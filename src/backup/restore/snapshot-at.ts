@@ -25,6 +25,8 @@ export interface SnapshotOptions extends ReplayOptions, ProgressOptions {
 export interface Reached extends Point {
   readonly history: string;
   readonly warnings: readonly string[];
+  /** See {@link RestorePlan.otherHistories}. Absent if there are none. */
+  readonly otherHistories?: readonly string[];
 }
 
 /** Writes a standard snapshot to `path`. Rejects with ToolError or FileError, and leaves no file then. */
@@ -100,6 +102,7 @@ export async function buildDatabase(
         index: database.index,
         revision: database.revision,
         warnings,
+        ...(plan.otherHistories.length > 0 && { otherHistories: plan.otherHistories }),
       };
     });
     const reached = await orObjectError(replay);

@@ -31,7 +31,7 @@ import { oneStepOptions } from "../etcdutl/one-step-options.ts";
 import { copyToStdout, TERMINAL_REFUSAL } from "../print/binary-output.ts";
 import { historyOf, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
-import { csvField, withHistoryCommands } from "./history-commands.ts";
+import { csvField, repeatedCommand, withHistoryCommands } from "./history-commands.ts";
 
 const REPEATED_RESTORE_ADVICE =
   "If this state was restored and started before, restore all members again with a new --initial-cluster-token. " +
@@ -84,6 +84,10 @@ export async function restore(
     ).catch((error: unknown) => Promise.reject(flags.changed("expect-state") ? withCopyHint(error) : error)),
   );
   for (const warning of outcome.warnings) stderr(`Warning: ${terminalText(warning)}\n`);
+  for (const history of outcome.otherHistories ?? []) {
+    const words = repeatedCommand(invocation, { ...fixed, ...vacantPaths(flags, outcome.path, history), history });
+    stderr(`To restore the data of history ${history} instead, run:\n  ${shellCommand(changing`${words}`)}\n`);
+  }
   const lines = [
     `Restored ${pointText(outcome)} to ${outcome.path}`,
     outcome.revisionBump > 0
@@ -93,6 +97,15 @@ export async function restore(
   ];
   const report = isPiped ? stderr : stdout;
   report(format({ ...outcome, time: momentText(outcome.timeMs), ...oneStep?.fields }, oneStep?.lines ?? lines));
+}
+
+/** Flag values for a second restore. Only --member and stdout can take the place of the first one's result. */
+function vacantPaths(flags: FlagSet, written: string, history: string): Record<string, string> {
+  if (isOneStep(flags) || flags.text("output") === "-") return {};
+  const beside = (path: string): string => `${resolve(path)}.${history}`;
+  if (flags.changed("output")) return { output: beside(written) };
+  const walDir = flags.text("wal-dir");
+  return { "data-dir": beside(written), ...(walDir !== "" && { "wal-dir": beside(walDir) }) };
 }
 
 function requireAtMostOne(flags: FlagSet, names: readonly string[]): void {
