@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { Archive } from "../../src/backup/archive/archive.ts";
 import { type History, listArchive } from "../../src/backup/archive/catalog.ts";
+import type { ArchiveEncrypter } from "../../src/backup/archive/encryption.ts";
 import { ReplayedDatabase } from "../../src/backup/replay/replayed-database.ts";
 import type { RestoreTarget } from "../../src/backup/restore/restore-plan.ts";
 import { type Reached, type SnapshotOptions, snapshotAt } from "../../src/backup/restore/snapshot-at.ts";
@@ -36,6 +37,8 @@ export interface ShippingOptions {
   readonly tuning?: Partial<BackupTuning>;
   /** The contents of an existing archive. */
   readonly objects?: Map<string, Uint8Array>;
+  /** Called at each start of a member. */
+  readonly encrypterOf?: (name: string) => ArchiveEncrypter | undefined;
 }
 
 export class ShippingCluster {
@@ -50,10 +53,15 @@ export class ShippingCluster {
   readonly #backups: Map<SimulatedNode, ContinuousBackup> = new Map();
   readonly #states: Map<number, string> = new Map();
 
-  constructor({ seed = 1, members = 1, config = {}, tuning = {}, objects = new Map() }: ShippingOptions) {
+  constructor({ seed = 1, members = 1, config = {}, tuning = {}, objects = new Map(), encrypterOf }: ShippingOptions) {
     this.objects = objects;
     this.archive = new Archive(new MemoryStore(objects));
-    this.cluster = new SimulatedCluster({ seed, members, config, plant: ({ member }) => this.#attach(member, tuning) });
+    this.cluster = new SimulatedCluster({
+      seed,
+      members,
+      config,
+      plant: ({ member }) => this.#attach(member, tuning, encrypterOf?.(member.config.name)),
+    });
   }
 
   /** Resolves when the archive is restorable. */
@@ -67,13 +75,13 @@ export class ShippingCluster {
     return shipping;
   }
 
-  #attach(member: Member, tuning: Partial<BackupTuning>): void {
+  #attach(member: Member, tuning: Partial<BackupTuning>, encrypter: ArchiveEncrypter | undefined): void {
     const node = this.cluster.nodes.find(({ name }) => name === member.config.name)!;
     const store = new MemoryStore(this.objects, async (...operation) => {
       await sleep(member.clock, 1 + member.random.integer(10));
       await this.fault?.(node, ...operation);
     });
-    const backup = new ContinuousBackup(member, node.disk, { writer: new StoreWriter(store), tuning });
+    const backup = new ContinuousBackup(member, node.disk, { writer: new StoreWriter(store, encrypter), tuning });
     member.upkeep.add(backup);
     this.#backups.set(node, backup);
     const notify = member.hub.notify.bind(member.hub);

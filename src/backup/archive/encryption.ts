@@ -4,6 +4,7 @@ import type { Decrypter, Encrypter } from "age-encryption";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { markedEncoding } from "../../base/text/byte-order-mark.ts";
+import { sha256 } from "./envelope.ts";
 
 const FOREIGN_IDENTITIES: readonly (readonly [RegExp, string])[] = [
   [/^\s*(age-encryption\.org\/|-----BEGIN AGE ENCRYPTED)/, "is encrypted; decrypt it first, with `age -d`"],
@@ -11,8 +12,13 @@ const FOREIGN_IDENTITIES: readonly (readonly [RegExp, string])[] = [
   [/^\s*age1\w+\s*$/, "holds the public key, not an age private key (AGE-SECRET-KEY-1...)"],
 ];
 
+export interface ArchiveEncrypter extends Pick<Encrypter, "encrypt"> {
+  /** Identifies the set of recipients, which an age file does not reveal. */
+  readonly recipientsDigest: string;
+}
+
 /** Undefined without recipients. */
-export async function loadEncrypter(recipients: readonly string[]): Promise<Encrypter | undefined> {
+export async function loadEncrypter(recipients: readonly string[]): Promise<ArchiveEncrypter | undefined> {
   if (recipients.length === 0) return undefined;
   const encrypter = new (await import("age-encryption")).Encrypter();
   for (const [i, recipient] of recipients.entries()) {
@@ -22,7 +28,8 @@ export async function loadEncrypter(recipients: readonly string[]): Promise<Encr
       throw new ToolError(`backup recipient ${i + 1} is not an age public key (age1...)`);
     }
   }
-  return encrypter;
+  const keys = new Set(recipients.map((recipient) => recipient.trim()));
+  return Object.assign(encrypter, { recipientsDigest: sha256([...keys].sort().join(",")).slice(0, 16) });
 }
 
 /** Reads files as `age-keygen` writes them. Undefined without files. */

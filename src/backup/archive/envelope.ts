@@ -20,6 +20,8 @@ export interface Header {
   /** The etcd version of the member that the contents came from. */
   readonly etcdVersion: string;
   readonly isEncrypted: boolean;
+  /** Of the keys that it is encrypted to. Absent in plaintext objects, and in those of earlier releases. */
+  readonly recipientsDigest?: string | undefined;
 }
 
 export interface Mark extends Point {

@@ -3,14 +3,15 @@
  * a worker (`worker-writer.ts`), away from its event loop.
  */
 
-import type { Encrypter } from "age-encryption";
 import { assert } from "../../base/assert.ts";
 import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
-import { Archive, orObjectError } from "../archive/archive.ts";
+import { Archive, orObjectError, type StoredSegment, VanishedError } from "../archive/archive.ts";
 import { Coverage } from "../archive/coverage.ts";
+import type { ArchiveEncrypter } from "../archive/encryption.ts";
 import {
   type BaseManifest,
+  type Header,
   ObjectError,
   type SegmentHeader,
   seal,
@@ -25,6 +26,7 @@ import {
   ROOT,
   type SegmentName,
   segmentKey,
+  shipperOf,
 } from "../archive/object-names.ts";
 import { type Note, noteFolder } from "../lineage/note.ts";
 import { type Outline, readOutlines } from "../lineage/outline.ts";
@@ -63,6 +65,11 @@ export interface ArchiveWriter {
   runMsAt(history: string, position: Position): Promise<number>;
   /** Whether the segment at this position or the newest base is encrypted. */
   isEncryptedAt(history: string, position: Position): Promise<boolean>;
+  /**
+   * Whether this base, or a segment that is replayed onto it, is not known to be encrypted to exactly this writer's
+   * recipients. False if the writer has none.
+   */
+  hasOtherRecipients(history: string, base: BaseManifest): Promise<boolean>;
   putSegment(history: string, segment: NewSegment, entries: Uint8Array): Promise<void>;
   /** One base is written at a time. */
   beginBase(history: string, base: NewBase): Promise<void>;
@@ -79,13 +86,17 @@ export interface ArchiveWriter {
 export class StoreWriter implements ArchiveWriter {
   readonly #store: ObjectStore;
   readonly #archive: Archive;
-  readonly #encrypter: Encrypter | undefined;
+  readonly #encrypter: ArchiveEncrypter | undefined;
   readonly #yieldTurn: () => Promise<void>;
   #base:
     | { readonly upload: BaseUpload; readonly known: Position & Pick<BaseManifest, "key" | "isEncrypted"> }
     | undefined;
 
-  constructor(store: ObjectStore, encrypter?: Encrypter, yieldTurn: () => Promise<void> = () => Promise.resolve()) {
+  constructor(
+    store: ObjectStore,
+    encrypter?: ArchiveEncrypter,
+    yieldTurn: () => Promise<void> = () => Promise.resolve(),
+  ) {
     this.#store = store;
     this.#archive = new Archive(store);
     this.#encrypter = encrypter;
@@ -141,6 +152,34 @@ export class StoreWriter implements ArchiveWriter {
     return headers.some((header) => header?.isEncrypted === true);
   }
 
+  async hasOtherRecipients(history: string, base: BaseManifest): Promise<boolean> {
+    const own = this.#encrypter?.recipientsDigest;
+    if (own === undefined) return false;
+    if (base.recipientsDigest !== own) return true;
+    // A process never changes its recipients, so its smallest segment stands for all. Replay skips heartbeats.
+    const samples = new Map<string, StoredSegment>();
+    for await (const segment of this.#archive.segments(history, base)) {
+      await this.#yieldTurn();
+      const shipper = shipperOf(segment);
+      if (segment.index <= Math.max(base.index, segment.afterIndex) || base.key.endsWith(`-${shipper}.manifest`))
+        continue;
+      if (segment.bytes <= (samples.get(shipper)?.bytes ?? segment.bytes)) samples.set(shipper, segment);
+    }
+    for (const sample of samples.values()) {
+      const segments = await orObjectError(this.#archive.readSegments(sample));
+      if (segments instanceof VanishedError) return await this.hasOtherRecipients(history, base);
+      // A damaged segment proves nothing, and needs a new base as well.
+      if (segments instanceof ObjectError || segments.some(({ header }) => header.recipientsDigest !== own))
+        return true;
+    }
+    return false;
+  }
+
+  get #encryption(): Pick<Header, "isEncrypted" | "recipientsDigest"> {
+    if (this.#encrypter === undefined) return { isEncrypted: false };
+    return { isEncrypted: true, recipientsDigest: this.#encrypter.recipientsDigest };
+  }
+
   async #headerAt(history: string, position: Position): Promise<SegmentHeader | undefined> {
     for await (const stored of this.#archive.segments(history, position)) {
       const segments = await orObjectError(this.#archive.readSegments(stored));
@@ -151,14 +190,14 @@ export class StoreWriter implements ArchiveWriter {
 
   async putSegment(history: string, { name, hashes, ...rest }: NewSegment, entries: Uint8Array): Promise<void> {
     const key = segmentKey(history, name);
-    const header = { key, etcdVersion: SERVER_VERSION_TEXT, isEncrypted: this.#encrypter !== undefined, ...rest };
+    const header = { key, etcdVersion: SERVER_VERSION_TEXT, ...this.#encryption, ...rest };
     const compressed = compress(withJsonLine({ hashes }, entries));
     await this.#store.put(key, seal(header, (await this.#encrypter?.encrypt(compressed)) ?? compressed));
   }
 
   async beginBase(history: string, base: NewBase): Promise<void> {
     const key = `${basePrefix(history, base)}-${base.writer}.manifest`;
-    const known = { key, isEncrypted: this.#encrypter !== undefined, index: base.index, timeMs: base.timeMs };
+    const known = { key, ...this.#encryption, index: base.index, timeMs: base.timeMs };
     const upload = new BaseUpload(await this.#store.upload(snapshotKey(known)), base.databaseBytes, this.#encrypter);
     this.#base = { upload, known };
   }

@@ -1,8 +1,8 @@
 /** Streams a database into a base: SHA-256 trailer, gzip, age, equal parts. At most one part is held in memory. */
 import { createHash, type Hash } from "node:crypto";
 import { gzipSync } from "node:zlib";
-import type { Encrypter } from "age-encryption";
 import { concatBytes, totalLength } from "../../base/bytes.ts";
+import type { ArchiveEncrypter } from "../archive/encryption.ts";
 import type { Upload } from "../store/object-store.ts";
 
 const PART_BYTES_MIN = 8 << 20;
@@ -25,7 +25,7 @@ export class BaseUpload {
   #unsent: Uint8Array[] = [];
   #storedBytes = 0;
 
-  constructor(upload: Upload, databaseBytes: number, encrypter: Encrypter | undefined) {
+  constructor(upload: Upload, databaseBytes: number, encrypter: ArchiveEncrypter | undefined) {
     this.#upload = upload;
     this.#partBytes = Math.max(PART_BYTES_MIN, Math.ceil(databaseBytes / PARTS_MAX));
     if (encrypter === undefined) return;

@@ -27,6 +27,7 @@ export async function startWorkerWriter(settings: WriterSettings): Promise<Archi
     lastLoss: (...args) => thread.call("lastLoss", args),
     runMsAt: (...args) => thread.call("runMsAt", args),
     isEncryptedAt: (...args) => thread.call("isEncryptedAt", args),
+    hasOtherRecipients: (...args) => thread.call("hasOtherRecipients", args),
     putSegment: (...args) => thread.call("putSegment", args),
     beginBase: (...args) => thread.call("beginBase", args),
     appendBase: (...args) => thread.call("appendBase", args),

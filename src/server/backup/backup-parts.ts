@@ -21,6 +21,7 @@ type Task =
   | "upload a base"
   | "merge segments"
   | "check the log"
+  | "compare the recipients"
   | "remove expired objects"
   | "compare the histories"
   | "record the origin";

@@ -10,6 +10,7 @@ import type { BoltSnapshot } from "../../storage/bolt/snapshot.ts";
 import { entryCheck } from "../entry-check.ts";
 import type { BackupParts } from "./backup-parts.ts";
 import type { Tip } from "./history-tracker.ts";
+import { KeyRotation } from "./key-rotation.ts";
 import type { RunningTime } from "./running-time.ts";
 
 /** The pause after a failed base doubles up to this many intervals. */
@@ -21,6 +22,7 @@ export class BaseKeeper {
   readonly #parts: BackupParts;
   readonly #runningTime: RunningTime;
   readonly #onBase: () => void;
+  readonly #rotation: KeyRotation;
   #newest: { readonly history: string; readonly base: BaseManifest | undefined; readonly seenMs: number } | undefined;
   #upload: Promise<void> | undefined;
   #pinned: { readonly snapshot: BoltSnapshot; cancelled?: string } | undefined;
@@ -35,6 +37,7 @@ export class BaseKeeper {
     this.#parts = parts;
     this.#runningTime = runningTime;
     this.#onBase = onBase;
+    this.#rotation = new KeyRotation(parts);
   }
 
   /** Resolves when no base is being uploaded. */
@@ -71,10 +74,16 @@ export class BaseKeeper {
     if (this.#newest === known) this.#newest = { history, base, seenMs: member.clock.now() };
   }
 
+  /** Another member may have shipped since this one last did. */
+  tookOver(): void {
+    this.#rotation.checkSoon();
+  }
+
   /** Starts what is due, without waiting for it. The running time must follow this tip. */
   maintain(tip: Tip): void {
     const nowMs = this.#parts.member.clock.now();
     if (this.#upload === undefined && nowMs >= this.#retryMs && this.#isDue(tip)) this.#upload = this.#attemptBase(tip);
+    this.#rotation.maintain(tip.history, this.#baseOf(tip));
     if (nowMs >= this.#expiryMs) void this.#expire(tip.history);
     if (nowMs >= this.#logCheckMs) void this.#checkLog(tip);
   }
@@ -85,7 +94,7 @@ export class BaseKeeper {
     if (base === undefined) return true;
     // A base from a corrupt member would in time replace the good ones.
     if (member.state.alarms.isRaised(AlarmType.CORRUPT)) return false;
-    if (this.#isCutOff(tip, base)) return true;
+    if (this.#isCutOff(tip, base) || this.#rotation.isBaseDue(base)) return true;
     // A base from a clock that was ahead would otherwise never grow old.
     const ageMs = Math.max(tip.timeMs - base.timeMs, this.#runningTime.ms - (base.runMs ?? 0));
     const isOld = ageMs >= Math.min(tuning.baseMs, member.config.backupRetentionMs || tuning.baseMs);
@@ -135,6 +144,7 @@ export class BaseKeeper {
       const base = await writer.finishBase({ revision, anchor, etcdVersion: SERVER_VERSION_TEXT, runMs });
       this.#newest = { history, base, seenMs: member.clock.now() };
       this.logBytes = 0;
+      this.#rotation.baseUploaded();
       member.logger.info("uploaded a backup base", { history, index, revision, bytes: base.bytes });
     } finally {
       this.#pinned = undefined;

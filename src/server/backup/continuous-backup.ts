@@ -248,6 +248,7 @@ export class ContinuousBackup implements Job {
     await this.#lineage.confirm(this.#tracker.knownTip.history);
     await this.#bases.refresh(this.#tracker.knownTip, true);
     this.#record({ kind: "tookOver" });
+    this.#bases.tookOver();
     this.#merges.tookOver();
   }
 
