@@ -114,6 +114,44 @@ test("the age of the backup is that of the member that shipped last", () => {
   assert.equal(report(member("1")).checks.at(-1)!.status, "incomplete");
 });
 
+function backingUp(
+  id: string,
+  { ageSeconds = 1, upSeconds = 9000, ships = 1, failures = 0, failingSeconds = 0, more = "" },
+) {
+  return member(
+    id,
+    `etcd_ts_backup_restorable_timestamp_seconds ${Math.max(0, NOW_MS / 1000 - ageSeconds)}\n` +
+      `etcd_ts_backup_is_shipping ${ships}\netcd_ts_backup_failures_total ${failures}\n` +
+      `etcd_ts_backup_failing_seconds ${failingSeconds}\nprocess_start_time_seconds ${NOW_MS / 1000 - upSeconds}\n${more}`,
+  );
+}
+
+test("a member whose own archive is stale or failing is named, although another has a recent one", () => {
+  const found = (state: Parameters<typeof backingUp>[1]): string[] =>
+    report(backingUp("1", {}), backingUp("2", state)).findings.map(
+      (each) => `${each.code} ${each.memberId}: ${each.summary}`,
+    );
+  const expected = (text: string): string[] => [`backup-stale 2: the backup of member m2 ${text}`];
+  assert.deepEqual(found({ ageSeconds: 600 }), expected("is 10 min old"));
+  assert.deepEqual(found({ ageSeconds: Infinity, ships: 0, failures: 9 }), expected("has never succeeded"));
+  assert.deepEqual(
+    found({ ageSeconds: 45, upSeconds: 45, failures: 40, failingSeconds: 40 }),
+    expected("has been failing for 1 min"),
+  );
+});
+
+test("a member that stands by, has recovered, has just started or lacks a leader has no stale backup", () => {
+  const status = (state: Parameters<typeof backingUp>[1]) =>
+    report(backingUp("1", {}), backingUp("2", state), backingUp("3", { ships: 0 })).checks.at(-1)!.status;
+  const passed = status({});
+  assert.equal(status({ ships: 0, ageSeconds: 400 }), passed);
+  assert.equal(status({ ships: 0, ageSeconds: Infinity, upSeconds: 2 }), passed);
+  assert.equal(status({ ships: 0, ageSeconds: 120, failures: 50 }), passed);
+  assert.equal(status({ failures: 3, failingSeconds: 5 }), passed);
+  assert.equal(status({ ageSeconds: 7200, upSeconds: 5, failures: 1 }), "incomplete");
+  assert.equal(status({ failures: 9, failingSeconds: 90, more: "etcd_server_has_leader 0\n" }), "incomplete");
+});
+
 test("a first backup that has failed is a finding at once, also after a restart", () => {
   const started = (failures: number): MemberSurvey =>
     member(

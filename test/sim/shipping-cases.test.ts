@@ -300,3 +300,17 @@ test("an archive that was emptied becomes restorable again by itself", async () 
   await shipping.cluster.run(2000);
   await shipping.assertExact(shipping.revision);
 });
+
+test("a member counts as failing while its log or its bases cannot be written, and no longer", async () => {
+  for (const folder of ["/log/", "/base/"]) {
+    const shipping = await ShippingCluster.start({ tuning: { baseEntries: 5 } });
+    shipping.fault = (_node, operation, key) =>
+      operation === "write" && key.includes(folder) ? unreachable() : undefined;
+    await shipping.write(10);
+    await shipping.cluster.run(40_000);
+    assert.ok(shipping.failingMs >= 30_000, `${folder} ${shipping.failingMs}`);
+    shipping.fault = undefined;
+    await shipping.cluster.run(40_000);
+    assert.equal(shipping.failingMs, 0);
+  }
+});

@@ -99,6 +99,10 @@ export class ShippingCluster {
     return Math.max(0, ...this.cluster.alive.map((node) => this.#backups.get(node)!.restorableMs));
   }
 
+  get failingMs(): number {
+    return Math.max(0, ...this.cluster.alive.map((node) => this.#backups.get(node)!.failingMs));
+  }
+
   get revision(): number {
     return this.cluster.leader!.running!.member.state.store.revision;
   }

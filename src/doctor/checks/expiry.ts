@@ -3,7 +3,7 @@ import { reading } from "../../base/text/printed-command.ts";
 import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Finding, Results, Skip } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
-import type { Certificate, Survey } from "../survey.ts";
+import type { Certificate, RespondingMember, Survey } from "../survey.ts";
 import { checkBackupEvidence, isInFuture, RESTORABLE_TIME } from "./backup-evidence.ts";
 import { progressOf } from "./follow.ts";
 import { missingMetrics } from "./latency.ts";
@@ -15,6 +15,8 @@ const NOTICE_MS = 30 * DAY_MS;
 const NOTICE_SHARE = 0.2;
 /** An idle cluster extends its archive every minute. */
 const BACKUP_AGE_MS_MAX = 5 * MINUTE_MS;
+/** Longer than an election or a takeover, during which a member's attempts can fail. */
+const FAILING_MS_MAX = 30_000;
 
 export function* checkCertificates(survey: Survey): Results {
   const ports = new Set([
@@ -124,6 +126,50 @@ function* checkBackupMetrics(survey: Survey): Results {
   if (newestMs === 0 && hasFailed) yield staleBackup(survey, newestMs, "BACKUP_URL");
   else if (ageMs > BACKUP_AGE_MS_MAX) yield staleOrWaiting(survey, newestMs, "BACKUP_URL");
   else if (newestMs === 0) yield { skipped: "the first backup is not complete yet" };
+  else for (const member of responding(survey)) yield* checkMemberBackup(survey, member);
+}
+
+/**
+ * Another member's recent backup says nothing about this one's: each may have an archive of its own. No metric shows
+ * whether an archive is shared, but a member that ships or has failed reports on its own use of the store either way.
+ * One that only stands by takes over within seconds if its archive does not advance.
+ */
+function* checkMemberBackup(survey: Survey, member: RespondingMember): Results {
+  const metrics = metricsOf(member);
+  if (metrics?.has(RESTORABLE_TIME) !== true) return;
+  const value = (name: string): number => metricValue(metrics, name) ?? 0;
+  const isShipping = value("etcd_ts_backup_is_shipping") === 1;
+  if (!isShipping && value("etcd_ts_backup_failures_total") === 0) return;
+  const newestMs = 1000 * value(RESTORABLE_TIME);
+  const failingMs = 1000 * value("etcd_ts_backup_failing_seconds");
+  const isFailing = failingMs >= FAILING_MS_MAX;
+  if (!isFailing && survey.atMs - newestMs <= BACKUP_AGE_MS_MAX) return;
+  const subject = `the backup of member ${nameOf(member)}`;
+  // Other checks report these causes, which are no fault of the store.
+  if (member.isBehind === true || metricValue(metrics, "etcd_server_has_leader") === 0) {
+    yield { skipped: `${subject} cannot be judged until the member has caught up with a leader` };
+    return;
+  }
+  if (!isFailing && survey.atMs - 1000 * value("process_start_time_seconds") <= BACKUP_AGE_MS_MAX) {
+    yield { skipped: `${subject} is not up to date yet; the member has just started` };
+    return;
+  }
+  const age = newestMs === 0 ? "has never succeeded" : `is ${ageText(survey.atMs - newestMs)} old`;
+  yield {
+    code: "backup-stale",
+    severity: "warning",
+    memberId: member.id,
+    summary: `${subject} ${isFailing ? `has been failing for ${ageText(failingMs)}` : age}`,
+    evidence: [
+      newestMs === 0 ? "it has seen no restorable time" : `its newest restorable time is ${timeText(newestMs)}`,
+      "if it has an archive of its own, the backups of other members do not update that",
+    ],
+    remedy: [
+      {
+        text: `Look for "backup failed" in the log of ${nameOf(member)}. Check that it can write to its --backup-url, and that there is free space. It then resumes by itself.`,
+      },
+    ],
+  };
 }
 
 /** A follower's backup ends where its copy does. That is the follow check's finding, and no fault of the backup. */

@@ -22,6 +22,11 @@ export function backupFamilies(families: MetricFamilies, backup: ContinuousBacku
     () => backup?.failuresTotal ?? [],
   );
   families.gauge(
+    "etcd_ts_backup_failing_seconds",
+    "For how long this member has failed in every attempt to ship the log or to upload a base; 0 after a success.",
+    () => (backup === undefined ? [] : backup.failingMs / 1000),
+  );
+  families.gauge(
     "etcd_ts_backup_rival_histories",
     "Histories in the archive that this member's history does not continue. Above 0, its cluster may have lost data.",
     () => {

@@ -31,9 +31,22 @@ export class FailureLog {
   total = 0;
   readonly #member: Member;
   readonly #loggedMs: Map<Task, number> = new Map();
+  /** The first and the last failure of each task since its last success. */
+  readonly #streaks: Map<Task, { readonly firstMs: number; readonly lastMs: number }> = new Map();
 
   constructor(member: Member) {
     this.#member = member;
+  }
+
+  /** For how long every attempt at this task has failed. A single failure counts as 0. */
+  failingMs(task: Task): number {
+    const streak = this.#streaks.get(task);
+    return streak === undefined ? 0 : streak.lastMs - streak.firstMs;
+  }
+
+  /** The task has succeeded, or is no longer needed. */
+  endStreak(task: Task): void {
+    this.#streaks.delete(task);
   }
 
   /** Resolves to whether the work succeeded. Never rejects: no failure of the backup may stop the member. */
@@ -41,6 +54,7 @@ export class FailureLog {
     const { logger } = this.#member;
     try {
       await work();
+      this.endStreak(task);
       if (this.#loggedMs.delete(task)) logger.info("backup resumed", { task });
       return true;
     } catch (error) {
@@ -52,6 +66,7 @@ export class FailureLog {
   report(task: Task, error: string): void {
     const nowMs = this.#member.clock.now();
     this.total++;
+    this.#streaks.set(task, { firstMs: this.#streaks.get(task)?.firstMs ?? nowMs, lastMs: nowMs });
     if (nowMs - (this.#loggedMs.get(task) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS) return;
     this.#loggedMs.set(task, nowMs);
     this.#member.logger.warn("backup failed", { task, error });

@@ -82,7 +82,8 @@ export class BaseKeeper {
   /** Starts what is due, without waiting for it. The running time must follow this tip. */
   maintain(tip: Tip): void {
     const nowMs = this.#parts.member.clock.now();
-    if (this.#upload === undefined && nowMs >= this.#retryMs && this.#isDue(tip)) this.#upload = this.#attemptBase(tip);
+    if (!this.#isDue(tip)) this.#parts.failures.endStreak("upload a base");
+    else if (this.#upload === undefined && nowMs >= this.#retryMs) this.#upload = this.#attemptBase(tip);
     this.#rotation.maintain(tip.history, this.#baseOf(tip));
     if (nowMs >= this.#expiryMs) void this.#expire(tip.history);
     if (nowMs >= this.#logCheckMs) void this.#checkLog(tip);

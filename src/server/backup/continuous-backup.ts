@@ -127,6 +127,12 @@ export class ContinuousBackup implements Job {
     return this.#parts.failures.total;
   }
 
+  /** For how long this member has been unable to ship the log, or to upload a base that is due. */
+  get failingMs(): number {
+    const { failures } = this.#parts;
+    return Math.max(failures.failingMs("ship the log"), this.isShipping ? failures.failingMs("upload a base") : 0);
+  }
+
   start(): void {
     const { member, tuning } = this.#parts;
     this.#timer = member.clock.setRepeating(roundMs(tuning), () => this.#tick());
