@@ -28,7 +28,7 @@ import { StoreWriter } from "../src/backup/writer/archive-writer.ts";
 import { planMerges } from "../src/backup/writer/merge-plan.ts";
 import { EMPTY_BYTES } from "../src/base/bytes.ts";
 import { withTemporaryDirectory } from "../src/io/node/temporary-directory.ts";
-import { BACKUP_TUNING } from "../src/server/backup/backup-tuning.ts";
+import { BACKUP_TUNING } from "../src/server/jobs/backup/backup-tuning.ts";
 import { MemoryStore } from "../test/backup/memory-store.ts";
 import { type SlowBucket, slowBucket } from "../test/backup/slow-bucket.ts";
 import { freePort } from "../test/support/free-port.ts";

@@ -1,6 +1,6 @@
 /** The flags of V8 that the server and the proxies change for their process. docs/internals/tuning.md has the reasons. */
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
-import { garbageBytes, semiSpaceBytesMax } from "../server/memory-budget.ts";
+import { garbageBytes, semiSpaceBytesMax } from "../server/config/memory-budget.ts";
 
 /** Node 20's. Later versions have other flags, and complain of this one. */
 const HAS_INTERRUPT_BUDGET = process.versions.v8.startsWith("11.3.");

@@ -7,8 +7,8 @@ import { changing } from "../base/text/printed-command.ts";
 import { shellCommand } from "../base/text/shell-quote.ts";
 import { terminalText } from "../base/text/terminal-text.ts";
 import { sleep } from "../io/clock.ts";
-import type { ServerConfig } from "../server/config.ts";
-import type { EtcdServer } from "../server/etcd-server.ts";
+import type { ServerConfig } from "../server/config/config.ts";
+import type { EtcdServer } from "../server/start/etcd-server.ts";
 import type { ServerLogger } from "./log/zap-logger.ts";
 import { writeOut } from "./print/output.ts";
 

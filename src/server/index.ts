@@ -21,11 +21,11 @@ import { SILENT_LOGGER } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeFileSystem } from "../io/node/file-system.ts";
 import { NodeRandom } from "../io/node/random.ts";
-import type { ServerConfig } from "./config.ts";
-import { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
-import { startEtcdServer } from "./etcd-server.ts";
-import { publish } from "./publication.ts";
-import { givenSettings, type StartEtcdOptions } from "./start-options.ts";
+import type { ServerConfig } from "./config/config.ts";
+import { DEFAULT_SERVER_CONFIG } from "./config/default-config.ts";
+import { givenSettings, type StartEtcdOptions } from "./config/start-options.ts";
+import { publish } from "./member/publication.ts";
+import { startEtcdServer } from "./start/etcd-server.ts";
 
 export { type GoUrl, hostUrl } from "../base/go/go-url.ts";
 export type { LogFields, Logger, LogValue } from "../io/logger.ts";
@@ -40,9 +40,9 @@ export type {
   TlsConfig,
   TlsVersion,
   TracingConfig,
-} from "./config.ts";
-export { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
-export type { PartialServerConfig, StartEtcdOptions } from "./start-options.ts";
+} from "./config/config.ts";
+export { DEFAULT_SERVER_CONFIG } from "./config/default-config.ts";
+export type { PartialServerConfig, StartEtcdOptions } from "./config/start-options.ts";
 
 /** For a folder that goes with the member: nothing in it has to outlast a power failure, and many such members share the memory of a process. */
 const TEMPORARY: Partial<ServerConfig> = { unsafeNoFsync: true, backendCacheBytes: 16 << 20 };

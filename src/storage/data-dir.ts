@@ -20,7 +20,7 @@ import { joinPath } from "../io/join-path.ts";
 import type { Logger } from "../io/logger.ts";
 import { BoltLockedError } from "./bolt/errors.ts";
 
-/** The file that a restore keeps in the data directory until it has succeeded (`backup/snapshot/restore-staging.ts`). */
+/** The file that a restore keeps in the data directory until it has succeeded (`offline/snapshot/restore-staging.ts`). */
 export const RESTORE_MARK = "restore.unfinished";
 
 export interface DataDir {

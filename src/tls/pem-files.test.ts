@@ -13,8 +13,8 @@ import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from 
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeRandom } from "../io/node/random.ts";
-import { loadKeys } from "../server/auth/jwt-keys.ts";
-import { DEFAULT_SERVER_CONFIG } from "../server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../server/config/default-config.ts";
+import { loadKeys } from "../server/services/auth/jwt-keys.ts";
 import { clientTls } from "./client-tls.ts";
 import { pemText, plainPem } from "./pem-blocks.ts";
 import { pemOf } from "./pem-file.ts";

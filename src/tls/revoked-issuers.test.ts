@@ -10,7 +10,7 @@ import { SILENT_LOGGER } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeRandom } from "../io/node/random.ts";
 import { PeerChain } from "../net/transport/socket/peer-chain.ts";
-import { DEFAULT_SERVER_CONFIG } from "../server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../server/config/default-config.ts";
 import { FollowedFiles } from "./followed-files.ts";
 import { RevokedIssuers } from "./revoked-issuers.ts";
 import { listenerTls } from "./server-tls.ts";

@@ -29,7 +29,7 @@ import {
 import { hostUrl, parseGoUrl } from "../base/go/go-url.ts";
 import { commonName } from "../codec/subject-name.ts";
 import { Transport } from "../net/transport/server/transport.ts";
-import { listenAll } from "../server/listeners.ts";
+import { listenAll } from "../server/cluster/listeners.ts";
 import { refuseAddress, refuseNames } from "./peer-names.ts";
 import { prepareTls } from "./server-tls.ts";
 

@@ -10,8 +10,8 @@ import { CertificateAuthority } from "../../test/support/certificate-authority.t
 import { SILENT_LOGGER } from "../io/logger.ts";
 import { NodeClock } from "../io/node/clock.ts";
 import { NodeRandom } from "../io/node/random.ts";
-import type { TlsConfig } from "../server/config.ts";
-import { DEFAULT_SERVER_CONFIG } from "../server/default-config.ts";
+import type { TlsConfig } from "../server/config/config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../server/config/default-config.ts";
 import { dialTls, listenerTls } from "./server-tls.ts";
 import { FollowedValue, RevokedCertificates } from "./tls-material.ts";
 import { type TlsSettings, tlsSettings } from "./tls-settings.ts";

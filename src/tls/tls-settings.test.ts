@@ -21,8 +21,8 @@ import {
 } from "../../test/support/tls-listeners.ts";
 import { hostUrl } from "../base/go/go-url.ts";
 import { NodeDialer } from "../net/peer/node-dialer.ts";
-import type { ServerConfig, TlsConfig } from "../server/config.ts";
-import { DEFAULT_SERVER_CONFIG } from "../server/default-config.ts";
+import type { ServerConfig, TlsConfig } from "../server/config/config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../server/config/default-config.ts";
 import { type ClientTlsFlags, clientTls } from "./client-tls.ts";
 import { newEcKey } from "./ec-key.ts";
 import { prepareTls } from "./server-tls.ts";

@@ -1,11 +1,11 @@
 /** Keys that V8 does not hash (`src/core/mvcc/long-keys.ts`). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LiveKeys } from "../../src/backup/snapshot/snapshot-status.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { LeaseKeys } from "../../src/core/lease/lease-keys.ts";
 import { KeyIndex } from "../../src/core/mvcc/key-index.ts";
 import { KeyMap } from "../../src/core/mvcc/key-map.ts";
+import { LiveKeys } from "../../src/offline/snapshot/snapshot-status.ts";
 import { KeyValue } from "../../src/proto/generated/kv.ts";
 
 const [a, b, c] = ["a".padStart(16_384), "b".padStart(16_384), "c".padStart(16_384)] as const;

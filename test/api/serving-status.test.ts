@@ -8,7 +8,7 @@ import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
 import type { CallStatus } from "../../src/net/transport/client/grpc-client-call.ts";
 import { HealthCheckRequest, HealthCheckResponse, ServingStatus } from "../../src/proto/generated/health.ts";
 import { MaintenanceService, WatchRequest, WatchService } from "../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { until } from "../support/until.ts";
 

@@ -8,7 +8,7 @@ import { type AzureLocation, isArchiveUrl, parseArchiveUrl } from "../../src/bac
 import { azureAccess } from "../../src/backup/store/azure-access.ts";
 import type { ObjectStore } from "../../src/backup/store/object-store.ts";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
-import { redactArguments } from "../../src/server/options/secrets.ts";
+import { redactArguments } from "../../src/server/config/options/secrets.ts";
 import { freePort } from "../support/free-port.ts";
 import { listenOnLoopback } from "./mock-bucket.ts";
 import { useAzureVariables } from "./test-credentials.ts";

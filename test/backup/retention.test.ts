@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Archive } from "../../src/backup/archive/archive.ts";
-import { ReplayedDatabase } from "../../src/backup/replay/replayed-database.ts";
 import { StoreWriter } from "../../src/backup/writer/archive-writer.ts";
 import { expireSnapshots, type SnapshotPolicy } from "../../src/backup/writer/snapshot-retention.ts";
 import { uploadSnapshot } from "../../src/backup/writer/snapshot-upload.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
+import { ReplayedDatabase } from "../../src/offline/replay/replayed-database.ts";
 import { MemoryStore } from "./memory-store.ts";
 import { scratchFolder } from "./sample-archive.ts";
 

@@ -4,7 +4,6 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { writeRecords } from "../../src/backup/salvage/salvaged-database.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
 import { saveConsistentIndex } from "../../src/core/apply/consistent-index.ts";
@@ -13,6 +12,7 @@ import { writeFinishedCompact, writeScheduledCompact } from "../../src/core/mvcc
 import { encodeKeyValue } from "../../src/core/mvcc/key-value.ts";
 import { revisionKey, tombstoneKey } from "../../src/core/mvcc/revision-key.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
+import { writeRecords } from "../../src/offline/salvage/salvaged-database.ts";
 import { BoltBackend } from "../../src/storage/bolt/backend.ts";
 import fc from "../support/fast-check.ts";
 import { withoutChecksums } from "../support/page-checksums.ts";

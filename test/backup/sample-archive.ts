@@ -5,13 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { anchorAfter, encodeEntries, UNKNOWN_ANCHOR } from "../../src/backup/archive/entries.ts";
-import { ReplayedDatabase } from "../../src/backup/replay/replayed-database.ts";
 import { prefetched } from "../../src/backup/store/object-store.ts";
 import type { ArchiveWriter } from "../../src/backup/writer/archive-writer.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { processSurroundings } from "../../src/cli/etcdutl/process-surroundings.ts";
 import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
 import { withTemporaryDirectory } from "../../src/io/node/temporary-directory.ts";
+import { ReplayedDatabase } from "../../src/offline/replay/replayed-database.ts";
 import { Entry } from "../../src/proto/generated/raft.ts";
 import { CompactionRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { failureAdvice } from "../../src/cli/failure/failure-advice.ts";
 import { FileError } from "../../src/io/file-system.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import type { ProcessMember } from "../real/process-cluster.ts";
 import { eventually } from "../real/reference.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";

@@ -6,8 +6,8 @@ import { test } from "node:test";
 import { FlagSet } from "../../src/cli/flags/flag-set.ts";
 import { EtcdClient, op } from "../../src/client/index.ts";
 import { parseMetrics } from "../../src/doctor/metrics.ts";
+import { OPTIONS } from "../../src/server/config/options/option-table.ts";
 import { startEtcd } from "../../src/server/index.ts";
-import { OPTIONS } from "../../src/server/options/option-table.ts";
 import { repository } from "../support/repository.ts";
 
 function program(name: string, ...args: string[]): Promise<string> {

@@ -9,7 +9,7 @@ import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { readPasswordFile } from "../../src/io/node/password-file.ts";
 import { logInWithAny } from "../../src/net/transport/client/password-login.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { scratchFolder } from "../backup/sample-archive.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";

@@ -7,7 +7,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { EtcdClient } from "../../src/client/index.ts";
 import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { AlarmType } from "../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { withoutChecksums } from "../support/page-checksums.ts";
 

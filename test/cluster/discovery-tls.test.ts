@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createServer } from "node:tls";
 import { NodeClock } from "../../src/io/node/clock.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
-import { DiscoveryService } from "../../src/server/discovery/discovery-service.ts";
+import { DiscoveryService } from "../../src/server/cluster/discovery/discovery-service.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
 

@@ -11,18 +11,18 @@ import { type LogFields, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";
 import { GrpcError } from "../../src/net/transport/client/grpc-error.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
-import { DiscoveryService } from "../../src/server/discovery/discovery-service.ts";
-import { planInitialCluster } from "../../src/server/discovery/initial-cluster.ts";
-import { joinByDiscovery } from "../../src/server/discovery/join-cluster.ts";
-import { NameError, type NameResolver, type SrvTarget } from "../../src/server/discovery/name-resolver.ts";
+import { DiscoveryService } from "../../src/server/cluster/discovery/discovery-service.ts";
+import { planInitialCluster } from "../../src/server/cluster/discovery/initial-cluster.ts";
+import { joinByDiscovery } from "../../src/server/cluster/discovery/join-cluster.ts";
+import { NameError, type NameResolver, type SrvTarget } from "../../src/server/cluster/discovery/name-resolver.ts";
 import {
   memberKey,
   membersPrefix,
   parseClusterSize,
   RegisteredMembers,
   sizeKey,
-} from "../../src/server/discovery/registered-members.ts";
+} from "../../src/server/cluster/discovery/registered-members.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { freePort } from "../support/free-port.ts";
 import { LocalCluster } from "../support/local-cluster.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hostUrl } from "../../src/base/go/go-url.ts";
 import { EtcdClient } from "../../src/client/index.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { freePort } from "../support/free-port.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 

@@ -5,7 +5,7 @@ import { EtcdClient } from "../../src/client/index.ts";
 import { createMember } from "../../src/core/membership/member.ts";
 import { DialError } from "../../src/net/peer/dialer.ts";
 import { PeerResponseError } from "../../src/net/peer/peer-error.ts";
-import { NO_PEER_REQUESTS, type PeerRequests } from "../../src/server/peer-transport.ts";
+import { NO_PEER_REQUESTS, type PeerRequests } from "../../src/server/member/peer-transport.ts";
 import { MemberClusterServer } from "../../src/server/services/cluster-server.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { LocalCluster } from "../support/local-cluster.ts";

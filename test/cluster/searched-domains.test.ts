@@ -6,7 +6,7 @@ import { MACHINE_NAMES } from "../../src/cli/proxy/proxy-surroundings.ts";
 import { srvClients } from "../../src/client/connection/srv-clients.ts";
 import { endpointAddress } from "../../src/net/transport/client/endpoint-address.ts";
 import { hostAddresses, MACHINE_SOURCES } from "../../src/net/transport/socket/host-lookup.ts";
-import { MACHINE_RESOLVER } from "../../src/server/discovery/name-resolver.ts";
+import { MACHINE_RESOLVER } from "../../src/server/cluster/discovery/name-resolver.ts";
 import { startDnsServer } from "../support/dns-server.ts";
 
 test("members, clients and proxies go by the search list", async (t) => {

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { hostUrl } from "../../src/base/go/go-url.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { CertificateAuthority, type TestCertificate } from "../support/certificate-authority.ts";
 

@@ -9,7 +9,7 @@ import type { SortedEntries } from "../../src/core/mvcc/backend.ts";
 import { Store } from "../../src/core/mvcc/store.ts";
 import { WatchHub } from "../../src/core/watch/watch-hub.ts";
 import { DeleteRangeRequest } from "../../src/proto/generated/rpc.ts";
-import { MemoryGauge } from "../../src/server/memory-gauge.ts";
+import { MemoryGauge } from "../../src/server/member/memory-gauge.ts";
 import { WriteBuffer } from "../../src/storage/bolt/commit/write-buffer.ts";
 import { containersMissing } from "../real/container-network.ts";
 import { liveBytes } from "../support/garbage.ts";

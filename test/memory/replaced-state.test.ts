@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { EtcdClient } from "../../src/client/index.ts";
 import { StoreRestore } from "../../src/core/mvcc/store-restore.ts";
-import type { Member } from "../../src/server/member.ts";
+import type { Member } from "../../src/server/member/member.ts";
 import { BoltFile } from "../../src/storage/bolt/bolt-file.ts";
 import { ContentsCollector } from "../../src/storage/wal/wal-reader.ts";
 import { busyClient } from "../support/busy-client.ts";

@@ -27,7 +27,7 @@ const NOT_COMMANDS: readonly string[] = [
   "src/cli/proxy/proxy-main.ts",
   "src/console/ui/keys/export.tsx",
   "src/doctor/report.ts",
-  "src/server/join/printed-commands.ts",
+  "src/server/cluster/join/printed-commands.ts",
 ];
 /** Commands that change nothing, unless they have --yes. */
 const READING = new RegExp(

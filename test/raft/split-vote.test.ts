@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MessageType, NONE, StateType } from "../../src/core/raft/index.ts";
-import { SplitVote } from "../../src/server/raft/split-vote.ts";
+import { SplitVote } from "../../src/server/member/raft/split-vote.ts";
 import { Member } from "./group.ts";
 import { seededRandomInt } from "./prng.ts";
 

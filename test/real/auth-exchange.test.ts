@@ -11,9 +11,13 @@ import type { AuthInfo } from "../../src/core/auth/auth-info.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeRandom } from "../../src/io/node/random.ts";
-import { loadNativeBcrypt, loadPortableBcrypt, PasswordHasher } from "../../src/server/auth/password-hasher.ts";
-import { createTokenProvider } from "../../src/server/auth/token-options.ts";
-import type { TokenProvider } from "../../src/server/auth/token-provider.ts";
+import {
+  loadNativeBcrypt,
+  loadPortableBcrypt,
+  PasswordHasher,
+} from "../../src/server/services/auth/password-hasher.ts";
+import { createTokenProvider } from "../../src/server/services/auth/token-options.ts";
+import type { TokenProvider } from "../../src/server/services/auth/token-provider.ts";
 import { type Member, missing, reference, startMember, temporaryFolder } from "./reference.ts";
 
 const skip = missing("etcd");

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import test, { type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { hostUrl } from "../../src/base/go/go-url.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import { CertificateAuthority } from "../support/certificate-authority.ts";
 import { absent, temporaryFolder } from "./reference.ts";

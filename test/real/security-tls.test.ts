@@ -8,8 +8,8 @@ import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { hostUrl } from "../../src/base/go/go-url.ts";
-import type { ServerConfig } from "../../src/server/config.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import type { ServerConfig } from "../../src/server/config/config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { startEtcd } from "../../src/server/index.ts";
 import {
   CertificateAuthority,

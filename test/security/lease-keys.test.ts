@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";
 import { encodeLeaseKeys } from "../../src/core/lease/lease-time.ts";
 import { LeaseTimeToLiveRequest } from "../../src/proto/generated/rpc.ts";
-import { NO_PEER_REQUESTS } from "../../src/server/peer-transport.ts";
+import { NO_PEER_REQUESTS } from "../../src/server/member/peer-transport.ts";
 import { MemberLeaseServer } from "../../src/server/services/lease-server.ts";
 import { LocalCluster } from "../support/local-cluster.ts";
 import { until } from "../support/until.ts";

@@ -21,8 +21,8 @@ import {
   WatchRequest,
   WatchResponse,
 } from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
 import { MemberLocalKv } from "../../src/server/services/local-kv-server.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { AuthWorld } from "./auth-clients.ts";
 import { SimulatedCluster } from "./cluster.ts";

@@ -1,7 +1,7 @@
 /** Backups as operators use them: `etcdctl snapshot save` from a cluster in whatever state, `etcdutl snapshot restore` on the disk of a new member. */
 
-import { restoreSnapshot } from "../../src/backup/snapshot/snapshot-restore.ts";
 import { concatBytes } from "../../src/base/bytes.ts";
+import { restoreSnapshot } from "../../src/offline/snapshot/snapshot-restore.ts";
 import { SnapshotRequest, SnapshotResponse } from "../../src/proto/generated/rpc.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";

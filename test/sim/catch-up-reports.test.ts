@@ -5,7 +5,7 @@ import { MetricFamilies } from "../../src/api/http/metric-families.ts";
 import { idHex } from "../../src/base/bytes.ts";
 import { type Message, MessageType } from "../../src/core/raft/types.ts";
 import { sleep } from "../../src/io/clock.ts";
-import type { MemberConfig } from "../../src/server/member-config.ts";
+import type { MemberConfig } from "../../src/server/config/member-config.ts";
 import { catchUpFamilies } from "../../src/server/monitoring/catch-up-families.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { fallBehind, SNAPSHOTS } from "./lagging-follower.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DowngradeAction } from "../../src/proto/generated/rpc.ts";
-import { VersionKeeper } from "../../src/server/upkeep/version-keeper.ts";
+import { VersionKeeper } from "../../src/server/member/upkeep/version-keeper.ts";
 import { FakeCall } from "../support/fake-call.ts";
 import { runScenario } from "./scenario.ts";
 import { clusterOf, grant, requestPut, settled } from "./serving-cluster.ts";

@@ -4,9 +4,9 @@
 import { memberId } from "../../src/core/membership/member.ts";
 import { FileError } from "../../src/io/file-system.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
-import type { MemberConfig } from "../../src/server/member-config.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
+import type { MemberConfig } from "../../src/server/config/member-config.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import { BackendFatalError, BackendOutOfSpaceError } from "../../src/storage/bolt/errors.ts";
 import { BootstrapError } from "../../src/storage/bootstrap-error.ts";
 import { WalWriteError } from "../../src/storage/wal/wal-problem.ts";

@@ -1,11 +1,11 @@
 /** What a member does when its scrubber finds damage, and how a database without checksums gets them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withoutChecksum } from "../../src/backup/replay/snapshot-checksum.ts";
 import { utf8 } from "../../src/base/bytes.ts";
 import { WRITE_ELSEWHERE } from "../../src/base/errors/damage-refusal.ts";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import { wholeBody } from "../../src/net/transport/http/http-exchange.ts";
+import { withoutChecksum } from "../../src/offline/replay/snapshot-checksum.ts";
 import {
   AlarmType,
   KVService,
@@ -14,8 +14,8 @@ import {
   RangeRequest,
   WatchService,
 } from "../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../src/server/member-config.ts";
-import { openDatabaseCopy } from "../../src/server/snapshot/database-copy.ts";
+import type { MemberConfig } from "../../src/server/config/member-config.ts";
+import { openDatabaseCopy } from "../../src/server/member/snapshot/database-copy.ts";
 import { DATABASE, damageText, dropChecksums } from "./bit-rot.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";

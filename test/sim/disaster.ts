@@ -3,7 +3,7 @@
  * restore`). The second one has checkers of its own, which know what the first one held; new clients use it under all kinds of harm.
  */
 // Loaded by the server when it is wanted: that would take time that is not simulated.
-import "../../src/server/bootstrap/force-new-cluster.ts";
+import "../../src/server/member/bootstrap/force-new-cluster.ts";
 import { restore, takeBackup } from "./backup.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import { Crowd } from "./crowd.ts";

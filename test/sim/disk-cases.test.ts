@@ -6,7 +6,7 @@ import { readCompactionMarks } from "../../src/core/mvcc/compaction-marks.ts";
 import { MessageType, NONE, newMessage } from "../../src/core/raft/types.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
 import { AlarmRequest, AlarmType, PutRequest } from "../../src/proto/generated/rpc.ts";
-import { handOverLeadership } from "../../src/server/raft/leadership-transfer.ts";
+import { handOverLeadership } from "../../src/server/member/raft/leadership-transfer.ts";
 import { probeRead } from "../../src/server/services/health-source.ts";
 import { Wal } from "../../src/storage/wal/wal.ts";
 import { readWal } from "../../src/storage/wal/wal-reader.ts";

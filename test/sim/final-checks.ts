@@ -4,7 +4,7 @@ import { versionText } from "../../src/base/text/semver.ts";
 import { SERVER_MINOR_VERSION } from "../../src/core/version/server-version.ts";
 import { MemberRemovedError } from "../../src/net/peer/peer-error.ts";
 import { AlarmType, DowngradeAction } from "../../src/proto/generated/rpc.ts";
-import type { Member } from "../../src/server/member.ts";
+import type { Member } from "../../src/server/member/member.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { ignore } from "./harm-tools.ts";
 import { storedValue } from "./kv-client.ts";

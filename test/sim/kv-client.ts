@@ -21,7 +21,7 @@ import {
   TxnRequest,
   TxnResponse,
 } from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import type { SimulatedClock } from "./clock.ts";
 import type { KeyCall, TimedCall } from "./linearizability.ts";
 import type { SimulatedNode } from "./node.ts";

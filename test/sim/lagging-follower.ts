@@ -1,6 +1,6 @@
 /** A follower that has to catch up by a snapshot of its leader. */
 import assert from "node:assert/strict";
-import type { MemberConfig } from "../../src/server/member-config.ts";
+import type { MemberConfig } from "../../src/server/config/member-config.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 import { clusterOf, put } from "./serving-cluster.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { LeaseRevokeRequest } from "../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { clusterOf, grant, grantAgainBeforeNextProposal } from "./serving-cluster.ts";
 
 const CHECKPOINTS = { features: { ...DEFAULT_SERVER_CONFIG.features, LeaseCheckpoint: true }, leaseCheckpointMs: 1000 };

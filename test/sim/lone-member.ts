@@ -1,5 +1,5 @@
 /** A member without peers, in a world of its own. It takes snapshots and commits often, so that a short script has several of each. */
-import type { MemberConfig } from "../../src/server/member-config.ts";
+import type { MemberConfig } from "../../src/server/config/member-config.ts";
 import { SimulatedClock } from "./clock.ts";
 import { LogRing, SimulatedNode } from "./node.ts";
 import { SeededRandom } from "./random.ts";

@@ -9,7 +9,7 @@ import { utf8 } from "../../src/base/bytes.ts";
 import { damageOf } from "../../src/base/errors/damage-error.ts";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import { AlarmType, KVService, RangeRequest, RangeResponse } from "../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import { PageVerifier } from "../../src/storage/bolt/page-verifier.ts";
 import { LIES, type Lie, lieAboutWrites } from "./bit-rot.ts";
 import { memberNetwork } from "./member-network.ts";

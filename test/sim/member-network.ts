@@ -7,11 +7,11 @@
  */
 import { type Message, Message as MessageCodec, MessageType } from "../../src/core/raft/types.ts";
 import { sleep } from "../../src/io/clock.ts";
-import type { MemberHost } from "../../src/server/member-host.ts";
-import type { MemberNetwork } from "../../src/server/member-parts.ts";
-import type { PeerTransport } from "../../src/server/peer-transport.ts";
-import { isReadFailure } from "../../src/server/reading-turns.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
+import type { MemberHost } from "../../src/server/member/member-host.ts";
+import type { MemberNetwork } from "../../src/server/member/member-parts.ts";
+import type { PeerTransport } from "../../src/server/member/peer-transport.ts";
+import { isReadFailure } from "../../src/server/member/reading-turns.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import type { Listener, SimulatedNetwork } from "./network.ts";
 import type { SimulatedNode } from "./node.ts";
 import { SimulatedRequests } from "./peer-requests.ts";

@@ -372,7 +372,7 @@ test("the last member of a lost cluster becomes a new one with --force-new-clust
 
 test("--force-new-cluster drops a change of the members that was not committed, and what follows it, for good", async () => {
   // Loading takes time that is not simulated.
-  await import("../../src/server/bootstrap/force-new-cluster.ts");
+  await import("../../src/server/member/bootstrap/force-new-cluster.ts");
   const { cluster, leader } = await clusterOf(3, 1);
   await put(cluster, leader, "committed", "v");
   for (const node of cluster.nodes) if (node !== leader) cluster.crash(node, true);

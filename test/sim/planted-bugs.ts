@@ -13,8 +13,8 @@ import { LOCAL_APPEND_THREAD, MessageType, NONE } from "../../src/core/raft/type
 import type { WatchStream } from "../../src/core/watch/watch-stream.ts";
 import { WatcherState } from "../../src/core/watch/watcher.ts";
 import { LeaseRevokeRequest } from "../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../src/server/member-config.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
+import type { MemberConfig } from "../../src/server/config/member-config.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import { BoltBackend } from "../../src/storage/bolt/backend.ts";
 import { Wal } from "../../src/storage/wal/wal.ts";
 import type { Fault } from "./faults.ts";

@@ -13,7 +13,7 @@ import { loadConsistentIndex } from "../../src/core/apply/consistent-index.ts";
 import { StateType } from "../../src/core/raft/state-type.ts";
 import { type Entry, EntryType, LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD } from "../../src/core/raft/types.ts";
 import { AlarmType } from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import { crc32c } from "../../src/storage/crc32c.ts";
 import type { Findings } from "./violation.ts";
 

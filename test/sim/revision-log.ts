@@ -7,7 +7,7 @@
  */
 import { itemsOf } from "../../src/base/collections/sequence.ts";
 import type { WatchEvent } from "../../src/core/mvcc/watch-event.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import { crc32c } from "../../src/storage/crc32c.ts";
 import type { Findings } from "./violation.ts";
 

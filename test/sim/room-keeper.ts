@@ -4,7 +4,7 @@
  */
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest } from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { ignore } from "./harm-tools.ts";
 

@@ -1,9 +1,9 @@
 /** One run of the simulation from a seed: a cluster, clients, harm, and in the end the checks of what must hold once the harm is over. */
 
 import { LOOKS_MAX } from "../../src/core/watch/watch-hub.ts";
-import type { MemberConfig } from "../../src/server/member-config.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
-import type { AutoCompactionPolicy } from "../../src/server/upkeep/compaction-policy.ts";
+import type { AutoCompactionPolicy } from "../../src/server/config/compaction-policy.ts";
+import type { MemberConfig } from "../../src/server/config/member-config.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import { CONFIG, SimulatedCluster } from "./cluster.ts";
 import { Crowd } from "./crowd.ts";
 import { FAULTS, type Fault } from "./faults.ts";

@@ -18,7 +18,7 @@ import {
   RangeRequest,
   TxnRequest,
 } from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import { checkBoltFile } from "../../src/storage/bolt/checker.ts";
 import { wholeJob } from "../support/whole-job.ts";
 import type { SimulatedClock } from "./clock.ts";

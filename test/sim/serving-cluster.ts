@@ -4,7 +4,7 @@ import type { TestContext } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
 import { encodeRaftRequest, RequestField } from "../../src/core/apply/raft-request.ts";
 import { CompactionRequest, LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from "../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../src/server/member-config.ts";
+import type { MemberConfig } from "../../src/server/config/member-config.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
 

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 // Loaded by the server when it is wanted: that would take time that is not simulated.
-import "../../src/server/bootstrap/force-new-cluster.ts";
+import "../../src/server/member/bootstrap/force-new-cluster.ts";
 import { createMember } from "../../src/core/membership/member.ts";
 import { type Entry, EntryType, MessageType } from "../../src/core/raft/types.ts";
-import type { MemberLog } from "../../src/server/raft/member-log.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
+import type { MemberLog } from "../../src/server/member/raft/member-log.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import { CONFIG, type SimulatedCluster } from "./cluster.ts";
 import { checkSame } from "./lagging-follower.ts";
 import { memberNetwork } from "./member-network.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { createMember } from "../../src/core/membership/member.ts";
 import { type Message, MessageType } from "../../src/core/raft/types.ts";
-import type { MemberConfig } from "../../src/server/member-config.ts";
+import type { MemberConfig } from "../../src/server/config/member-config.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { checkSame } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -9,7 +9,7 @@ import type { WatchSignals, WatchStream } from "../../src/core/watch/watch-strea
 import { watchSpec } from "../../src/core/watch/watcher.ts";
 import { EventType } from "../../src/proto/generated/kv.ts";
 import { WatchResponse } from "../../src/proto/generated/rpc.ts";
-import type { RunningMember } from "../../src/server/running-member.ts";
+import type { RunningMember } from "../../src/server/start/running-member.ts";
 import type { ClientWorld } from "./kv-client.ts";
 import type { SimulatedNode } from "./node.ts";
 import type { SeededRandom } from "./random.ts";

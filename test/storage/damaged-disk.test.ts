@@ -20,7 +20,7 @@ import { damageOf } from "../../src/base/errors/damage-error.ts";
 import { EtcdClient } from "../../src/client/index.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
-import { foreignDatabaseStep, nextStep } from "../../src/server/damage/next-step.ts";
+import { foreignDatabaseStep, nextStep } from "../../src/server/start/next-step.ts";
 import { ForeignDatabaseError } from "../../src/server/start/refusal.ts";
 import { etcdutl } from "../support/etcdutl.ts";
 import { LocalCluster } from "../support/local-cluster.ts";

@@ -23,7 +23,7 @@ import { DamageError, damageOf } from "../../src/base/errors/damage-error.ts";
 import { EtcdClient } from "../../src/client/index.ts";
 import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
-import type { ServerConfig } from "../../src/server/config.ts";
+import type { ServerConfig } from "../../src/server/config/config.ts";
 import { emptyDatabase } from "../../src/storage/bolt/empty-database.ts";
 import { dataDir } from "../../src/storage/data-dir.ts";
 import { temporaryFolder } from "../real/reference.ts";

@@ -7,9 +7,9 @@ import { type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeFileSystem } from "../../src/io/node/file-system.ts";
 import { NodeRandom } from "../../src/io/node/random.ts";
-import type { ServerConfig } from "../../src/server/config.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
-import { type EtcdServer, startEtcdServer } from "../../src/server/etcd-server.ts";
+import type { ServerConfig } from "../../src/server/config/config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
+import { type EtcdServer, startEtcdServer } from "../../src/server/start/etcd-server.ts";
 import { freePort } from "./free-port.ts";
 
 export interface LocalMember {

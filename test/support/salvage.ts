@@ -5,7 +5,7 @@ import { ALL_KEYS } from "../../src/inspect/source/key-span.ts";
 import { openSource } from "../../src/inspect/source/open-source.ts";
 import { withClosing } from "../../src/io/closing.ts";
 import { SILENT_LOGGER } from "../../src/io/logger.ts";
-import { entryCheck } from "../../src/server/entry-check.ts";
+import { entryCheck } from "../../src/server/member/entry-check.ts";
 
 export const PAGE = 4096;
 

@@ -8,9 +8,9 @@ import type { LogFields, Logger } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import { NodeRandom } from "../../src/io/node/random.ts";
 import { Transport } from "../../src/net/transport/server/transport.ts";
-import type { ServerConfig, TlsConfig } from "../../src/server/config.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../src/server/default-config.ts";
-import { listenAll } from "../../src/server/listeners.ts";
+import { listenAll } from "../../src/server/cluster/listeners.ts";
+import type { ServerConfig, TlsConfig } from "../../src/server/config/config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../src/server/config/default-config.ts";
 import type { ServerTls } from "../../src/tls/server-tls.ts";
 import { CertificateAuthority, type TestCertificate } from "./certificate-authority.ts";
 

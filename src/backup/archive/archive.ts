@@ -7,7 +7,7 @@ import type { Decrypter } from "age-encryption";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import type { Entry } from "../../core/raft/types.ts";
-import { withoutChecksum } from "../replay/snapshot-checksum.ts";
+import { withoutChecksum } from "../../offline/replay/snapshot-checksum.ts";
 import { type ObjectStore, PARTIAL_SUFFIX, prefetched, type StoredObject } from "../store/object-store.ts";
 import { decodeEntries } from "./entries.ts";
 import {

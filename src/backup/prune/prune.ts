@@ -1,11 +1,11 @@
 /** Prunes an archive. Nothing is removed before every object of the newest history has been verified. */
 import { isDeepStrictEqual } from "node:util";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { Archive } from "../archive/archive.ts";
 import { type Catalog, type History, listArchive } from "../archive/catalog.ts";
 import { headsOf, selectHistories } from "../restore/restore-plan.ts";
 import { verifyHistory } from "../restore/verify.ts";
-import type { ToolEnvironment } from "../tool-environment.ts";
 import { interruptedRemovals, type Removal, removalOf, removeHistory } from "./history-removal.ts";
 import { type PruneRules, planPrune, type Verdict } from "./prune-plan.ts";
 

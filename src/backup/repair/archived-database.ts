@@ -5,6 +5,7 @@ import { withClosing } from "../../io/closing.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
 import { type Archive, orObjectError } from "../archive/archive.ts";
 import { listEnds } from "../archive/catalog.ts";
@@ -14,7 +15,6 @@ import { readLog } from "../archive/log-reader.ts";
 import { openArchive } from "../open-archive.ts";
 import { openBase, replayLog } from "../restore/log-replay.ts";
 import { headsOf, planRestore } from "../restore/restore-plan.ts";
-import type { ToolEnvironment } from "../tool-environment.ts";
 import { restoreLoss } from "./restore-loss.ts";
 
 export interface ArchiveQuery {

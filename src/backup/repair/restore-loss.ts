@@ -4,11 +4,11 @@ import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
 import { withClosing } from "../../io/closing.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import { NodeClock } from "../../io/node/clock.ts";
+import { LogRuns } from "../../offline/salvage/log-runs.ts";
+import { SegmentFiles } from "../../offline/salvage/stored-entries.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
+import { surveyDatabase } from "../../storage/survey/database-survey.ts";
 import { loadOrigin } from "../lineage/origin.ts";
-import { LogRuns } from "../salvage/log-runs.ts";
-import { SegmentFiles } from "../salvage/stored-entries.ts";
-import { surveyDatabase } from "../survey/database-survey.ts";
 
 /** What the files hold and the restore point (`restore-point.ts`) lacks; undefined if nothing. Rejects with FileError. */
 export async function restoreLoss(fileSystem: FileSystem, dirs: DataDir, point: string): Promise<string | undefined> {

@@ -1,15 +1,15 @@
 /** Replays a history's segments onto a base, checking the links, revisions and key hashes that the writers recorded. */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";
+import { ReplayedDatabase, type ReplayOptions } from "../../offline/replay/replayed-database.ts";
+import { writeChunks } from "../../offline/replay/snapshot-checksum.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import { type Archive, type Segment, type StoredSegment, VanishedError } from "../archive/archive.ts";
 import { anchorAfter, anchorsDiffer } from "../archive/entries.ts";
 import { type BaseManifest, ObjectError } from "../archive/envelope.ts";
 import { readLog } from "../archive/log-reader.ts";
 import { logFolder, type Point } from "../archive/object-names.ts";
 import { pointText } from "../moment.ts";
-import { ReplayedDatabase, type ReplayOptions } from "../replay/replayed-database.ts";
-import { writeChunks } from "../replay/snapshot-checksum.ts";
-import type { ToolEnvironment } from "../tool-environment.ts";
 
 export interface ProgressOptions {
   /** Called often, with one line of text. */

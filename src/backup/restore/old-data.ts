@@ -1,6 +1,6 @@
 /**
  * The data that a one-step restore finds in the member's directories. It is moved, never deleted, in the layout of a
- * member that rejoins (`server/join/set-aside.ts`). The folder's name keeps it out of that member's limit on copies.
+ * member that rejoins (`server/cluster/join/set-aside.ts`). The folder's name keeps it out of that member's limit on copies.
  *
  *   <data>/member        ->  <data>/set-aside/restore-N/member     a data directory that etcdutl can read
  *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/restore-N/
@@ -23,15 +23,15 @@ import { MARKERS, RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../core/start/mark
 import { allTried, withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
+import { LogRuns } from "../../offline/salvage/log-runs.ts";
+import { SegmentFiles } from "../../offline/salvage/stored-entries.ts";
+import { storageFailure, type ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
 import { BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { databasePath, dataDir as layoutOf, makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
-import { LogRuns } from "../salvage/log-runs.ts";
-import { SegmentFiles } from "../salvage/stored-entries.ts";
-import { surveyDatabase } from "../survey/database-survey.ts";
-import { ownerOf, surveyLog } from "../survey/log-survey.ts";
-import { storageFailure, type ToolEnvironment } from "../tool-environment.ts";
+import { surveyDatabase } from "../../storage/survey/database-survey.ts";
+import { ownerOf, surveyLog } from "../../storage/survey/log-survey.ts";
 
 export interface MemberDirs {
   readonly dataDir: string;

@@ -19,14 +19,14 @@ import { withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
+import { type LeaseCount, ReplayedDatabase } from "../../offline/replay/replayed-database.ts";
+import { stateDigest } from "../../offline/replay/state-digest.ts";
+import { requireRightPlace } from "../../offline/snapshot/restore-place.ts";
+import { firstMissing, handOverMember, rewriteDatabase, writeLog } from "../../offline/snapshot/snapshot-restore.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
 import { databasePath, makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
 import { type Origin, saveOrigin } from "../lineage/origin.ts";
-import { type LeaseCount, ReplayedDatabase } from "../replay/replayed-database.ts";
-import { stateDigest } from "../replay/state-digest.ts";
-import { requireRightPlace } from "../snapshot/restore-place.ts";
-import { firstMissing, handOverMember, rewriteDatabase, writeLog } from "../snapshot/snapshot-restore.ts";
-import type { ToolEnvironment } from "../tool-environment.ts";
 import { requireNoMemberLeftOut } from "./left-out-members.ts";
 import {
   type Evidence,

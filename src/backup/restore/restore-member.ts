@@ -6,11 +6,11 @@
  */
 import { rmdir } from "node:fs/promises";
 import { joinPath } from "../../io/join-path.ts";
+import { type RestoreOptions, restoreDatabase } from "../../offline/snapshot/snapshot-restore.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import { RESTORE_MARK } from "../../storage/data-dir.ts";
 import type { Archive } from "../archive/archive.ts";
 import { sha256 } from "../archive/envelope.ts";
-import { type RestoreOptions, restoreDatabase } from "../snapshot/snapshot-restore.ts";
-import type { ToolEnvironment } from "../tool-environment.ts";
 import type { ProgressOptions } from "./log-replay.ts";
 import type { RestorePlan } from "./restore-plan.ts";
 import { buildDatabase, type Reached } from "./snapshot-at.ts";

@@ -2,9 +2,9 @@
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { Archive } from "../archive/archive.ts";
 import { momentText } from "../moment.ts";
-import type { ToolEnvironment } from "../tool-environment.ts";
 import { defaultRevisionBump, type MemberOptions, restoreMember } from "./restore-member.ts";
 import { planRestore } from "./restore-plan.ts";
 

@@ -4,13 +4,13 @@ import { ToolError } from "../../base/errors/tool-error.ts";
 import { parentOf } from "../../base/text/parent-path.ts";
 import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import { withClosing } from "../../io/closing.ts";
+import type { ReplayOptions } from "../../offline/replay/replayed-database.ts";
+import { appendChecksum } from "../../offline/replay/snapshot-checksum.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import { type Archive, KeyError, orObjectError, VanishedError } from "../archive/archive.ts";
 import { listArchive } from "../archive/catalog.ts";
 import { ObjectError } from "../archive/envelope.ts";
 import type { Point } from "../archive/object-names.ts";
-import type { ReplayOptions } from "../replay/replayed-database.ts";
-import { appendChecksum } from "../replay/snapshot-checksum.ts";
-import type { ToolEnvironment } from "../tool-environment.ts";
 import { openBase, type ProgressOptions, replayLog } from "./log-replay.ts";
 import { listAndPlan, planRestore, type RestorePlan, type RestoreTarget } from "./restore-plan.ts";
 

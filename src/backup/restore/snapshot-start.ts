@@ -6,7 +6,7 @@ import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { readErrorText } from "../../io/node/file-error.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
-import { restoreSnapshot } from "../snapshot/snapshot-restore.ts";
+import { restoreSnapshot } from "../../offline/snapshot/snapshot-restore.ts";
 import type { FirstStartRequest, LoggedWarning, PointWithWarnings } from "./first-start.ts";
 
 /** Clients may have seen revisions after the snapshot's. */

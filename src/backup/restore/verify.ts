@@ -1,12 +1,12 @@
 /** Verifies a history at three levels: the chain is complete, every object is intact, and replay gives the right data. */
 import { withClosing } from "../../io/closing.ts";
+import { type StateDigest, stateDigest } from "../../offline/replay/state-digest.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import { type Archive, orObjectError, type Segment, type StoredSegment } from "../archive/archive.ts";
 import type { History } from "../archive/catalog.ts";
 import { anchorAfter, anchorsDiffer, UNKNOWN_ANCHOR } from "../archive/entries.ts";
 import { type BaseManifest, ObjectError, requireKnownVersion } from "../archive/envelope.ts";
 import { readLog } from "../archive/log-reader.ts";
-import { type StateDigest, stateDigest } from "../replay/state-digest.ts";
-import type { ToolEnvironment } from "../tool-environment.ts";
 import { openBase, type ProgressOptions, replayLog } from "./log-replay.ts";
 
 /** Segments are compared with so many before them. */

@@ -4,6 +4,9 @@ import type { BackendReader } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
 import { withClosing } from "../../io/closing.ts";
 import { NodeRandom } from "../../io/node/random.ts";
+import { fileChunks } from "../../offline/replay/snapshot-checksum.ts";
+import { snapshotStatus } from "../../offline/snapshot/snapshot-status.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { UNKNOWN_ANCHOR } from "../archive/entries.ts";
 import type { BaseManifest, Samples } from "../archive/envelope.ts";
@@ -12,9 +15,6 @@ import { isAhead } from "../lineage/inferred-claims.ts";
 import { originNote } from "../lineage/new-notes.ts";
 import { newNoteName } from "../lineage/note.ts";
 import { contradicts, takeSamples } from "../lineage/samples.ts";
-import { fileChunks } from "../replay/snapshot-checksum.ts";
-import { snapshotStatus } from "../snapshot/snapshot-status.ts";
-import type { ToolEnvironment } from "../tool-environment.ts";
 import type { ArchiveWriter } from "./archive-writer.ts";
 
 export interface FetchedSnapshot {

@@ -1,5 +1,5 @@
 /** `etcdutl backup` and `etcdctl backup` as data for the command-line parser. */
-import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 import { type CommandSpec, exactArgs } from "../cobra/command.ts";
 import type { Extension } from "../cobra/extension.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";

@@ -1,7 +1,7 @@
 /** `etcdutl backup check`. */
 import { checkStore } from "../../backup/check/store-check.ts";
-import type { CommandSurroundings } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
+import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 import type { Invocation } from "../cobra/command.ts";
 import { resultFormat } from "./backup-output.ts";
 

@@ -1,6 +1,5 @@
 /** The snapshot download of `backup run`. */
-import { withoutChecksum, writeChunks } from "../../backup/replay/snapshot-checksum.ts";
-import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+
 import type { FetchedSnapshot } from "../../backup/writer/snapshot-upload.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -12,6 +11,8 @@ import { GrpcError } from "../../net/transport/client/grpc-error.ts";
 import { responseBody, StreamEnded } from "../../net/transport/client/response-body.ts";
 import { ATTEMPT_PAUSE_MS, SnapshotAttempts } from "../../net/transport/client/snapshot-limits.ts";
 import type { SnapshotRoute } from "../../net/transport/client/snapshot-route.ts";
+import { withoutChecksum, writeChunks } from "../../offline/replay/snapshot-checksum.ts";
+import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 
 /** A download that receives nothing for this long fails, so that the schedule goes on. */
 const STALL_MS = 120_000;

@@ -3,7 +3,7 @@ import { isIp } from "../../base/go/go-address.ts";
 import { type GoUrl, isSecure, parseGoUrl } from "../../base/go/go-url.ts";
 import { parseUrlsMap } from "../../core/membership/member-urls.ts";
 import { shortestSpelling, withoutMapping } from "../../net/transport/socket/bind-host.ts";
-import type { ServerConfig } from "../../server/config.ts";
+import type { ServerConfig } from "../../server/config/config.ts";
 import type { SettingWarning } from "./setting-warnings.ts";
 
 /** A TCP address, with the option that gives it. */

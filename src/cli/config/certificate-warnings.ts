@@ -6,7 +6,7 @@
 import type { X509Certificate } from "node:crypto";
 import { type GoUrl, isSecure } from "../../base/go/go-url.ts";
 import { alternativeNames, matchesHost, printedNames } from "../../net/transport/socket/certificate-names.ts";
-import type { ServerConfig } from "../../server/config.ts";
+import type { ServerConfig } from "../../server/config/config.ts";
 import {
   readCertificates,
   SHARED_AUTHORITY_FIX,

@@ -1,7 +1,7 @@
 /** The keys of the configuration file, derived from the option table. Keys match in any case, as in etcd. */
 import { closestNames } from "../../base/text/closest-names.ts";
-import type { OptionKind } from "../../server/options/option.ts";
-import { OPTIONS, type TableOption } from "../../server/options/option-table.ts";
+import type { OptionKind } from "../../server/config/options/option.ts";
+import { OPTIONS, type TableOption } from "../../server/config/options/option-table.ts";
 import { successorOf } from "../flags/renamed-flags.ts";
 
 function fileOnly(name: string, kind: OptionKind, field: string): TableOption {

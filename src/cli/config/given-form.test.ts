@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { FlagCase } from "../../../test/cli/flag-cases.ts";
 import { runServerCommand } from "../../../test/support/server-command.ts";
 import { FLAGS_FORM, reworded, type SettingsForm, settingLines, type Wording } from "../../base/text/settings-form.ts";
-import { OPTIONS, settingOf } from "../../server/options/option-table.ts";
+import { OPTIONS, settingOf } from "../../server/config/options/option-table.ts";
 import { SERVER_OPTIONS } from "./given-form.ts";
 
 const wording = (form: Partial<SettingsForm>): Wording => ({

@@ -1,6 +1,6 @@
 /** The form in which a member was configured, and the option table as `base/text/settings-form.ts` needs it. */
 import type { ServerOptions, SettingsForm } from "../../base/text/settings-form.ts";
-import { OPTIONS } from "../../server/options/option-table.ts";
+import { OPTIONS } from "../../server/config/options/option-table.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 
 export const SERVER_OPTIONS: ServerOptions = new Map(

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FlagCase } from "../../../test/cli/flag-cases.ts";
 import { runServerCommand as run } from "../../../test/support/server-command.ts";
-import type { ServerConfig } from "../../server/config.ts";
-import { OPTIONS } from "../../server/options/option-table.ts";
-import { givenSettings } from "../../server/start-options.ts";
+import type { ServerConfig } from "../../server/config/config.ts";
+import { OPTIONS } from "../../server/config/options/option-table.ts";
+import { givenSettings } from "../../server/config/start-options.ts";
 import { welcomeText } from "../welcome.ts";
 
 const file = (text: string, ...args: string[]): FlagCase => ({ args: ["--config-file=FILE", ...args], file: text });

@@ -13,9 +13,9 @@ import { FLAGS_FORM, optionName, reworded, type SettingsForm, type Wording } fro
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { codeOf, readErrorText } from "../../io/node/file-error.ts";
 import { CONNECTION_TIMEOUT_MS } from "../../net/peer/stall-watch.ts";
-import type { LoggingConfig, ServerConfig } from "../../server/config.ts";
-import { OPTIONS } from "../../server/options/option-table.ts";
-import { redactArguments, redactUrls } from "../../server/options/secrets.ts";
+import type { LoggingConfig, ServerConfig } from "../../server/config/config.ts";
+import { OPTIONS } from "../../server/config/options/option-table.ts";
+import { redactArguments, redactUrls } from "../../server/config/options/secrets.ts";
 import { flagHints, wordHint } from "../flags/flag-hints.ts";
 import { FlagSet } from "../flags/flag-set.ts";
 import { flagsHelp, type ProgramVersions, USAGE, versionLines } from "../flags/help.ts";

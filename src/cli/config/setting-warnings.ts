@@ -1,7 +1,7 @@
 /** Finds settings that have no effect or look mistyped. They never stop a start, but they fail `--check-config`. */
 import { isSecure, urlTexts } from "../../base/go/go-url.ts";
 import { closestNames } from "../../base/text/closest-names.ts";
-import { embeddedDefault, OPTIONS, settingOf, type TableOption } from "../../server/options/option-table.ts";
+import { embeddedDefault, OPTIONS, settingOf, type TableOption } from "../../server/config/options/option-table.ts";
 import { environmentName } from "../flags/flag-definition.ts";
 import type { FlagSet } from "../flags/flag-set.ts";
 import { successorOf } from "../flags/renamed-flags.ts";

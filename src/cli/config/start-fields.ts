@@ -4,9 +4,9 @@ import { goDurationText, goDurationTextMs } from "../../base/go/go-duration.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { parseUrlsMap, urlsMapText } from "../../core/membership/member-urls.ts";
 import type { LogFields } from "../../io/logger.ts";
-import { electionTicks, type ServerConfig } from "../../server/config.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../server/member-config.ts";
-import { compactionPolicy } from "../../server/upkeep/compaction-policy.ts";
+import { compactionPolicy } from "../../server/config/compaction-policy.ts";
+import { electionTicks, type ServerConfig } from "../../server/config/config.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../server/config/member-config.ts";
 
 /** `memberInitialized`: the member has data, and the initial cluster plays no part. */
 export function startFields(config: ServerConfig, facts: { readonly memberInitialized: boolean }): LogFields {

@@ -12,8 +12,8 @@ import {
   TLS_VERSIONS,
   type TlsVersion,
   timingRefusal,
-} from "../../server/config.ts";
-import { ownRefusal } from "../../server/options/option-table.ts";
+} from "../../server/config/config.ts";
+import { ownRefusal } from "../../server/config/options/option-table.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 
 export interface Warning {

@@ -3,9 +3,9 @@
  * Source of behaviour: etcd etcdutl/ctl.go and etcdutl/*_command.go.
  */
 
-import { type CommandSurroundings, requireFile, storageFailure } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { RELEASE_LINE } from "../../base/release.ts";
+import { type CommandSurroundings, requireFile, storageFailure } from "../../offline/tool-environment.ts";
 import { databasePath } from "../../storage/data-dir.ts";
 import { type CommandSpec, exactArgs, type ProgramSpec } from "../cobra/command.ts";
 import { COMPLETION_COMMAND } from "../cobra/completion-command.ts";

@@ -1,6 +1,6 @@
 /** The commands and flags that etcd's etcdutl lacks: one spec file and one line here for each feature. */
 
-import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 import { etcdutlBackup } from "../backup/backup-commands.ts";
 import type { Extension } from "../cobra/extension.ts";
 import { COMMAND_HELP } from "./command-help.ts";

@@ -4,8 +4,6 @@
  * DIVERGES: the file is only read. The original opens it for writing, so afterwards the SHA-256 behind a saved snapshot no longer fits.
  */
 
-import { withUnpacked } from "../../backup/snapshot/unpack.ts";
-import { requireFile, type ToolEnvironment, withLockWait, withOpenErrors } from "../../backup/tool-environment.ts";
 import { assert } from "../../base/assert.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
@@ -19,6 +17,8 @@ import { StoreRestore } from "../../core/mvcc/store-restore.ts";
 import { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import { inTurns, yieldTurn } from "../../io/clock.ts";
 import { withClosing } from "../../io/closing.ts";
+import { withUnpacked } from "../../offline/snapshot/unpack.ts";
+import { requireFile, type ToolEnvironment, withLockWait, withOpenErrors } from "../../offline/tool-environment.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import type { BoltPinnedReader } from "../../storage/bolt/pinned-reader.ts";
 import { crc32c } from "../../storage/crc32c.ts";

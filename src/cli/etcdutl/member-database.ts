@@ -1,9 +1,9 @@
 /** The database of a stopped member, opened for writing. */
 
-import { keepingOwner } from "../../backup/ownership.ts";
-import { startObstacles } from "../../backup/start-obstacles.ts";
-import { type ToolEnvironment, withLockWait, withOpenErrors } from "../../backup/tool-environment.ts";
 import { withClosing } from "../../io/closing.ts";
+import { keepingOwner } from "../../offline/ownership.ts";
+import { startObstacles } from "../../offline/start-obstacles.ts";
+import { type ToolEnvironment, withLockWait, withOpenErrors } from "../../offline/tool-environment.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { databasePath } from "../../storage/data-dir.ts";
 

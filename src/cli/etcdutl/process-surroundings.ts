@@ -1,8 +1,9 @@
 /** The real disk, clock and output for commands that work on files. */
-import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
-import { MACHINE_RESOLVER } from "../../server/discovery/name-resolver.ts";
+import type { CommandSurroundings } from "../../offline/tool-environment.ts";
+import { MACHINE_RESOLVER } from "../../server/cluster/discovery/name-resolver.ts";
 import { beginWithLargerHeap } from "../larger-heap.ts";
 import { writeError, writeOut } from "../print/output.ts";
 import { ConsoleLogger } from "./console-logger.ts";

@@ -1,5 +1,5 @@
 /** `etcdutl recover` as data for the command-line parser. */
-import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 import { ARCHIVE_FLAGS } from "../backup/archive-flags.ts";
 import type { Extension } from "../cobra/extension.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";

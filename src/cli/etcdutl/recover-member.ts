@@ -3,22 +3,22 @@
  * from which they restore the same cluster.
  */
 import { resolve } from "node:path";
-import { handOver, ownerOf } from "../../backup/ownership.ts";
-import { writeMemberDatabase } from "../../backup/recover/member-state.ts";
-import { recoveryOrigin } from "../../backup/recover/new-member.ts";
-import type { RecoveryPlan } from "../../backup/recover/recovery-plan.ts";
-import { appendChecksum } from "../../backup/replay/snapshot-checksum.ts";
 import { finishMove, interruptedMove, withOldDataLocked } from "../../backup/restore/old-data.ts";
 import { type OneStepOptions, restoreInOneStep } from "../../backup/restore/one-step.ts";
 import { oneStepLines } from "../../backup/restore/one-step-text.ts";
-import { copySnapshot, openSnapshot } from "../../backup/snapshot/snapshot-copy.ts";
-import type { ToolEnvironment } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { terminalLines } from "../../base/text/terminal-text.ts";
 import { withClosing } from "../../io/closing.ts";
-import { entryCheck } from "../../server/entry-check.ts";
+import { handOver, ownerOf } from "../../offline/ownership.ts";
+import { appendChecksum } from "../../offline/replay/snapshot-checksum.ts";
+import { copySnapshot, openSnapshot } from "../../offline/snapshot/snapshot-copy.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
+import { writeMemberDatabase } from "../../recover/member-state.ts";
+import { recoveryOrigin } from "../../recover/new-member.ts";
+import type { RecoveryPlan } from "../../recover/recovery-plan.ts";
+import { entryCheck } from "../../server/member/entry-check.ts";
 
 /**
  * Throws ToolError if the member's directory is a source, and an interrupted restore has moved its data. It completes

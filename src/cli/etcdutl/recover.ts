@@ -1,25 +1,25 @@
 /** Runs `etcdutl recover`. The sources stay locked from the moment they are read until the new member is written. */
 
 import { resolve } from "node:path";
-import { ConflictError } from "../../backup/recover/agreement.ts";
-import { readArchiveSource } from "../../backup/recover/archive-source.ts";
-import { ARCHIVE_NAME, knownLoss, planFromSources, witnessName } from "../../backup/recover/chosen-sources.ts";
-import { requireClusterDown } from "../../backup/recover/live-members.ts";
-import { checkNewMember, type NewMember, writeNewMember } from "../../backup/recover/new-member.ts";
-import { planRecovery, type RecoveryPlan } from "../../backup/recover/recovery-plan.ts";
-import { nextStepsText, planText } from "../../backup/recover/recovery-text.ts";
-import { openStoppedMember, type StoppedMember } from "../../backup/recover/stopped-member.ts";
 import type { OneStepOptions } from "../../backup/restore/one-step.ts";
-import { saveLossReport } from "../../backup/salvage/loss-report.ts";
-import { type Scratch, withScratch } from "../../backup/salvage/scratch.ts";
 import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
-import type { CommandSurroundings, ToolEnvironment } from "../../backup/tool-environment.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { changing, type PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
-import { entryCheck } from "../../server/entry-check.ts";
+import { saveLossReport } from "../../offline/salvage/loss-report.ts";
+import { type Scratch, withScratch } from "../../offline/salvage/scratch.ts";
+import type { CommandSurroundings, ToolEnvironment } from "../../offline/tool-environment.ts";
+import { ConflictError } from "../../recover/agreement.ts";
+import { readArchiveSource } from "../../recover/archive-source.ts";
+import { ARCHIVE_NAME, knownLoss, planFromSources, witnessName } from "../../recover/chosen-sources.ts";
+import { requireClusterDown } from "../../recover/live-members.ts";
+import { checkNewMember, type NewMember, writeNewMember } from "../../recover/new-member.ts";
+import { planRecovery, type RecoveryPlan } from "../../recover/recovery-plan.ts";
+import { nextStepsText, planText } from "../../recover/recovery-text.ts";
+import { openStoppedMember, type StoppedMember } from "../../recover/stopped-member.ts";
+import { entryCheck } from "../../server/member/entry-check.ts";
 import { databasePath } from "../../storage/data-dir.ts";
 import { absolutePath, absoluteValue } from "../absolute-paths.ts";
 import { historyOf, withArchive } from "../backup/archive-flags.ts";

@@ -1,6 +1,6 @@
 /** Runs one command line of etcdutl and gives its exit status: the program, and tests without a process. */
 
-import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 import { withExtensions } from "../cobra/extension.ts";
 import { reportExit, runProgram } from "../cobra/program.ts";
 import { etcdutlProgram } from "./commands.ts";

@@ -1,11 +1,11 @@
 /** `etcdutl snapshot status|restore` as data for the command-line parser. Source of behaviour: etcd etcdutl/snapshot_command.go. */
 
-import { DEFAULT_PEER_URL, logRestoreAdvice } from "../../backup/snapshot/restore-advice.ts";
-import { type CommandSurroundings, requireFile } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
+import { DEFAULT_PEER_URL, logRestoreAdvice } from "../../offline/snapshot/restore-advice.ts";
+import { type CommandSurroundings, requireFile } from "../../offline/tool-environment.ts";
 import type { CommandSpec, Invocation } from "../cobra/command.ts";
 import type { FlagSpec } from "../cobra/flag-set.ts";
 import { ExitCode } from "../cobra/program.ts";
@@ -35,7 +35,7 @@ function readingStdin(
     async run(invocation) {
       const { args, flags } = invocation;
       if (args.length !== 1 || args[0] !== "-") return await spec.run!(invocation);
-      const { withPipedSnapshot } = await import("../../backup/snapshot/piped-snapshot.ts");
+      const { withPipedSnapshot } = await import("../../offline/snapshot/piped-snapshot.ts");
       // A program that restarts with a larger heap could not read stdin again.
       const { makeRoomForKeys: _restart, ...environment } = surroundings.environment;
       const mayBeDamaged = command === restoreCommand && wantsSalvage(flags);
@@ -66,7 +66,7 @@ The items in the lists are hash, revision, total keys, total size.
       if (args.length !== 1) throw new ToolError("snapshot status requires exactly one argument", ExitCode.BadArgs);
       await requireFile(environment.fileSystem, args[0]!);
       const form = outputForm(flags.text("write-out"));
-      const { snapshotStatus } = await import("../../backup/snapshot/snapshot-status.ts");
+      const { snapshotStatus } = await import("../../offline/snapshot/snapshot-status.ts");
       const skipHashCheck = flags.bool("skip-hash-check");
       const status = await snapshotStatus(environment, args[0]!, { skipHashCheck, isStream });
       stdout(
@@ -167,7 +167,7 @@ async function restore({ environment, stderr }: CommandSurroundings, { args, fla
     throw new ToolError(`revisions above ${Number.MAX_SAFE_INTEGER} are not supported`, ExitCode.BadArgs);
   const name = flags.text("name");
   const dataDir = flags.text("data-dir");
-  const { restoreDatabase, restoreSnapshot } = await import("../../backup/snapshot/snapshot-restore.ts");
+  const { restoreDatabase, restoreSnapshot } = await import("../../offline/snapshot/snapshot-restore.ts");
   const skipHashCheck = flags.bool("skip-hash-check");
   const options = {
     snapshotPath: args[0]!,
@@ -178,14 +178,14 @@ async function restore({ environment, stderr }: CommandSurroundings, { args, fla
     initialCluster: cleanUrlList(flags.text("initial-cluster")).join(","),
     initialClusterToken: flags.text("initial-cluster-token"),
     skipHashCheck,
-    checkEntry: skipHashCheck ? (await import("../../server/entry-check.ts")).entryCheck(args[0]!) : undefined,
+    checkEntry: skipHashCheck ? (await import("../../server/member/entry-check.ts")).entryCheck(args[0]!) : undefined,
     initialMemoryMapBytes: flags.bigint("initial-memory-map-size"),
     revisionBump: Number(bump),
   };
   if (wantsSalvage(flags)) {
-    const { salvageSnapshot } = await import("../../backup/salvage/salvaged-snapshot.ts");
-    const { lossSentences, saveLossReport } = await import("../../backup/salvage/loss-report.ts");
-    const { entryCheck } = await import("../../server/entry-check.ts");
+    const { salvageSnapshot } = await import("../../offline/salvage/salvaged-snapshot.ts");
+    const { lossSentences, saveLossReport } = await import("../../offline/salvage/loss-report.ts");
+    const { entryCheck } = await import("../../server/member/entry-check.ts");
     await requireFile(environment.fileSystem, args[0]!);
     await restoreDatabase(environment, options, async (path) => {
       const { report } = await salvageSnapshot(environment, { path: args[0]!, entryCheck }, path);
@@ -194,7 +194,7 @@ async function restore({ environment, stderr }: CommandSurroundings, { args, fla
     });
   } else
     await restoreSnapshot(environment, options).catch(async (error: unknown) => {
-      throw (await import("../../backup/salvage/salvaged-snapshot.ts")).withSalvageHint(error);
+      throw (await import("../../offline/salvage/salvaged-snapshot.ts")).withSalvageHint(error);
     });
   logRestoreAdvice(environment.logger, options);
 }

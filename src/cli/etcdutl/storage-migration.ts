@@ -3,7 +3,6 @@
  * Source of behaviour: etcd etcdutl/migrate_command.go, server/storage/schema.
  */
 
-import type { ToolEnvironment } from "../../backup/tool-environment.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -23,6 +22,7 @@ import { entriesMinimumVersion } from "../../core/version/entry-version.ts";
 import { V3_5, V3_6 } from "../../core/version/server-version.ts";
 import { detectStorageVersion, migrateStorage, saveStorageVersion } from "../../core/version/storage-version.ts";
 import { joinPath } from "../../io/join-path.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { BoltBackend } from "../../storage/bolt/backend.ts";
 import { entryBatches } from "../../storage/wal/outlined-entries.ts";
 import { problemText } from "../../storage/wal/wal-problem.ts";

@@ -1,8 +1,8 @@
 /** The message and exit code for a failure of a command that works on files. */
 
-import { storageFailure } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { Logger } from "../../io/logger.ts";
+import { storageFailure } from "../../offline/tool-environment.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 import { CommandExit, ExitCode } from "../cobra/program.ts";
 

@@ -1,5 +1,5 @@
 /** `etcdutl verify` as data for the command-line parser. */
-import type { CommandSurroundings } from "../../backup/tool-environment.ts";
+import type { CommandSurroundings } from "../../offline/tool-environment.ts";
 import type { Extension } from "../cobra/extension.ts";
 
 export function verifyCommand(surroundings: CommandSurroundings): Extension {

@@ -1,8 +1,5 @@
 /** Runs `etcdutl verify`: one line for each file and one for what a start would do, and a failure if any is damaged. */
-import { verifySnapshot } from "../../backup/snapshot/snapshot-copy.ts";
-import { withUnpacked } from "../../backup/snapshot/unpack.ts";
-import { type Survey, surveyDataDir } from "../../backup/survey/survey.ts";
-import { type CommandSurroundings, requireFile, type ToolEnvironment } from "../../backup/tool-environment.ts";
+
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -15,12 +12,16 @@ import { describeStart } from "../../core/start/start-text.ts";
 import { withClosing } from "../../io/closing.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { isUnreadable } from "../../io/uncached.ts";
-import { entryCheck } from "../../server/entry-check.ts";
+import { verifySnapshot } from "../../offline/snapshot/snapshot-copy.ts";
+import { withUnpacked } from "../../offline/snapshot/unpack.ts";
+import { type CommandSurroundings, requireFile, type ToolEnvironment } from "../../offline/tool-environment.ts";
+import { entryCheck } from "../../server/member/entry-check.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { scrubDatabase } from "../../storage/bolt/scrub.ts";
 import { type DataDir, dataDir } from "../../storage/data-dir.ts";
 import { markerPath } from "../../storage/marker-file.ts";
+import { type Survey, surveyDataDir } from "../../storage/survey/survey.ts";
 import type { Invocation } from "../cobra/command.ts";
 
 interface Verdict {

@@ -1,6 +1,6 @@
 /**
  * The cause and the next step for the last log line of a member that fails. Damage has its own advice, in
- * `server/damage/next-step.ts`. DIVERGES: etcd logs nearly every failed start as "discovery failed".
+ * `server/start/next-step.ts`. DIVERGES: etcd logs nearly every failed start as "discovery failed".
  */
 
 import { resolve } from "node:path";
@@ -12,8 +12,8 @@ import { StaleLeaderLogError } from "../../core/raft/lost-entries-error.ts";
 import { FileError } from "../../io/file-system.ts";
 import { codeOf } from "../../io/node/file-error.ts";
 import { MemberRemovedError } from "../../net/peer/peer-error.ts";
-import type { ServerConfig } from "../../server/config.ts";
-import { ListenError } from "../../server/listeners.ts";
+import { ListenError } from "../../server/cluster/listeners.ts";
+import type { ServerConfig } from "../../server/config/config.ts";
 import { RecordedRemovalError } from "../../server/start/refusal.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import { TlsFileError } from "../../tls/followed-files.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FileError } from "../../io/file-system.ts";
 import { NoInodesError } from "../../io/node/file-error.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../server/config/default-config.ts";
 import { failureAdvice } from "./failure-advice.ts";
 
 test("a file system's limit is not called a disk failure, a full disk or a missing permission", () => {

@@ -3,8 +3,8 @@
 import { dirname, resolve } from "node:path";
 import { inlineCommand, reading } from "../../base/text/printed-command.ts";
 import { codeOf } from "../../io/node/file-error.ts";
-import type { ServerConfig } from "../../server/config.ts";
-import type { ListenError } from "../../server/listeners.ts";
+import type { ListenError } from "../../server/cluster/listeners.ts";
+import type { ServerConfig } from "../../server/config/config.ts";
 import { listenOverlaps } from "../config/address-warnings.ts";
 import { entriesOf, permissionStep } from "./permission-advice.ts";
 

@@ -1,5 +1,5 @@
 /** Help of the server in etcd's shape: usage (stderr), then flags in groups (stdout). */
-import type { TableOption } from "../../server/options/option-table.ts";
+import type { TableOption } from "../../server/config/options/option-table.ts";
 import { KNOWN_FEATURES } from "./feature-gates.ts";
 
 /** What goes to stderr for --help and for every refused flag. */

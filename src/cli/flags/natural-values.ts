@@ -3,7 +3,7 @@
 import { nsToMs } from "../../base/go/go-duration.ts";
 import { parseLongDuration, parseSize } from "../../base/text/quantities.ts";
 import { cleanUrlList } from "../../base/text/url-list.ts";
-import type { Option } from "../../server/options/option.ts";
+import type { Option } from "../../server/config/options/option.ts";
 
 /** A list without items stays as typed, so that it is refused as in etcd. */
 export function splitUrls(text: string): string[] {

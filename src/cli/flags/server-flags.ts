@@ -1,6 +1,6 @@
-/** The flags of `etcd`: the option table (`server/options`), and the flags that are not settings. */
-import type { Option } from "../../server/options/option.ts";
-import { OPTIONS } from "../../server/options/option-table.ts";
+/** The flags of `etcd`: the option table (`server/config/options`), and the flags that are not settings. */
+import type { Option } from "../../server/config/options/option.ts";
+import { OPTIONS } from "../../server/config/options/option-table.ts";
 
 function unlisted(name: string, kind: Option["kind"]): Option {
   return { name, kind, default: "", help: "" };

@@ -10,7 +10,7 @@ import type { LogFields, Logger } from "../../io/logger.ts";
 import { fileErrorText } from "../../io/node/file-error.ts";
 import { DescriptorSink, fileSink, type LogSink } from "../../io/node/log-sink.ts";
 import { RotatingSink } from "../../io/node/rotating-sink.ts";
-import type { LoggingConfig, LogLevel } from "../../server/config.ts";
+import type { LoggingConfig, LogLevel } from "../../server/config/config.ts";
 import { consoleLine, fieldsText, jsonLine } from "./zap-line.ts";
 
 const LEVEL_RANK: Readonly<Record<LogLevel, number>> = {

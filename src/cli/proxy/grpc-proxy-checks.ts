@@ -1,6 +1,6 @@
 /** What `etcd grpc-proxy start` refuses before anything is opened (etcd server/etcdmain/grpc_proxy.go, checkArgs). */
 import { goQuote } from "../../base/go/go-quote.ts";
-import { TLS_VERSIONS, type TlsVersion } from "../../server/config.ts";
+import { TLS_VERSIONS, type TlsVersion } from "../../server/config/config.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 
 /** The reason, or undefined when the flags can be used. */

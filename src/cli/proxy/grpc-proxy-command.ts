@@ -17,7 +17,7 @@ import type { ListenAddress } from "../../net/transport/server/incoming-sockets.
 import { bindHost, LISTENING, listenErrorText, socketErrorText } from "../../net/transport/socket/bind-host.ts";
 import { listenTarget } from "../../proxy/gateway/tcp-gateway.ts";
 import { GrpcProxy, type GrpcProxyOptions } from "../../proxy/grpc/grpc-proxy.ts";
-import { CERTIFICATE_OPTIONS } from "../../server/options/certificates.ts";
+import { CERTIFICATE_OPTIONS } from "../../server/config/options/certificates.ts";
 import { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import type { TlsOutside } from "../../tls/tls-settings.ts";
 import type { CommandSpec } from "../cobra/command.ts";

@@ -4,7 +4,7 @@ import type { ResolveSrv } from "../../client/connection/srv-clients.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { Random } from "../../io/random.ts";
 import { hostAddresses, srvRecords } from "../../net/transport/socket/host-lookup.ts";
-import type { LogLevel } from "../../server/config.ts";
+import type { LogLevel } from "../../server/config/config.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 import { notifySystemd } from "../systemd.ts";
 

@@ -16,7 +16,7 @@ import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { hostUrl } from "../../base/go/go-url.ts";
 import type { GrpcMethod, ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { AuthService, KVService, LeaseService, WatchService } from "../../proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../server/config/default-config.ts";
 import { startEtcd } from "../../server/index.ts";
 import { EtcdError, errorOfStatus } from "../errors.ts";
 import { EtcdClient } from "../etcd-client.ts";

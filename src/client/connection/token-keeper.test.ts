@@ -34,8 +34,8 @@ import {
   WatchResponse,
   WatchService,
 } from "../../proto/generated/rpc.ts";
-import { SimpleTokens } from "../../server/auth/simple-tokens.ts";
 import { type Etcd, startEtcd } from "../../server/index.ts";
+import { SimpleTokens } from "../../server/services/auth/simple-tokens.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { Caller } from "./caller.ts";
 import { ConnectionPool, type OnChannel, type PoolOptions } from "./connection-pool.ts";

@@ -1,4 +1,4 @@
-/** Roles by the log. What becomes of a database by them: server/bootstrap/correct-members.test.ts. */
+/** Roles by the log. What becomes of a database by them: server/member/bootstrap/correct-members.test.ts. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

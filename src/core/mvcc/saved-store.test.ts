@@ -121,7 +121,7 @@ test("a saved store is not loaded for a prefix quota that it has not counted", (
   assert.throws(() => reloaded(emptyStore(), 1000, ["/other/"]), /--prefix-quota names another prefix/);
 });
 
-test("the records change only with FORMAT in server/saved-index/index-file.ts", () => {
+test("the records change only with FORMAT in server/member/saved-index/index-file.ts", () => {
   const { store, lessor } = emptyStore();
   const paths = ["pods/a/b", "example.com/widgets/a/b", "services/specs/a/b", "namespaces/kube-system"];
   for (const root of ["/registry/", "/tenant/registry/", "/a/b/c/", "", "/"])

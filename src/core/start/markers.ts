@@ -63,7 +63,7 @@ export interface IncarnationRecord {
   readonly isRemoved: boolean;
 }
 
-/** The data is a copy of another cluster (`server/follow`), or was one. */
+/** The data is a copy of another cluster (`server/cluster/follow`), or was one. */
 export interface FollowRecord {
   /** `stopped`: the source conflicts with the copy. `discarded`: the operator has then given the copy up. */
   readonly phase: (typeof FOLLOW_PHASES)[number];
@@ -118,7 +118,7 @@ export interface MarkerValues {
   readonly repairs: { readonly repairs: readonly Repair[] };
   /** The member whose quota, not an operator, raised NOSPACE. */
   readonly quotaAlarm: bigint;
-  /** JSON, see `server/upkeep/space/blame-file.ts`. */
+  /** JSON, see `server/jobs/space/blame-file.ts`. */
   readonly quotaBlame: string;
   /** JSON, see `backup/lineage/origin.ts`. */
   readonly origin: string;

@@ -1,5 +1,5 @@
 /** A database file as a source. One pass indexes its keys; values stay in the file until they are read. */
-import { type ToolEnvironment, withOpenErrors } from "../../backup/tool-environment.ts";
+
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { permissionOf } from "../../client/admin/auth-client.ts";
@@ -12,6 +12,7 @@ import { KeyValueReader } from "../../core/mvcc/key-value.ts";
 import { isRevisionKey, isTombstoneKey, mainOf, revisionKey, subOf } from "../../core/mvcc/revision-key.ts";
 import type { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
+import { type ToolEnvironment, withOpenErrors } from "../../offline/tool-environment.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
 import { ALL_KEYS, type KeySpan } from "./key-span.ts";
 import { progressCounter, type ScanOptions } from "./scan.ts";

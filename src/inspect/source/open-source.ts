@@ -1,19 +1,20 @@
 /** Opens a snapshot file, a stopped data directory or a backup archive as a source, and leaves it unchanged. */
-import { knownLoss } from "../../backup/recover/chosen-sources.ts";
-import { writeMemberDatabase } from "../../backup/recover/member-state.ts";
-import { openStoppedMember } from "../../backup/recover/stopped-member.ts";
-import type { EntryCheck } from "../../backup/salvage/damaged-database.ts";
-import { lossSentences, NO_LOSS, SALVAGE_HINT, saveLossReport } from "../../backup/salvage/loss-report.ts";
-import { salvageSnapshot, withSalvageHint } from "../../backup/salvage/salvaged-snapshot.ts";
-import { type Scratch, withScratch } from "../../backup/salvage/scratch.ts";
-import { verifySnapshot } from "../../backup/snapshot/snapshot-copy.ts";
-import { withUnpacked } from "../../backup/snapshot/unpack.ts";
+
 import { isArchiveUrl } from "../../backup/store/archive-url.ts";
-import type { ToolEnvironment } from "../../backup/tool-environment.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { closeAfterFailure, withClosing } from "../../io/closing.ts";
+import { lossSentences, NO_LOSS, SALVAGE_HINT, saveLossReport } from "../../offline/salvage/loss-report.ts";
+import { salvageSnapshot, withSalvageHint } from "../../offline/salvage/salvaged-snapshot.ts";
+import { type Scratch, withScratch } from "../../offline/salvage/scratch.ts";
+import { verifySnapshot } from "../../offline/snapshot/snapshot-copy.ts";
+import { withUnpacked } from "../../offline/snapshot/unpack.ts";
+import type { ToolEnvironment } from "../../offline/tool-environment.ts";
+import { knownLoss } from "../../recover/chosen-sources.ts";
+import { writeMemberDatabase } from "../../recover/member-state.ts";
+import { openStoppedMember } from "../../recover/stopped-member.ts";
 import { BoltLockedError } from "../../storage/bolt/errors.ts";
+import type { EntryCheck } from "../../storage/survey/damaged-database.ts";
 import type { ArchiveOptions } from "./archive-source.ts";
 import { DatabaseSource } from "./database-source.ts";
 import type { Source } from "./source.ts";

@@ -3,9 +3,9 @@ import { isIP } from "node:net";
 import { test } from "node:test";
 import { parseUrlList } from "../../base/go/go-url.ts";
 import { parseUrlsMap } from "../../core/membership/member-urls.ts";
-import type { ServerConfig } from "../../server/config.ts";
-import { MACHINE_RESOLVER } from "../../server/discovery/name-resolver.ts";
-import { compactionPolicy } from "../../server/upkeep/compaction-policy.ts";
+import { MACHINE_RESOLVER } from "../../server/cluster/discovery/name-resolver.ts";
+import { compactionPolicy } from "../../server/config/compaction-policy.ts";
+import type { ServerConfig } from "../../server/config/config.ts";
 import { bootstrapRefusal, joinRefusal } from "./verify-bootstrap.ts";
 
 const HOSTS: Readonly<Record<string, string>> = { "a.example": "192.0.2.1", "b.example": "192.0.2.2" };

@@ -28,7 +28,7 @@ import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import { ElectionService } from "../../proto/generated/election.ts";
 import { LockService } from "../../proto/generated/lock.ts";
 import { AuthService, MaintenanceService } from "../../proto/generated/rpc.ts";
-import { clientMemoryLimits, processBytes } from "../../server/memory-budget.ts";
+import { clientMemoryLimits, processBytes } from "../../server/config/memory-budget.ts";
 import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import { KeyNamespace } from "../kv/key-namespace.ts";
 import { ClusterKv, type KvLayer } from "../kv/kv-layer.ts";

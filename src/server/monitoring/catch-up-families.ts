@@ -2,7 +2,7 @@
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import { idHex } from "../../base/bytes.ts";
 import type { CatchUp } from "../../base/catch-up.ts";
-import type { CatchUpMetrics } from "./catch-up-metrics.ts";
+import type { CatchUpMetrics } from "../member/metrics/catch-up-metrics.ts";
 
 type Figure = Exclude<keyof CatchUp, "phase" | "problem">;
 

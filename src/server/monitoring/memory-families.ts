@@ -1,6 +1,6 @@
 /** The figures of a member's `MemoryGauge`. etcd has none of these families. */
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
-import type { MemberHost } from "../member-host.ts";
+import type { MemberHost } from "../member/member-host.ts";
 
 export function memoryFamilies(
   families: MetricFamilies,

@@ -7,8 +7,8 @@ import type { MemoryHolder } from "../../api/http/profiles.ts";
 import { memoryUsage } from "../../io/node/memory-usage.ts";
 import { systemText } from "../../io/node/system-text.ts";
 import type { ClientMemory } from "../../net/transport/socket/client-memory.ts";
-import type { Member } from "../member.ts";
-import { ENTRY_OVERHEAD_BYTES, EVENT_OVERHEAD_BYTES } from "../memory-budget.ts";
+import { ENTRY_OVERHEAD_BYTES, EVENT_OVERHEAD_BYTES } from "../config/memory-budget.ts";
+import type { Member } from "../member/member.ts";
 
 export interface Holding extends MemoryHolder {
   /** The part of it that is on V8's heap. */

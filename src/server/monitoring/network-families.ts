@@ -20,7 +20,7 @@ import {
 } from "../../proto/generated/rpc.ts";
 import type { MethodInfo } from "../../proto/message-codec.ts";
 import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
-import type { Member } from "../member.ts";
+import type { Member } from "../member/member.ts";
 
 /** Services whose methods show from the start, with zeros; those of locks and elections show once they were called, as in etcd. */
 const SHOWN_SERVICES = [

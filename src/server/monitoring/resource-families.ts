@@ -4,9 +4,9 @@ import type { PrefixQuota } from "../../core/space/prefix-quota.ts";
 import type { QuotaGuard } from "../../core/space/quota-guard.ts";
 import { isKubernetesPrefix } from "../../core/space/resource-prefix.ts";
 import { OTHER_RESOURCES, type Resource } from "../../core/space/resource-usage.ts";
-import type { Member } from "../member.ts";
-import { guardOffReason, mayRescueByCompaction } from "../upkeep/space/guard-status.ts";
-import { countedUsage } from "../upkeep/space/space-usage.ts";
+import type { Member } from "../member/member.ts";
+import { guardOffReason, mayRescueByCompaction } from "../member/upkeep/guard-status.ts";
+import { countedUsage } from "../member/upkeep/space-usage.ts";
 
 /** The label `resource` names at most so many resources of each kind, and `(other)`. */
 const LARGEST_NAMED = 20;

@@ -5,9 +5,9 @@ import { RELEASE } from "../../base/release.ts";
 import { minorVersionText } from "../../base/text/semver.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
-import { toldAlarms } from "../apply/no-space-alarm.ts";
-import type { RunningMember } from "../running-member.ts";
-import { REQUEST_TYPE_NAMES } from "./request-types.ts";
+import { toldAlarms } from "../member/apply/no-space-alarm.ts";
+import { REQUEST_TYPE_NAMES } from "../member/metrics/request-types.ts";
+import type { RunningMember } from "../start/running-member.ts";
 
 /** Who leads, and how proposals and reads get on. */
 export function raftFamilies(f: MetricFamilies, { member }: RunningMember): void {

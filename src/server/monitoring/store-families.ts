@@ -1,7 +1,7 @@
 /** Metric families of what a member keeps: the mvcc store with its watchers and leases, and the files under it. */
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import type { StoreCounts } from "../../core/mvcc/store-counts.ts";
-import type { RunningMember } from "../running-member.ts";
+import type { RunningMember } from "../start/running-member.ts";
 
 export function storeFamilies(f: MetricFamilies, { member }: RunningMember): void {
   const { metrics, hub, compactions } = member;

@@ -7,7 +7,7 @@ import { type Export, TraceCollector } from "../../../test/support/trace-collect
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeRandom } from "../../io/node/random.ts";
-import { DEFAULT_SERVER_CONFIG } from "../default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../config/default-config.ts";
 import { startTracing } from "./tracing.ts";
 
 async function startCollector(t: TestContext): Promise<TraceCollector> {

@@ -8,8 +8,8 @@ import type { AttributeValue } from "../../net/tracing/span.ts";
 import { SpanExporter } from "../../net/tracing/span-exporter.ts";
 import { Tracer } from "../../net/tracing/tracer.ts";
 import { proxyFromEnvironment } from "../../net/transport/client/proxy-from-environment.ts";
-import type { TracingConfig } from "../config.ts";
-import type { Outside } from "../member-environment.ts";
+import type { TracingConfig } from "../config/config.ts";
+import type { Outside } from "../member/member-environment.ts";
 
 export interface Tracing {
   readonly tracer: Tracer;

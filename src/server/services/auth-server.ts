@@ -6,8 +6,8 @@ import type { RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { ResponseHeader } from "../../proto/generated/rpc.ts";
-import type { Authenticator, LoginServer } from "../auth/authenticator.ts";
-import type { Member } from "../member.ts";
+import type { Member } from "../member/member.ts";
+import type { Authenticator, LoginServer } from "./auth/authenticator.ts";
 
 export class MemberAuthServer implements AuthServer {
   readonly #member: Member;

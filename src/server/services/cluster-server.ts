@@ -25,11 +25,11 @@ import type { LogFields } from "../../io/logger.ts";
 import { PeerResponseError } from "../../net/peer/peer-error.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { ResponseHeader } from "../../proto/generated/rpc.ts";
-import type { Member } from "../member.ts";
-import { requestTimeoutMs } from "../member-config.ts";
-import type { PeerRequests } from "../peer-transport.ts";
-import { successorOf, transferTo } from "../raft/leadership-transfer.ts";
-import type { AskingCall } from "../raft/pending-requests.ts";
+import { requestTimeoutMs } from "../config/member-config.ts";
+import type { Member } from "../member/member.ts";
+import type { PeerRequests } from "../member/peer-transport.ts";
+import { successorOf, transferTo } from "../member/raft/leadership-transfer.ts";
+import type { AskingCall } from "../member/raft/pending-requests.ts";
 
 const POLL_MS = 10;
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { encodeRaftRequest, RequestField } from "../../core/apply/raft-request.ts";
 import { newEntry } from "../../core/raft/types.ts";
 import { LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
-import type { MemberHost } from "../member-host.ts";
+import type { MemberHost } from "../member/member-host.ts";
 import { CommittedRevocations } from "./committed-revocations.ts";
 
 test("a revocation counts from its commit until it is applied, whatever is committed behind it", () => {

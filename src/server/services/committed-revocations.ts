@@ -5,7 +5,7 @@
 import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
 import { EntryType } from "../../core/raft/types.ts";
 import { LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
-import type { MemberHost } from "../member-host.ts";
+import type { MemberHost } from "../member/member-host.ts";
 
 export class CommittedRevocations {
   readonly #member: MemberHost;

@@ -5,7 +5,7 @@
 
 import { BATCH_LEASES_MAX, NOT_RENEWED } from "../../codec/lease-batch.ts";
 import type { Clock } from "../../io/clock.ts";
-import type { PeerRequests } from "../peer-transport.ts";
+import type { PeerRequests } from "../member/peer-transport.ts";
 import { type Pace, type Question, RequestQueue } from "./request-queue.ts";
 
 const BATCHES: Pace = { questionsMax: BATCH_LEASES_MAX, requestsAtOnce: 4, growthMs: 250 };

@@ -2,7 +2,7 @@
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { LeaseTimeToLiveRequest } from "../../proto/generated/rpc.ts";
-import type { PeerRequests } from "../peer-transport.ts";
+import type { PeerRequests } from "../member/peer-transport.ts";
 import { type Pace, type Question, RequestQueue } from "./request-queue.ts";
 
 /** With a leader 100 ms away, a thousand questions a second need a hundred requests at once, and before their deadlines. */

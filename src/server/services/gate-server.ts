@@ -5,9 +5,9 @@ import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { NONE } from "../../core/raft/types.ts";
 import type { Timer } from "../../io/clock.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
-import type { Authenticator } from "../auth/authenticator.ts";
-import { refuseOnDamage } from "../damage/damaged-calls.ts";
-import type { Member } from "../member.ts";
+import { refuseOnDamage } from "../member/damage/damaged-calls.ts";
+import type { Member } from "../member/member.ts";
+import type { Authenticator } from "./auth/authenticator.ts";
 import { refuseWithoutCopy } from "./standby-calls.ts";
 
 /** Election timeouts without a leader after which streams that insist on one are ended. */

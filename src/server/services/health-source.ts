@@ -4,9 +4,9 @@ import type { HealthSource } from "../../api/http/health.ts";
 import { executeRange } from "../../core/kv/range.ts";
 import { NONE } from "../../core/raft/types.ts";
 import { AlarmType, RangeRequest } from "../../proto/generated/rpc.ts";
-import { toldAlarms } from "../apply/no-space-alarm.ts";
-import type { Member } from "../member.ts";
-import { requestTimeoutMs } from "../member-config.ts";
+import { requestTimeoutMs } from "../config/member-config.ts";
+import { toldAlarms } from "../member/apply/no-space-alarm.ts";
+import type { Member } from "../member/member.ts";
 import { standbyProblem } from "./standby-calls.ts";
 
 export function healthSource(member: Member): HealthSource {

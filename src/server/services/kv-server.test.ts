@@ -19,8 +19,8 @@ import { Store } from "../../core/mvcc/store.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import type { UnaryMethod } from "../../net/transport/grpc/server-call.ts";
 import { PutRequest, RangeRequest, RangeResponse, SortOrder, TxnRequest } from "../../proto/generated/rpc.ts";
-import type { Member } from "../member.ts";
-import { MemberMetrics } from "../monitoring/member-metrics.ts";
+import type { Member } from "../member/member.ts";
+import { MemberMetrics } from "../member/metrics/member-metrics.ts";
 import { MemberKvServer } from "./kv-server.ts";
 
 const memory = { readBytesMax: Number.POSITIVE_INFINITY, responseBytesMax: Number.POSITIVE_INFINITY };

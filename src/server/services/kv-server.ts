@@ -33,9 +33,9 @@ import {
   RequestOp,
   TxnRequest,
 } from "../../proto/generated/rpc.ts";
-import { fits, noSpaceRefusal } from "../apply/no-space-alarm.ts";
-import type { Member } from "../member.ts";
-import type { AskingCall } from "../raft/pending-requests.ts";
+import { fits, noSpaceRefusal } from "../member/apply/no-space-alarm.ts";
+import type { Member } from "../member/member.ts";
+import type { AskingCall } from "../member/raft/pending-requests.ts";
 import { ResponseCheck } from "./response-check.ts";
 import { refuseHealthRead } from "./standby-calls.ts";
 import { mayDropRanges, needsPrecheck, precheck } from "./txn-precheck.ts";

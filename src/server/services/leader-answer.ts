@@ -3,9 +3,9 @@ import { EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Member as ClusterMember } from "../../core/membership/member.ts";
 import { sleep } from "../../io/clock.ts";
-import { requestTimeoutMs } from "../member-config.ts";
-import type { MemberHost } from "../member-host.ts";
-import type { AskingCall } from "../raft/pending-requests.ts";
+import { requestTimeoutMs } from "../config/member-config.ts";
+import type { MemberHost } from "../member/member-host.ts";
+import type { AskingCall } from "../member/raft/pending-requests.ts";
 
 const RETRY_MS = 50;
 

@@ -9,8 +9,8 @@ import { inTurns, yieldTurn } from "../../io/clock.ts";
 import { Semaphore } from "../../io/semaphore.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { LeaseLeasesResponse, type LeaseTimeToLiveRequest } from "../../proto/generated/rpc.ts";
-import { committedApplied } from "../apply/when-applied.ts";
-import type { Member } from "../member.ts";
+import { committedApplied } from "../member/apply/when-applied.ts";
+import type { Member } from "../member/member.ts";
 import type { ForwardedTimes } from "./forwarded-times.ts";
 import { answerOfLeader } from "./leader-answer.ts";
 

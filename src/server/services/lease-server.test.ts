@@ -16,8 +16,8 @@ import { StagedWrite } from "../../core/mvcc/staged-write.ts";
 import { Store } from "../../core/mvcc/store.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { AuthUserAddRequest, LeaseLeasesResponse } from "../../proto/generated/rpc.ts";
-import type { Member } from "../member.ts";
-import { NO_PEER_REQUESTS } from "../peer-transport.ts";
+import type { Member } from "../member/member.ts";
+import { NO_PEER_REQUESTS } from "../member/peer-transport.ts";
 import { MemberLeaseServer } from "./lease-server.ts";
 
 const memory = { readBytesMax: Number.POSITIVE_INFINITY };

@@ -20,11 +20,11 @@ import {
   type LeaseTimeToLiveRequest,
   type ResponseHeader,
 } from "../../proto/generated/rpc.ts";
-import { fits, noSpaceRefusal } from "../apply/no-space-alarm.ts";
-import { committedApplied } from "../apply/when-applied.ts";
-import type { Member } from "../member.ts";
-import type { PeerRequests } from "../peer-transport.ts";
-import type { AskingCall } from "../raft/pending-requests.ts";
+import { fits, noSpaceRefusal } from "../member/apply/no-space-alarm.ts";
+import { committedApplied } from "../member/apply/when-applied.ts";
+import type { Member } from "../member/member.ts";
+import type { PeerRequests } from "../member/peer-transport.ts";
+import type { AskingCall } from "../member/raft/pending-requests.ts";
 import { CommittedRevocations } from "./committed-revocations.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
 import { ForwardedTimes } from "./forwarded-times.ts";

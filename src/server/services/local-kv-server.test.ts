@@ -10,7 +10,7 @@ import { crc32c } from "../../codec/crc32c.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { Store } from "../../core/mvcc/store.ts";
 import { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
-import type { Member } from "../member.ts";
+import type { Member } from "../member/member.ts";
 import { MemberKvServer } from "./kv-server.ts";
 import type { MemberLeaseServer } from "./lease-server.ts";
 import { MemberLocalKv } from "./local-kv-server.ts";

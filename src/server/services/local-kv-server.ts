@@ -18,7 +18,7 @@ import {
   TxnRequest,
   TxnResponse,
 } from "../../proto/generated/rpc.ts";
-import type { Member } from "../member.ts";
+import type { Member } from "../member/member.ts";
 import type { MemberKvServer } from "./kv-server.ts";
 import type { LeaseCall, MemberLeaseServer } from "./lease-server.ts";
 

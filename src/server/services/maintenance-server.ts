@@ -33,12 +33,12 @@ import {
 } from "../../proto/generated/rpc.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 import type { BoltSnapshot } from "../../storage/bolt/snapshot.ts";
-import { toldAlarms } from "../apply/no-space-alarm.ts";
-import { entryCheck } from "../entry-check.ts";
-import type { Member } from "../member.ts";
-import { requestTimeoutMs } from "../member-config.ts";
-import { logTransfer } from "../raft/leadership-transfer.ts";
-import type { AskingCall } from "../raft/pending-requests.ts";
+import { requestTimeoutMs } from "../config/member-config.ts";
+import { toldAlarms } from "../member/apply/no-space-alarm.ts";
+import { entryCheck } from "../member/entry-check.ts";
+import type { Member } from "../member/member.ts";
+import { logTransfer } from "../member/raft/leadership-transfer.ts";
+import type { AskingCall } from "../member/raft/pending-requests.ts";
 import { lacksCopy } from "./standby-calls.ts";
 
 const HASH_KEYS_PER_STEP = 1000;

@@ -5,8 +5,8 @@ import { NONE } from "../../core/raft/types.ts";
 import { MemberRemovedError } from "../../net/peer/peer-error.ts";
 import type { PeerServer } from "../../net/peer/peer-server.ts";
 import { LeaseTimeToLiveRequest } from "../../proto/generated/rpc.ts";
-import type { RunningMember } from "../running-member.ts";
-import { openDatabaseCopy } from "../snapshot/database-copy.ts";
+import { openDatabaseCopy } from "../member/snapshot/database-copy.ts";
+import type { RunningMember } from "../start/running-member.ts";
 
 /** `running`: known by the time that anybody can ask. */
 export function peerServer(running: () => RunningMember): PeerServer {

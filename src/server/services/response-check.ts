@@ -16,8 +16,8 @@ import { PASSED_PER_ENTRY } from "../../core/mvcc/live-entries.ts";
 import type { Steps } from "../../core/mvcc/staged-write.ts";
 import type { LongJobs } from "../../io/long-jobs.ts";
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
-import type { Member } from "../member.ts";
-import type { AskingCall } from "../raft/pending-requests.ts";
+import type { Member } from "../member/member.ts";
+import type { AskingCall } from "../member/raft/pending-requests.ts";
 
 /** A KeyValue's tag and length, at most. */
 const FIELD_BYTES_MAX = 6;

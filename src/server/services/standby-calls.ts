@@ -5,7 +5,7 @@ import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { executeRange } from "../../core/kv/range.ts";
 import { FOLLOW_STATUS, NO_COPY, STOPPED_PREFIX } from "../../proto/follow-methods.ts";
 import { AuthService, ClusterService, MaintenanceService, RangeRequest } from "../../proto/generated/rpc.ts";
-import type { Member } from "../member.ts";
+import type { Member } from "../member/member.ts";
 
 /** What `follow status` and `doctor` need. */
 const SERVED_WITHOUT_COPY: ReadonlySet<string> = new Set(

@@ -5,7 +5,7 @@ import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import { refuseTxn } from "../../core/auth/request-permission.ts";
 import type { PrefixQuota } from "../../core/space/prefix-quota.ts";
 import type { TxnRequest } from "../../proto/generated/rpc.ts";
-import type { Member } from "../member.ts";
+import type { Member } from "../member/member.ts";
 
 const WARNING_REPEAT_MS = 60_000;
 

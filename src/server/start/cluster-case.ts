@@ -2,11 +2,11 @@
 import { urlTexts } from "../../base/go/go-url.ts";
 import { knownVoters } from "../../core/start/findings.ts";
 import { sleep } from "../../io/clock.ts";
-import type { ClusterCase } from "../damage/next-step.ts";
-import { otherPeerUrls } from "../join/join-environment.ts";
-import { ListenError } from "../listeners.ts";
-import { memberLists, whileListening } from "../repair/peer-search.ts";
+import { otherPeerUrls } from "../cluster/join/join-environment.ts";
+import { ListenError } from "../cluster/listeners.ts";
+import { memberLists, whileListening } from "../cluster/repair/peer-search.ts";
 import type { Inquiry } from "./inquiry.ts";
+import type { ClusterCase } from "./next-step.ts";
 import { runsElsewhere, runsWithout } from "./running-quorum.ts";
 
 /** Members dial a missing peer every 100 ms. */

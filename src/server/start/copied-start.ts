@@ -2,7 +2,7 @@
  * Makes the files of a copy agree with each other (ADR 0061). A running member's files are copied one after the other,
  * so the WAL may end before the database or the mark. Each step can be interrupted, and a new survey follows.
  */
-import { surveyDatabase } from "../../backup/survey/database-survey.ts";
+
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
 import { encodeV2Membership } from "../../core/membership/v2-snapshot.ts";
 import { type DatabaseFacts, isFaulty } from "../../core/start/facts.ts";
@@ -10,12 +10,13 @@ import { withClosing } from "../../io/closing.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { writeMarker } from "../../storage/marker-file.ts";
 import { Snapshotter } from "../../storage/snap/snapshotter.ts";
+import { surveyDatabase } from "../../storage/survey/database-survey.ts";
 import { repairWal } from "../../storage/wal/repair.ts";
 import type { IntactLog } from "../../storage/wal/wal-check.ts";
 import { problemText } from "../../storage/wal/wal-problem.ts";
-import { skipLogTo } from "../bootstrap/bootstrap.ts";
-import { entryCheck } from "../entry-check.ts";
-import type { RepairEnvironment } from "../repair/repair-environment.ts";
+import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
+import { skipLogTo } from "../member/bootstrap/bootstrap.ts";
+import { entryCheck } from "../member/entry-check.ts";
 import type { Memory, Round } from "./inquiry.ts";
 
 export async function acceptCopy({ environment, survey, found, memory }: Round): Promise<Memory> {

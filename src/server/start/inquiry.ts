@@ -1,6 +1,5 @@
 /** Answers the questions of `core/start/start-table.ts` for one survey, and keeps the details that an action needs. */
 import { parseOrigin } from "../../backup/lineage/origin.ts";
-import type { Survey } from "../../backup/survey/survey.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { placeHolder } from "../../core/membership/rejoin-safety.ts";
 import { foundersOf } from "../../core/membership/rival-cluster.ts";
@@ -8,17 +7,24 @@ import type { Assessment, Observed } from "../../core/start/findings.ts";
 import type { Answers, Question } from "../../core/start/start-table.ts";
 import { sleep } from "../../io/clock.ts";
 import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
-import { emptyStartRefusal } from "../backup/empty-start.ts";
-import { searchCluster } from "../join/cluster-search.ts";
-import { otherPeerUrls } from "../join/join-environment.ts";
-import { findOldCluster } from "../join/lone-founder.ts";
-import { awaitPlace, placeOf } from "../join/rejoin.ts";
-import type { FormerIdentity } from "../join/set-aside.ts";
-import { firstStartTimeoutMs } from "../member-config.ts";
-import type { MaintenanceAction } from "../monitoring/maintenance-metrics.ts";
-import { findReplacement, type Replacement } from "../repair/database-repair.ts";
-import { memberLists, PEER_PATIENCE_MS, PEER_RETRY_MS, probeAll, whileListening } from "../repair/peer-search.ts";
-import { type RepairEnvironment, RepairRefusal } from "../repair/repair-environment.ts";
+import type { Survey } from "../../storage/survey/survey.ts";
+import { searchCluster } from "../cluster/join/cluster-search.ts";
+import { otherPeerUrls } from "../cluster/join/join-environment.ts";
+import { findOldCluster } from "../cluster/join/lone-founder.ts";
+import { awaitPlace, placeOf } from "../cluster/join/rejoin.ts";
+import type { FormerIdentity } from "../cluster/join/set-aside.ts";
+import { findReplacement, type Replacement } from "../cluster/repair/database-repair.ts";
+import {
+  memberLists,
+  PEER_PATIENCE_MS,
+  PEER_RETRY_MS,
+  probeAll,
+  whileListening,
+} from "../cluster/repair/peer-search.ts";
+import { type RepairEnvironment, RepairRefusal } from "../cluster/repair/repair-environment.ts";
+import { firstStartTimeoutMs } from "../config/member-config.ts";
+import type { MaintenanceAction } from "../member/metrics/maintenance-metrics.ts";
+import { emptyStartRefusal } from "./empty-start.ts";
 import { awaitRestoredPeers } from "./restored-start.ts";
 import { isDialedBy, isDialedByQuorum, runsElsewhere, runsWithout } from "./running-quorum.ts";
 

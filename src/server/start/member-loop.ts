@@ -12,17 +12,17 @@ import { passFileError } from "../../io/discard.ts";
 import { MemberRemovedError } from "../../net/peer/peer-error.ts";
 import { makeDurableDirectory } from "../../storage/data-dir.ts";
 import { readMarker, writeMarker } from "../../storage/marker-file.ts";
-import { fatalDamage } from "../damage/next-step.ts";
-import { identityOf } from "../join/rejoin.ts";
-import type { MemberConfig } from "../member-config.ts";
-import { stagedPath } from "../repair/database-files.ts";
-import type { RepairEnvironment } from "../repair/repair-environment.ts";
-import { RepairJob, RepairStop } from "../repair/repair-job.ts";
-import type { RunningMember } from "../running-member.ts";
-import { SnapshotRestart } from "../snapshot/snapshot-restart.ts";
+import { identityOf } from "../cluster/join/rejoin.ts";
+import { stagedPath } from "../cluster/repair/database-files.ts";
+import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
+import { RepairJob, RepairStop } from "../cluster/repair/repair-job.ts";
+import type { MemberConfig } from "../config/member-config.ts";
+import { SnapshotRestart } from "../member/snapshot/snapshot-restart.ts";
 import type { Repaired } from "./change.ts";
 import type { Memory, StartPorts } from "./inquiry.ts";
 import type { LaunchPlan } from "./launch-plan.ts";
+import { fatalDamage } from "./next-step.ts";
+import type { RunningMember } from "./running-member.ts";
 import { startStep } from "./start-step.ts";
 
 /** Damage that a survey cannot find counts if it ends a second member within this time. */

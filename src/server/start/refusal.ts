@@ -10,12 +10,12 @@ import type { Situation } from "../../core/start/start-table.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { RESTORE_MARK } from "../../storage/data-dir.ts";
 import { markerPath } from "../../storage/marker-file.ts";
-import { type ClusterCase, recoveryStep } from "../damage/next-step.ts";
-import { mayReplace } from "../join/join-environment.ts";
-import { mayBeReadmitted, recordRemoval } from "../join/readmission.ts";
-import type { RepairEnvironment } from "../repair/repair-environment.ts";
+import { mayReplace } from "../cluster/join/join-environment.ts";
+import { mayBeReadmitted, recordRemoval } from "../cluster/join/readmission.ts";
+import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
 import { findClusterCase } from "./cluster-case.ts";
 import type { Inquiry } from "./inquiry.ts";
+import { type ClusterCase, recoveryStep } from "./next-step.ts";
 import { searches, startSettings } from "./start-flags.ts";
 
 /** The member's own database records its removal. */

@@ -4,7 +4,7 @@
  */
 import { RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
-import type { RepairEnvironment } from "../repair/repair-environment.ts";
+import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
 
 export class RestoredMeanwhileError extends BootstrapError {}
 

@@ -1,5 +1,5 @@
 /** The first start of a restored member: it waits for the others, and takes their cluster ID. `restoredStep()` decides. */
-import type { Survey } from "../../backup/survey/survey.ts";
+
 import { assert } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import { segmentFileName } from "../../codec/wal/file-name.ts";
@@ -14,11 +14,12 @@ import { sleep } from "../../io/clock.ts";
 import { withClosing } from "../../io/closing.ts";
 import { Metadata } from "../../proto/generated/etcdserver.ts";
 import { requireUnlocked } from "../../storage/data-dir.ts";
+import type { Survey } from "../../storage/survey/survey.ts";
 import { Wal } from "../../storage/wal/wal.ts";
 import { readWal } from "../../storage/wal/wal-reader.ts";
-import type { JoinEnvironment } from "../join/join-environment.ts";
-import { waitLog } from "../join/wait-log.ts";
-import { probeMembers, whileListening } from "../repair/peer-search.ts";
+import type { JoinEnvironment } from "../cluster/join/join-environment.ts";
+import { probeMembers, whileListening } from "../cluster/repair/peer-search.ts";
+import { waitLog } from "../member/wait-log.ts";
 
 /** With a derived ID it only has to notice peers that run already, or start at the same moment. */
 const DERIVED_PATIENCE_MS = 2000;

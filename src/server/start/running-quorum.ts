@@ -4,9 +4,9 @@ import type { ClusterSighting } from "../../core/membership/cluster-recognition.
 import type { Member } from "../../core/membership/member.ts";
 import { quorumOf } from "../../core/membership/reconfig-check.ts";
 import { sleep } from "../../io/clock.ts";
-import type { JoinEnvironment } from "../join/join-environment.ts";
-import type { FormerIdentity } from "../join/set-aside.ts";
-import { probeAll, probeMembers, whileListening } from "../repair/peer-search.ts";
+import type { JoinEnvironment } from "../cluster/join/join-environment.ts";
+import type { FormerIdentity } from "../cluster/join/set-aside.ts";
+import { probeAll, probeMembers, whileListening } from "../cluster/repair/peer-search.ts";
 
 const RETRY_MS = 100;
 /** The start of a member that has moved takes this much longer, if its old address drops packets. */

@@ -2,10 +2,10 @@
 import type { Facts } from "../../core/start/facts.ts";
 import { repairsLeft, type Settings } from "../../core/start/findings.ts";
 import type { Flags } from "../../core/start/start-table.ts";
-import { mayReplace } from "../join/join-environment.ts";
-import { mayBeReadmitted } from "../join/readmission.ts";
-import { placeOf } from "../join/rejoin.ts";
-import type { MemberConfig } from "../member-config.ts";
+import { mayReplace } from "../cluster/join/join-environment.ts";
+import { mayBeReadmitted } from "../cluster/join/readmission.ts";
+import { placeOf } from "../cluster/join/rejoin.ts";
+import type { MemberConfig } from "../config/member-config.ts";
 
 export function startSettings(config: MemberConfig): Settings {
   return {

@@ -1,6 +1,5 @@
 /** One round of a start: surveys the data directory, lets `core/start/start-table.ts` decide, and acts. */
 import { resolve } from "node:path";
-import { type Survey, surveyDataDir } from "../../backup/survey/survey.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import { assess } from "../../core/start/findings.ts";
@@ -8,8 +7,9 @@ import { leftoverForce } from "../../core/start/leftover-force.ts";
 import { decide, type Launch, type Question, type Situation } from "../../core/start/start-table.ts";
 import { requireUnlocked } from "../../storage/data-dir.ts";
 import { markerPath } from "../../storage/marker-file.ts";
-import { entryCheck } from "../entry-check.ts";
-import type { RepairEnvironment } from "../repair/repair-environment.ts";
+import { type Survey, surveyDataDir } from "../../storage/survey/survey.ts";
+import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
+import { entryCheck } from "../member/entry-check.ts";
 import { change, type Repaired } from "./change.ts";
 import { Inquiry, type Memory, type StartPorts } from "./inquiry.ts";
 import { type LaunchPlan, planLaunch } from "./launch-plan.ts";

@@ -6,8 +6,8 @@ import type { DoubtOptions } from "../../core/raft/doubt.ts";
 import { LOST, type WalMark } from "../../core/start/markers.ts";
 import { passFileError } from "../../io/discard.ts";
 import { claimDirectory, type MarkerLocation, overwriteWalMark, writeMarker } from "../../storage/marker-file.ts";
-import type { Member } from "../member.ts";
-import { type Job, timerJob } from "../upkeep/job.ts";
+import type { Member } from "../member/member.ts";
+import { type Job, timerJob } from "../member/upkeep/job.ts";
 
 /** A kill loses this much of the mark. */
 const WRITE_MS = 1000;

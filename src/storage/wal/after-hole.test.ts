@@ -14,11 +14,11 @@ import {
   simulation,
   VOTE,
 } from "../../../test/support/simulated-wal.ts";
-import { LogRuns } from "../../backup/salvage/log-runs.ts";
-import { SegmentFiles } from "../../backup/salvage/stored-entries.ts";
 import { RecordEncoder } from "../../codec/wal/record-encoder.ts";
 import { encodeSyncMark } from "../../codec/wal/sync-mark.ts";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
+import { LogRuns } from "../../offline/salvage/log-runs.ts";
+import { SegmentFiles } from "../../offline/salvage/stored-entries.ts";
 import { crc32c } from "../crc32c.ts";
 import { repairWal } from "./repair.ts";
 import { readSegments } from "./segment-reader.ts";

@@ -9,7 +9,7 @@ import { programVersions } from "../../../src/cli/program-versions.ts";
 import { NodeClock } from "../../../src/io/node/clock.ts";
 import { NodeFileSystem } from "../../../src/io/node/file-system.ts";
 import { NodeRandom } from "../../../src/io/node/random.ts";
-import { startEtcdServer } from "../../../src/server/etcd-server.ts";
+import { startEtcdServer } from "../../../src/server/start/etcd-server.ts";
 
 const command = serverCommand({
   args: ["etcd", ...process.argv.slice(2)],

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listArchive } from "../../../src/backup/archive/catalog.ts";
-import { verifySnapshot } from "../../../src/backup/snapshot/snapshot-copy.ts";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
+import { verifySnapshot } from "../../../src/offline/snapshot/snapshot-copy.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import { FollowWorld, keysText } from "./follow-world.ts";

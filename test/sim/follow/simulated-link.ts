@@ -12,7 +12,7 @@ import type { CallListener } from "../../../src/net/transport/client/grpc-client
 import { GrpcError } from "../../../src/net/transport/client/grpc-error.ts";
 import { FOLLOW_STATUS } from "../../../src/proto/follow-methods.ts";
 import { MaintenanceService, StatusResponse } from "../../../src/proto/generated/rpc.ts";
-import type { SourceLink } from "../../../src/server/follow/source-link.ts";
+import type { SourceLink } from "../../../src/server/cluster/follow/source-link.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import type { SimulatedClock } from "../clock.ts";
 import type { SimulatedNode } from "../node.ts";

@@ -6,7 +6,7 @@ import { GrpcCode } from "../../../src/base/errors/grpc-code.ts";
 import type { CallOptions } from "../../../src/net/transport/client/grpc-channel.ts";
 import type { CallListener } from "../../../src/net/transport/client/grpc-client-call.ts";
 import { WatchResponse, WatchService } from "../../../src/proto/generated/rpc.ts";
-import type { SourceLink } from "../../../src/server/follow/source-link.ts";
+import type { SourceLink } from "../../../src/server/cluster/follow/source-link.ts";
 import type { SimulatedNode } from "../node.ts";
 import type { ProcessClock } from "../process-clock.ts";
 import { enveloped, type LinkWorld, SimulatedLink, unaryOver } from "./simulated-link.ts";

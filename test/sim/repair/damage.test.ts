@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { damageOf } from "../../../src/base/errors/damage-error.ts";
 import { RawNode } from "../../../src/core/raft/raw-node.ts";
-import { CorruptionChecker } from "../../../src/server/upkeep/corruption-checker.ts";
+import { CorruptionChecker } from "../../../src/server/services/corruption-checker.ts";
 import { WalDamagedError } from "../../../src/storage/wal/wal-problem.ts";
 import { damageText, dropChecksums, LIES, lieAboutWrites } from "../bit-rot.ts";
 import type { SimulatedDisk } from "../disk.ts";

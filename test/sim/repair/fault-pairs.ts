@@ -10,7 +10,7 @@ import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import { LostEntriesError, StaleLeaderLogError } from "../../../src/core/raft/lost-entries-error.ts";
 import { MARKERS } from "../../../src/core/start/markers.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
 import { makeDurableDirectory } from "../../../src/storage/data-dir.ts";
 import { claimDirectory } from "../../../src/storage/marker-file.ts";
 import { FakeCall } from "../../support/fake-call.ts";

@@ -4,7 +4,7 @@ import { damageOf } from "../../../src/base/errors/damage-error.ts";
 import { GrpcCode } from "../../../src/base/errors/grpc-code.ts";
 import { RequestField } from "../../../src/core/apply/raft-request.ts";
 import { KVService, PutRequest, RangeRequest, RangeResponse } from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
 import { type DataDir, dataDir } from "../../../src/storage/data-dir.ts";
 import type { ClusterOptions } from "../cluster.ts";
 import type { SimulatedDisk } from "../disk.ts";

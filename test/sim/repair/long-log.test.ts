@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createMember } from "../../../src/core/membership/member.ts";
 import { MemoryStorage } from "../../../src/core/raft/memory-storage.ts";
-import type { MemberConfig } from "../../../src/server/member-config.ts";
+import type { MemberConfig } from "../../../src/server/config/member-config.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
 import { compact, grant, put } from "../serving-cluster.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { JoinArchive } from "../../../src/server/join/join-environment.ts";
+import type { JoinArchive } from "../../../src/server/cluster/join/join-environment.ts";
 import { restore, takeBackup } from "../backup.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";

@@ -5,7 +5,7 @@ import { hostUrl } from "../../../src/base/go/go-url.ts";
 import type { PeerState } from "../../../src/core/membership/bootstrap-step.ts";
 import { createMember, type Member } from "../../../src/core/membership/member.ts";
 import { AlarmAction, AlarmType } from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/default-config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
 import { BootstrapError } from "../../../src/storage/bootstrap-error.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmType } from "../../../src/proto/generated/rpc.ts";
-import type { MemberConfig } from "../../../src/server/member-config.ts";
+import type { MemberConfig } from "../../../src/server/config/member-config.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
 import { compact, requestPut } from "../serving-cluster.ts";

@@ -5,12 +5,12 @@
  */
 import { quorumOf } from "../../../src/core/membership/reconfig-check.ts";
 import { MemberRemovedError } from "../../../src/net/peer/peer-error.ts";
-import type { JoinEnvironment } from "../../../src/server/join/join-environment.ts";
-import type { MemberConfig } from "../../../src/server/member-config.ts";
-import type { MemberNetwork } from "../../../src/server/member-parts.ts";
-import type { RepairEnvironment } from "../../../src/server/repair/repair-environment.ts";
-import type { RunningMember } from "../../../src/server/running-member.ts";
+import type { JoinEnvironment } from "../../../src/server/cluster/join/join-environment.ts";
+import type { RepairEnvironment } from "../../../src/server/cluster/repair/repair-environment.ts";
+import type { MemberConfig } from "../../../src/server/config/member-config.ts";
+import type { MemberNetwork } from "../../../src/server/member/member-parts.ts";
 import { RecordedRemovalError } from "../../../src/server/start/refusal.ts";
+import type { RunningMember } from "../../../src/server/start/running-member.ts";
 import { type ClusterOptions, CONFIG, SimulatedCluster } from "../cluster.ts";
 import type { SimulatedDisk } from "../disk.ts";
 import { memberNetwork } from "../member-network.ts";

@@ -1,11 +1,11 @@
 /** Restored members come to one cluster ID, and forgotten ones neither join with their data nor found a rival. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { surveyDataDir } from "../../../src/backup/survey/survey.ts";
 import { hostUrl } from "../../../src/base/go/go-url.ts";
-import type { JoinEnvironment } from "../../../src/server/join/join-environment.ts";
+import type { JoinEnvironment } from "../../../src/server/cluster/join/join-environment.ts";
 import { adoptClusterId } from "../../../src/server/start/restored-start.ts";
 import { dataDir, makeDurableDirectory } from "../../../src/storage/data-dir.ts";
+import { surveyDataDir } from "../../../src/storage/survey/survey.ts";
 import { restore, takeBackup } from "../backup.ts";
 import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";

@@ -9,9 +9,9 @@ import {
   TxnRequest,
   TxnResponse,
 } from "../../../src/proto/generated/rpc.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../src/server/default-config.ts";
-import type { MemberConfig } from "../../../src/server/member-config.ts";
-import type { MemberState } from "../../../src/server/member-state.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../src/server/config/default-config.ts";
+import type { MemberConfig } from "../../../src/server/config/member-config.ts";
+import type { MemberState } from "../../../src/server/member/member-state.ts";
 import { BoltFile } from "../../../src/storage/bolt/bolt-file.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import { assertUsageEqualsScan } from "../../support/usage-scan.ts";

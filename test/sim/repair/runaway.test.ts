@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuotaGuard } from "../../../src/core/space/quota-guard.ts";
 import { AlarmType } from "../../../src/proto/generated/rpc.ts";
-import { AutoDefragmentation } from "../../../src/server/upkeep/space/auto-defragmentation.ts";
+import { AutoDefragmentation } from "../../../src/server/jobs/space/auto-defragmentation.ts";
 import { SimulatedDisk } from "../disk.ts";
 import type { SimulatedNode } from "../node.ts";
 import { SimulatedRequests } from "../peer-requests.ts";

@@ -1,7 +1,7 @@
 /** Setting data aside loses nothing at any crash, and keeps a bounded number of copies. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { finishSettingAside, setDataAside } from "../../../src/server/join/set-aside.ts";
+import { finishSettingAside, setDataAside } from "../../../src/server/cluster/join/set-aside.ts";
 import { dataDir, makeDurableDirectory } from "../../../src/storage/data-dir.ts";
 import { readMarker } from "../../../src/storage/marker-file.ts";
 import { readSmallFile, writeSmallFile } from "../../../src/storage/small-file.ts";

@@ -129,7 +129,7 @@ export class Inspection {
 
 async function salvageOptions(flags: Invocation["flags"], locationFlag: string): Promise<OpenOptions["salvage"]> {
   if (!wantsSalvage(flags)) return undefined;
-  const { entryCheck } = await import("../../../../server/entry-check.ts");
+  const { entryCheck } = await import("../../../../server/member/entry-check.ts");
   const path = flags.text("salvage-report");
   // The second source of a diff has a report of its own.
   const isSecond = path !== "" && locationFlag !== "from" && flags.changed("from");

@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryBackend } from "../../../test/support/memory-backend.ts";
+import { seatsOf } from "../../backup/restore/restored-cluster.ts";
+import { encodeRaftRequest, RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
+import { RaftCluster } from "../../core/membership/cluster.ts";
+import { addChange, promoteChange } from "../../core/membership/conf-change-context.ts";
+import { createMember } from "../../core/membership/member.ts";
+import { ClusterMemberAttrSetRequest } from "../../proto/generated/membership.ts";
+import { ConfChange } from "../../proto/generated/raft.ts";
+import { followAttributes, followChange } from "./replayed-members.ts";
+
+test("a restore has the members that joined after the base, and none that the cluster refused", () => {
+  const backend = new MemoryBackend();
+  const cluster = new RaftCluster({ localId: 0n, clusterId: 0n, backend, learnersMax: Number.POSITIVE_INFINITY });
+  const add = (id: bigint, host: string, isLearner: boolean): void =>
+    followChange(
+      cluster,
+      ConfChange.create(addChange(createMember({ id, peerURLs: [`http://${host}:1`], isLearner }))),
+    );
+  const publish = (memberID: bigint, name: string): void => {
+    const attributes = ClusterMemberAttrSetRequest.encode({ memberID, memberAttributes: { name, clientUrls: [] } });
+    const payload = encodeRaftRequest(RequestField.ClusterMemberAttrSet, attributes, 1n);
+    const request = new RaftRequestReader();
+    request.read(payload);
+    followAttributes(cluster, request, payload);
+  };
+  add(1n, "a", false);
+  publish(1n, "a");
+  add(2n, "b", true);
+  // Over --max-learners, and so repeated below.
+  add(3n, "c", true);
+  publish(2n, "b");
+  followChange(cluster, ConfChange.create(promoteChange(2n)));
+  add(4n, "c", true);
+  publish(4n, "c");
+  add(5n, "a", false);
+  publish(5n, "rival");
+  assert.deepEqual(seatsOf(cluster.members()), [
+    { name: "a", peerURLs: ["http://a:1"], isLearner: false },
+    { name: "b", peerURLs: ["http://b:1"], isLearner: false },
+    { name: "c", peerURLs: ["http://c:1"], isLearner: true },
+  ]);
+});

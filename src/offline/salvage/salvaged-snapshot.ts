@@ -1,0 +1,76 @@
+/** Salvages a snapshot or a bare database file, which may be compressed or truncated. */
+
+import { ToolError } from "../../base/errors/tool-error.ts";
+import { goQuote } from "../../base/go/go-quote.ts";
+import { withClosing } from "../../io/closing.ts";
+import { isUnreadable } from "../../io/uncached.ts";
+import { BoltDamagedError, BoltLockedError } from "../../storage/bolt/errors.ts";
+import { DamagedDatabase, type EntryCheck } from "../../storage/survey/damaged-database.ts";
+import { verifySnapshot } from "../snapshot/snapshot-copy.ts";
+import { packingOf, readHead, refuseOtherFormat } from "../snapshot/snapshot-format.ts";
+import { unpackSnapshot } from "../snapshot/unpack.ts";
+import { requireFile, storageFailure } from "../tool-environment.ts";
+import { type LossReport, lossSentences, SALVAGE_HINT } from "./loss-report.ts";
+import { type Environment, NO_CHECKSUMS_NOTE, writeSalvaged } from "./salvaged-database.ts";
+
+export interface SalvagedFile {
+  readonly report: LossReport;
+  /** The file was damaged, and has no checksums to vouch for what was saved. */
+  readonly isUnverified: boolean;
+}
+
+/** Writes a bare database to `target`. Throws ToolError if the file holds nothing of a database. */
+export async function salvageSnapshot(
+  environment: Environment,
+  { path, entryCheck }: { readonly path: string; readonly entryCheck?: EntryCheck | undefined },
+  target: string,
+): Promise<SalvagedFile> {
+  const { fileSystem } = environment;
+  await requireFile(fileSystem, path);
+  const file = await fileSystem.open(path, "read");
+  const unpacked = `${target}.unpacked`;
+  return await withClosing(file, async () => {
+    if (!(await file.lock({ shared: true })))
+      throw new ToolError(`${path} is in use: stop its member first`, undefined, new BoltLockedError(path));
+    const head = await readHead(file).catch((error: unknown) =>
+      isUnreadable(error) ? new Uint8Array(0) : Promise.reject(error),
+    );
+    const packing = packingOf(head);
+    if (packing === undefined) refuseOtherFormat(path, head);
+    try {
+      let isSuspect = false;
+      if (packing !== undefined)
+        await unpackSnapshot(fileSystem, { path, packing }, unpacked).catch(async (error: unknown) => {
+          // The part before the damage is worth reading.
+          if (!(error instanceof ToolError) || !(await fileSystem.stat(unpacked))?.size) throw error;
+          isSuspect = true;
+        });
+      const plain = packing === undefined ? path : unpacked;
+      await verifySnapshot(fileSystem, plain).catch((error: unknown) => {
+        if (!(error instanceof ToolError || isUnreadable(error))) throw error;
+        isSuspect = true;
+      });
+      return await DamagedDatabase.with(fileSystem, { path: plain, entryCheck }, async (database) => {
+        const transaction = database.transactions().next().value!;
+        const { report, revision } = await writeSalvaged(environment, { database, transaction }, target);
+        if (revision === 1 && transaction.applied.index === 0 && !transaction.isNewest)
+          throw new ToolError(`invalid database: nothing in ${goQuote(path)} can be salvaged`);
+        const isUnverified = !database.hasChecksums && (isSuspect || lossSentences(report).length > 0);
+        return {
+          report: { ...report, notes: report.notes.concat(isUnverified ? NO_CHECKSUMS_NOTE : []) },
+          isUnverified,
+        };
+      });
+    } finally {
+      await fileSystem.remove(unpacked);
+    }
+  });
+}
+
+/** Names --salvage in an error that goes back to a damaged database. */
+export function withSalvageHint(error: unknown): unknown {
+  const failure = storageFailure(error);
+  if (!(failure instanceof BoltDamagedError)) return error;
+  const refusal = error instanceof ToolError ? error : new ToolError(failure.message);
+  return refusal.withHint(refusal.hint ?? SALVAGE_HINT);
+}

@@ -1,0 +1,232 @@
+/**
+ * Compares the sources of a recovery. Two logs conflict if an index has different entries that Raft would never allow
+ * in one cluster, as after an empty restart with the same cluster ID. Two databases conflict if their keys differ at a
+ * common revision, as after damage that no checksum shows.
+ *
+ * A majority decides only between databases that one log has produced. Otherwise it may be the members that restarted
+ * empty, and the odd one out the only copy of the data.
+ */
+import { createHash } from "node:crypto";
+import { ToolError } from "../base/errors/tool-error.ts";
+import type { ConsistentIndex } from "../core/apply/consistent-index.ts";
+import { Bucket } from "../core/mvcc/backend.ts";
+import { readCompactionMarks } from "../core/mvcc/compaction-marks.ts";
+import { KeyValueReader } from "../core/mvcc/key-value.ts";
+import { isTombstoneKey, mainOf } from "../core/mvcc/revision-key.ts";
+import type { StoredEntry } from "../core/mvcc/stored-entry.ts";
+import { withClosing } from "../io/closing.ts";
+import type { LogRun } from "../offline/salvage/log-runs.ts";
+import type { ToolEnvironment } from "../offline/tool-environment.ts";
+import { type Entry, EntryType } from "../proto/generated/raft.ts";
+import { OfflineBolt } from "../storage/bolt/offline.ts";
+
+const RESTARTED = "as when a cluster was started again without its data";
+const FORGOTTEN = "as when a member has voted after losing entries";
+
+type Environment = Pick<ToolEnvironment, "fileSystem" | "clock">;
+
+export interface Witness {
+  readonly name: string;
+  /** Copies of one member have one vote. */
+  readonly voter: unknown;
+  /** Undefined if the database is incomplete. */
+  readonly databasePath: string | undefined;
+  readonly runs: readonly LogRun[];
+  /** The last entry in its database. A leader may since have replaced that entry in its log. */
+  readonly applied?: ConsistentIndex | undefined;
+}
+
+export interface Agreement {
+  /** Those whose keys differ from a majority's, although they share its log. */
+  readonly outvoted: readonly Witness[];
+  /** For the plan. */
+  readonly findings: readonly string[];
+}
+
+/** The sources conflict, and the operator must choose. */
+export class ConflictError extends ToolError {
+  /** Sets of sources without a conflict. */
+  readonly groups: readonly (readonly Pick<Witness, "name">[])[];
+
+  constructor(conflicts: readonly string[], groups: readonly (readonly Pick<Witness, "name">[])[]) {
+    super(`the sources conflict, and nothing shows which are right: ${conflicts.join("; ")}`);
+    this.groups = groups;
+  }
+}
+
+interface Comparison {
+  readonly pair: readonly [Witness, Witness];
+  readonly conflict: string | undefined;
+  readonly isCompared: boolean;
+  /** The logs have a request in common, and no conflict. */
+  readonly isOneLog: boolean;
+}
+
+/** Throws ConflictError. */
+export async function compareSources(environment: Environment, witnesses: readonly Witness[]): Promise<Agreement> {
+  const hashes = new KeyHashes(environment);
+  const comparisons: Comparison[] = [];
+  for (const [at, a] of witnesses.entries())
+    for (const b of witnesses.slice(at + 1)) {
+      const common = compareLogs(a.runs, b.runs);
+      const logs = typeof common === "string" ? common : (replacedEntry(a, b) ?? replacedEntry(b, a) ?? common);
+      const keys = typeof logs === "string" ? false : await hashes.compare(a.databasePath, b.databasePath);
+      const reason = [logs, keys].find((result) => typeof result === "string");
+      const conflict = reason === undefined ? undefined : `${a.name} and ${b.name} have ${reason}`;
+      comparisons.push({
+        pair: [a, b],
+        conflict,
+        isCompared: logs !== false || keys !== false,
+        isOneLog: logs === true,
+      });
+    }
+  return decide(witnesses, comparisons);
+}
+
+function decide(witnesses: readonly Witness[], comparisons: readonly Comparison[]): Agreement {
+  const between = (a: Witness, b: Witness): Comparison | undefined =>
+    a === b ? undefined : comparisons.find(({ pair }) => pair.includes(a) && pair.includes(b));
+  const conflict = (a: Witness, b: Witness): boolean => between(a, b)?.conflict !== undefined;
+  const votes = (some: readonly Witness[]): number => new Set(some.map(({ voter }) => voter)).size;
+  const supporters = (a: Witness): Witness[] =>
+    witnesses.filter((b) => a === b || (between(a, b)!.isCompared && !conflict(a, b)));
+  const majority = witnesses.filter((a) => votes(supporters(a)) * 2 > votes(witnesses));
+  const isOutvoted = (a: Witness): boolean => majority.some((b) => conflict(a, b) && between(a, b)!.isOneLog);
+  const outvoted = witnesses.filter((a) => !majority.includes(a) && isOutvoted(a));
+  const kept = witnesses.filter((a) => !outvoted.includes(a));
+  const conflicts = comparisons.flatMap((each) => each.conflict ?? []);
+  if (kept.some((a) => kept.some((b) => conflict(a, b)))) {
+    const groups: Witness[][] = [];
+    for (const seed of witnesses) {
+      if (groups.some((group) => group.includes(seed))) continue;
+      const group = [seed];
+      for (const a of witnesses) if (a !== seed && !group.some((b) => conflict(a, b))) group.push(a);
+      groups.push(witnesses.filter((a) => group.includes(a)));
+    }
+    throw new ConflictError(conflicts, groups);
+  }
+  const unknown = comparisons.filter(({ isCompared }) => !isCompared).map(({ pair }) => pair);
+  return {
+    outvoted,
+    findings: [
+      ...conflicts.map((text) => `${text}.`),
+      ...outvoted.map(({ name }) => `${name} is left out: a majority of the sources disagrees with it.`),
+      ...unknown.map(
+        ([a, b]) => `${a.name} and ${b.name} have no entry or revision in common, so they were not compared.`,
+      ),
+    ],
+  };
+}
+
+/**
+ * A later term proves a log to be newer only while every voter keeps its entries. Once one has lost some, a leader can be
+ * elected without a committed entry, and its log would win although it lacks an acknowledged write.
+ */
+function replacedEntry(holder: Witness, other: Witness): string | undefined {
+  const committed = [...holder.runs.flatMap(committedEnds), ...(holder.applied?.term ? [holder.applied] : [])];
+  // A log that loses may be a deposed leader's, whose successor has committed entries of an earlier term.
+  const wouldWin = lastTerm(other) > lastTerm(holder);
+  for (const { index, term } of committed)
+    for (const { after, entries, commitIndex } of other.runs) {
+      // The entry at that index, or the last one of a log that ends before it.
+      const entry = entries[Math.min(index - after, entries.length) - 1];
+      if (entry !== undefined && entry.term > term && (wouldWin || entry.index <= commitIndex))
+        return `different histories: ${holder.name} has committed entry ${index}, which a later leader lacked, ${FORGOTTEN}`;
+    }
+  return undefined;
+}
+
+function lastTerm({ runs, applied }: Witness): number {
+  return Math.max(runs.at(-1)?.entries.at(-1)?.term ?? 0, applied?.term ?? 0);
+}
+
+/** How they differ; or else whether they have an entry in common. */
+function compareLogs(ours: readonly LogRun[], theirs: readonly LogRun[]): string | boolean {
+  let isCompared = false;
+  for (const a of ours)
+    for (const b of theirs)
+      for (const entry of a.entries) {
+        const other = b.entries[entry.index - b.after - 1];
+        if (other === undefined) continue;
+        const isSameTerm = entry.term === other.term;
+        // A deposed leader's entries differ from those that replaced them, but were never committed.
+        if (!isSameTerm && entry.index > Math.min(a.commitIndex, b.commitIndex)) continue;
+        // Each founder encodes the first membership changes itself.
+        const isRequest = entry.type === EntryType.EntryNormal;
+        if (!isSameTerm || entry.type !== other.type || (isRequest && entry.crc !== other.crc))
+          return `different entries at index ${entry.index}, ${RESTARTED}`;
+        isCompared ||= isRequest && entry.crc !== 0;
+      }
+  // Even without a common index: the terms of committed entries never fall.
+  for (const a of ours.flatMap(committedEnds))
+    for (const b of theirs.flatMap(committedEnds))
+      if ((a.index - b.index) * (a.term - b.term) < 0) return `terms that cannot be from one log, ${RESTARTED}`;
+  return isCompared;
+}
+
+function committedEnds({ after, entries, commitIndex }: LogRun): Entry[] {
+  const count = Math.min(entries.length, commitIndex - after);
+  return count > 0 ? [entries[0]!, entries[count - 1]!] : [];
+}
+
+class KeyHashes {
+  readonly #environment: Environment;
+  readonly #spans = new Map<string, { from: number; to: number }>();
+  readonly #hashes = new Map<string, string>();
+
+  constructor(environment: Environment) {
+    this.#environment = environment;
+  }
+
+  /** As {@link compareLogs}. */
+  async compare(a: string | undefined, b: string | undefined): Promise<string | boolean> {
+    if (a === undefined || b === undefined) return false;
+    const spans = [await this.#span(a), await this.#span(b)];
+    const revision = Math.min(...spans.map(({ to }) => to));
+    if (revision <= 1 || spans.some(({ from }) => from > revision)) return false;
+    const isEqual = (await this.#hash(a, revision)) === (await this.#hash(b, revision));
+    return isEqual || `different keys or values at revision ${revision}`;
+  }
+
+  /** The revisions that can be read. */
+  async #span(path: string): Promise<{ from: number; to: number }> {
+    if (!this.#spans.has(path)) {
+      let last = 1;
+      const from = await this.#walk(path, ({ key }) => {
+        last = mainOf(key);
+      });
+      this.#spans.set(path, { from, to: Math.max(from, last) });
+    }
+    return this.#spans.get(path)!;
+  }
+
+  /** Of the keys that exist at the revision. History is left out, because members compact at different moments. */
+  async #hash(path: string, revision: number): Promise<string> {
+    const id = `${revision} ${path}`;
+    if (!this.#hashes.has(id)) {
+      const live = new Map<string, string>();
+      const kv = new KeyValueReader();
+      await this.#walk(path, ({ key, value }) => {
+        if (mainOf(key) > revision || value.length === 0 || !kv.parse(value)) return;
+        live.delete(kv.key);
+        if (!isTombstoneKey(key)) live.set(kv.key, createHash("sha256").update(value).digest("binary"));
+      });
+      const hash = createHash("sha256");
+      // In the order of their last changes.
+      for (const digest of live.values()) hash.update(digest, "binary");
+      this.#hashes.set(id, hash.digest("hex"));
+    }
+    return this.#hashes.get(id)!;
+  }
+
+  /** Resolves to the compacted revision. */
+  async #walk(path: string, onRevision: (entry: StoredEntry) => void): Promise<number> {
+    const { fileSystem, clock } = this.#environment;
+    const visit = (bucket: string, entry: StoredEntry): void => (bucket === Bucket.Key ? onRevision(entry) : undefined);
+    const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false, visit });
+    return await withClosing(bolt, async () => {
+      const { scheduled = 0, finished = 0 } = readCompactionMarks(bolt.reader);
+      return Math.max(scheduled, finished);
+    });
+  }
+}

@@ -1,0 +1,109 @@
+/** A backup archive as a source of a recovery: a lost member may have shipped entries that no survivor has. */
+
+import type { Archive } from "../backup/archive/archive.ts";
+import { type Catalog, type History, listArchive } from "../backup/archive/catalog.ts";
+import { parseHistoryId } from "../backup/archive/object-names.ts";
+import { lineOf } from "../backup/lineage/lineage.ts";
+import { pointText } from "../backup/moment.ts";
+import { HistoryChoiceError, SEVERAL_LINES } from "../backup/restore/history-choice.ts";
+import { headsOf, planRestore, type RestorePlan, selectHistories } from "../backup/restore/restore-plan.ts";
+import { buildDatabase } from "../backup/restore/snapshot-at.ts";
+import { idHex } from "../base/bytes.ts";
+import { ToolError } from "../base/errors/tool-error.ts";
+import type { ToolEnvironment } from "../offline/tool-environment.ts";
+import { ConflictError } from "./agreement.ts";
+import { ARCHIVE_NAME, witnessName } from "./chosen-sources.ts";
+import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
+import { type MemberFiles, readDatabase } from "./stopped-member.ts";
+
+/**
+ * `plan` is the plan without the archive. If the archive may be newer, or with `fetchesOlder`, its state is built at
+ * `scratchPath`, because only the entries tell their term. Throws ToolError.
+ */
+export async function readArchiveSource(
+  environment: ToolEnvironment,
+  archive: Archive,
+  plan: RecoveryPlan,
+  options: { readonly history: string | undefined; readonly scratchPath: string; readonly fetchesOlder: boolean },
+): Promise<ArchiveSource> {
+  const { clusterId, chosen } = plan;
+  if (clusterId === undefined && options.history === undefined)
+    throw new ToolError("without a readable WAL the cluster ID is unknown: choose its backup with --history");
+  const catalog = await listArchive(archive);
+  const histories = selectHistories(catalog, options.history).filter(
+    (history) => clusterId === undefined || history.clusterId === idHex(clusterId),
+  );
+  if (histories.length === 0) throw new ToolError(`this is not a backup of cluster ${idHex(clusterId!)}`);
+  const restore = await (options.history === undefined
+    ? planOnLine(archive, catalog, histories, plan)
+    : planRestore(archive, { history: options.history }, catalog));
+  requireOnLine(catalog, restore.history.id, plan.directories);
+  const { index, timeMs, revision } = restore.point;
+  const revisionsAhead = Math.max(...catalog.histories.map(({ end }) => end.revision)) - revision;
+  const source = { history: restore.history.id, index, timeMs, revisionsAhead, origin: restore.origin };
+  // Where the operator has to choose a history, the directories may be from another one, and must be compared with it.
+  if (index <= chosen.commitIndex && !options.fetchesOlder && options.history === undefined)
+    return { ...source, warnings: restore.warnings, state: undefined };
+  const { warnings } = await buildDatabase(environment, archive, restore, options.scratchPath, {});
+  const database = await readDatabase(environment, options.scratchPath);
+  // A member that only one of the two knows may still be running.
+  const members = [...new Map([...database.members, ...chosen.members].map((member) => [member.id, member])).values()];
+  return {
+    ...source,
+    warnings,
+    state: { ...database, members, commitIndex: index, last: database.applied, entries: [] },
+  };
+}
+
+/** Throws ConflictError if a directory has shipped to a history on another line. Terms and indexes say nothing then. */
+function requireOnLine({ histories, lineage }: Catalog, id: string, directories: readonly MemberFiles[]): void {
+  const isOffLine = ({ history = id }: MemberFiles): boolean =>
+    histories.some((each) => each.id === history && each.clusterId === parseHistoryId(id)?.clusterId) &&
+    !lineOf(lineage, id).includes(history) &&
+    !lineOf(lineage, history).includes(id);
+  const strangers = directories.filter(isOffLine);
+  if (strangers.length === 0) return;
+  const names = (some: readonly MemberFiles[]) => some.map((each) => ({ name: witnessName(each) }));
+  const fitting = names(directories.filter((each) => !isOffLine(each)));
+  throw new ConflictError(
+    strangers.map((each) => `${witnessName(each)} belongs to history ${each.history}, not to ${id}`),
+    [[...fitting, { name: ARCHIVE_NAME }], names(strangers)],
+  );
+}
+
+/**
+ * The newest state of the line that the directories are on. `own` are the histories with their cluster ID, which tells
+ * them from a second cluster's, but not from those of an empty restart.
+ */
+async function planOnLine(
+  archive: Archive,
+  catalog: Catalog,
+  own: readonly History[],
+  { directories }: RecoveryPlan,
+): Promise<RestorePlan> {
+  const { lineage } = catalog;
+  const remembered = own.filter(({ id }) => directories.some(({ history }) => history === id));
+  const isRelated = ({ id }: History): boolean =>
+    own.some(
+      (each) => each.id === id || lineage.links.some((link) => link.claimant === id && link.history === each.id),
+    );
+  const heads = headsOf(catalog).filter(isRelated);
+  const [head] = heads;
+  const ownHeads = heads.filter((each) => own.includes(each));
+  if (heads.length > 1 && ownHeads.length === heads.length) throw new HistoryChoiceError(SEVERAL_LINES, catalog, heads);
+  const line = head === undefined ? [] : lineOf(lineage, head.id);
+  const successors = heads.filter((each) => !own.includes(each));
+  if (successors.length > 0 || (head !== undefined && remembered.some(({ id }) => !line.includes(id)))) {
+    const newer = heads.filter((each) => !remembered.includes(each));
+    const restores = newer.map(({ id, end }) => `${id}, until ${pointText(end)}`).join("; ");
+    throw new HistoryChoiceError(
+      `these directories may be old volumes: the archive goes on in history ${restores}. ` +
+        "Use `etcdutl backup restore` for that state. The directories fit the histories below",
+      catalog,
+      remembered.length > 0 ? remembered : own,
+    );
+  }
+  const related = { ...catalog, lineage: { ...lineage, heads: heads.map(({ id }) => id) } };
+  // Another cluster's line is no rival here, so the recovery does not set it aside either.
+  return await planRestore(archive, {}, related);
+}

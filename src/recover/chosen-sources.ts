@@ -1,0 +1,88 @@
+/** Prepares the sources of a recovery for its plan: leaves out those that a majority contradicts, and lends databases. */
+import { goQuote } from "../base/go/go-quote.ts";
+import { type LossReport, NO_LOSS } from "../offline/salvage/loss-report.ts";
+import { keysWrittenBy } from "../offline/salvage/safe-entries.ts";
+import type { ToolEnvironment } from "../offline/tool-environment.ts";
+import { compareSources, type Witness } from "./agreement.ts";
+import { withAddedMembers } from "./log-members.ts";
+import { type ArchiveSource, planRecovery, type RecoveryPlan, type SourceState } from "./recovery-plan.ts";
+import type { MemberFiles } from "./stopped-member.ts";
+
+export const ARCHIVE_NAME = "the backup archive";
+
+/** Throws ToolError, or ConflictError, whose witnesses are named by {@link witnessName}. */
+export async function planFromSources(
+  environment: ToolEnvironment,
+  directories: readonly MemberFiles[],
+  archive: ArchiveSource | undefined,
+): Promise<RecoveryPlan> {
+  const witnesses: Witness[] = directories.map((each) => ({
+    name: witnessName(each),
+    voter: each.identity?.memberId ?? each,
+    databasePath: each.loss === undefined ? each.databasePath : undefined,
+    runs: each.log?.runs ?? [],
+    applied: each.loss === undefined ? (each.storedApplied ?? each.applied) : undefined,
+  }));
+  if (archive?.state !== undefined)
+    witnesses.push({ name: ARCHIVE_NAME, voter: archive, databasePath: archive.state.databasePath, runs: [] });
+  const { outvoted, findings } = await compareSources(environment, witnesses);
+  const isKept = (name: string): boolean => !outvoted.some((each) => each.name === name);
+  const kept = directories.filter((each) => isKept(witnessName(each)));
+  const keptArchive = archive === undefined || isKept(ARCHIVE_NAME) ? archive : { ...archive, state: undefined };
+  const lenders = new Map<string, SourceState>(kept.map((each) => [witnessName(each), each]));
+  if (keptArchive?.state !== undefined) lenders.set(ARCHIVE_NAME, keptArchive.state);
+  const completed = kept.map((each) => withBorrowedDatabase(each, lenders));
+  return { ...planRecovery(completed, keptArchive), findings };
+}
+
+export function witnessName({ dataDir }: MemberFiles): string {
+  return goQuote(dataDir);
+}
+
+/** A directory whose WAL is of no use with its own database may continue that of another source. */
+function withBorrowedDatabase(own: MemberFiles, lenders: ReadonlyMap<string, SourceState>): MemberFiles {
+  let best = own;
+  for (const [name, lender] of lenders) {
+    const isEnough = best.loss === undefined && (best.knownIndex ?? 0) <= best.last.index;
+    const tail = isEnough || lender.loss !== undefined ? undefined : own.log?.tailAfter(lender.last);
+    const end = tail?.entries.at(-1);
+    if (tail === undefined || end === undefined || end.index < best.last.index) continue;
+    best = {
+      ...own,
+      databasePath: lender.databasePath,
+      members: withAddedMembers(lender.members, tail.entries),
+      entries: [...lender.entries, ...tail.entries],
+      commitIndex: Math.max(lender.commitIndex, tail.commitIndex),
+      last: { index: end.index, term: end.term },
+      loss: undefined,
+      logProblem: tail.endsLog ? undefined : own.logProblem,
+      repair: `its WAL continues the data of ${name}`,
+    };
+  }
+  return best;
+}
+
+/** What the plan is known to lose; undefined if nothing. `revision` is the recovered one, once that is known. */
+export function knownLoss(
+  { chosen, directories }: Pick<RecoveryPlan, "chosen" | "directories">,
+  revision?: number,
+): LossReport | undefined {
+  const { index } = chosen.last;
+  const further = directories.filter(({ knownIndex = 0, last }) => knownIndex > Math.max(index, last.index));
+  if (further.length === 0) return chosen.loss;
+  const report = chosen.loss ?? NO_LOSS;
+  const later = further.flatMap(({ log }) => log?.runs.flatMap(({ entries }) => entries) ?? []);
+  const keys = later.filter((entry) => entry.index > index).flatMap(keysWrittenBy);
+  const notes = further.map(
+    ({ dataDir, knownIndex }) =>
+      `Entries ${index + 1} to ${knownIndex}, which ${dataDir} had, are lost. Any key, user or role, and the ` +
+      "authentication switch, may be outdated: check `etcdctl auth status` before clients connect.",
+  );
+  const lost = revision === undefined ? [] : [{ from: revision + 1, to: Number.POSITIVE_INFINITY }];
+  return {
+    ...report,
+    lostRevisions: [...report.lostRevisions, ...lost],
+    mayBeStale: [...new Set([...report.mayBeStale, ...keys])].sort(),
+    notes: [...report.notes, ...notes],
+  };
+}

@@ -1,0 +1,72 @@
+/** Refuses a recovery while a member of the old cluster runs: it may have newer data, or still serve clients. */
+import { get as getHttp } from "node:http";
+import { get as getHttps } from "node:https";
+import { idHex } from "../base/bytes.ts";
+import { ToolError } from "../base/errors/tool-error.ts";
+import { goQuote } from "../base/go/go-quote.ts";
+import { shellQuote } from "../base/text/shell-quote.ts";
+import type { Member } from "../core/membership/member.ts";
+import { endpointAddress } from "../net/transport/client/endpoint-address.ts";
+import { withHostLookup } from "../net/transport/socket/host-lookup.ts";
+import type { RecoveryPlan } from "./recovery-plan.ts";
+
+interface Listener {
+  readonly url: string;
+  /** Undefined if it does not say: it is frozen, wants a certificate, or is not a peer port. */
+  readonly clusterId: string | undefined;
+}
+
+const PROBE_TIMEOUT_MS = 3000;
+
+/** `assumedDown` lists URLs at which an unidentified listener is accepted. Throws ToolError. */
+export async function requireClusterDown(plan: RecoveryPlan, assumedDown: readonly string[]): Promise<void> {
+  const ownId = plan.clusterId === undefined ? undefined : idHex(plan.clusterId);
+  const refusals = await Promise.all(plan.chosen.members.map((member) => refusal(member, ownId, assumedDown)));
+  const first = refusals.find((error) => error !== undefined);
+  if (first !== undefined) throw first;
+}
+
+async function refusal(
+  member: Member,
+  ownId: string | undefined,
+  assumedDown: readonly string[],
+): Promise<ToolError | undefined> {
+  const name = goQuote(member.name || idHex(member.id));
+  const probes = await Promise.all([...member.peerURLs, ...member.clientURLs].map(probe));
+  const listeners = probes.filter((listener) => listener !== undefined);
+  const identified = ownId === undefined ? [] : listeners.filter(({ clusterId }) => clusterId !== undefined);
+  const own = identified.find(({ clusterId }) => clusterId === ownId);
+  if (own !== undefined)
+    return new ToolError(`the cluster still answers: member ${name} runs at ${goQuote(own.url)}`).withHint(
+      "if `etcdctl doctor` finds a quorum, no recovery is needed. Otherwise stop that member and add its directory.",
+    );
+  // Another cluster has taken over the member's addresses.
+  if (identified.length > 0) return undefined;
+  const urls = listeners.map(({ url }) => url).filter((url) => !assumedDown.includes(url));
+  if (urls.length === 0) return undefined;
+  return new ToolError(`member ${name} may still be running: ${goQuote(urls[0]!)} accepts connections`).withHint(
+    `stop it. If that is a proxy or another program, add ${shellQuote(`--assume-down=${urls.join(",")}`)}`,
+  );
+}
+
+/** Undefined if no connection is accepted. No credentials are sent, so the certificate is not verified. */
+function probe(url: string): Promise<Listener | undefined> {
+  const { target, tls } = endpointAddress(url);
+  if (target === undefined) return Promise.resolve(undefined);
+  const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
+  const options = { ...target, path: "/members", agent: false, rejectUnauthorized: false, signal };
+  const request = withHostLookup((byName) => (tls === "always" ? getHttps : getHttp)({ ...options, ...byName }));
+  return new Promise((resolve) => {
+    let listener: Listener | undefined;
+    request.once("socket", (socket) => {
+      socket.once("connect", () => {
+        listener = { url, clusterId: undefined };
+      });
+    });
+    request.on("error", () => resolve(listener));
+    request.once("response", (response) => {
+      resolve({ url, clusterId: response.headersDistinct["x-etcd-cluster-id"]?.[0] });
+      response.destroy();
+    });
+  });
+}

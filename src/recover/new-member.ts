@@ -1,0 +1,77 @@
+/** The one-member cluster that a recovery writes. */
+import { randomUUID } from "node:crypto";
+import { realpath } from "node:fs/promises";
+import { basename, dirname, join, sep } from "node:path";
+import type { Origin } from "../backup/lineage/origin.ts";
+import { ToolError } from "../base/errors/tool-error.ts";
+import { goQuote } from "../base/go/go-quote.ts";
+import { parseUrlList } from "../base/go/go-url.ts";
+import { requireVacant, requireVacantLog } from "../offline/snapshot/restore-staging.ts";
+import { type RestoreOptions, restoreDatabase } from "../offline/snapshot/snapshot-restore.ts";
+import type { ToolEnvironment } from "../offline/tool-environment.ts";
+import { type ReachedState, writeMemberDatabase } from "./member-state.ts";
+import type { RecoveryPlan } from "./recovery-plan.ts";
+
+export type NewMember = Pick<
+  RestoreOptions,
+  "name" | "peerURLs" | "dataDir" | "walDir" | "revisionBump" | "checkEntry"
+>;
+
+/** Throws ToolError if the member cannot be written, or only by changing one of the `inputs`. */
+export async function checkNewMember(
+  { fileSystem }: ToolEnvironment,
+  { dataDir, walDir, peerURLs }: NewMember,
+  inputs: readonly string[],
+): Promise<void> {
+  const urls = parseUrlList(peerURLs);
+  if (!urls.ok) throw new ToolError(`--initial-advertise-peer-urls: ${urls.reason}`);
+  for (const output of walDir === "" ? [dataDir] : [dataDir, walDir])
+    for (const input of inputs)
+      if (join(await resolved(output), sep).startsWith(join(await resolved(input), sep)))
+        throw new ToolError(`${goQuote(output)} is within ${goQuote(input)}: recovery never changes its inputs`);
+  await requireVacant(fileSystem, dataDir);
+  if (walDir !== "") await requireVacantLog(fileSystem, walDir, dataDir);
+}
+
+/** Follows the links in the part of the path that exists. */
+function resolved(path: string): Promise<string> {
+  const parent = dirname(path);
+  return realpath(path).catch(async () => (parent === path ? path : join(await resolved(parent), basename(path))));
+}
+
+/** Resolves to the state of the recovered data, before the bump. */
+export async function writeNewMember(
+  environment: ToolEnvironment,
+  plan: RecoveryPlan,
+  member: NewMember,
+): Promise<ReachedState> {
+  const source = plan.chosen;
+  let reached: ReachedState = { revision: 0, isAuthEnabled: false };
+  const options: RestoreOptions = {
+    ...member,
+    origin: () => recoveryOrigin(plan, reached.revision),
+    snapshotPath: source.databasePath,
+    initialCluster: member.peerURLs.map((url) => `${member.name}=${url}`).join(","),
+    // The token determines the IDs. With new ones, an old member that comes back is rejected.
+    initialClusterToken: `recovered-${randomUUID()}`,
+    skipHashCheck: true,
+    initialMemoryMapBytes: 0n,
+  };
+  await restoreDatabase(environment, options, async (path) => {
+    reached = await writeMemberDatabase(environment, source, path);
+  });
+  return reached;
+}
+
+/** The history that the archive or the directories name. The operator has accepted what the plan says may be lost. */
+export function recoveryOrigin({ archive, directories, chosen }: RecoveryPlan, revision: number): Origin {
+  const newestFirst = [...directories.filter((each) => each === chosen), ...directories];
+  const history = archive?.history ?? newestFirst.find((each) => each.history !== undefined)?.history;
+  if (history === undefined) return { kind: "snapshot" };
+  return {
+    kind: "restore",
+    sightings: [],
+    ...archive?.origin,
+    parent: { history, index: chosen.last.index, revision },
+  };
+}

@@ -1,0 +1,90 @@
+/**
+ * Chooses the state to recover from, and works out what may be lost. Sources are ranked as Raft ranks candidates (paper
+ * section 5.4.1): by the term of the last entry, then by its index. The winner has every committed entry of the others.
+ */
+
+import type { RestoreOrigin } from "../backup/lineage/origin.ts";
+import { idHex, utf8 } from "../base/bytes.ts";
+import { ToolError } from "../base/errors/tool-error.ts";
+import { goQuote } from "../base/go/go-quote.ts";
+import { sha1Id } from "../base/sha1.ts";
+import type { Member } from "../core/membership/member.ts";
+import { EntryType } from "../proto/generated/raft.ts";
+import type { MemberFiles } from "./stopped-member.ts";
+
+export type SourceState = Pick<MemberFiles, "databasePath" | "members" | "commitIndex" | "last" | "entries" | "loss">;
+
+/** The newest point of a backup archive. */
+export interface ArchiveSource {
+  readonly history: string;
+  readonly index: number;
+  readonly timeMs: number;
+  /** How far other histories of the archive have counted beyond this one. Clients may have seen their revisions. */
+  readonly revisionsAhead: number;
+  readonly warnings: readonly string[];
+  readonly origin?: RestoreOrigin | undefined;
+  /** Undefined if it was not fetched, because a directory has committed at least as much. */
+  readonly state: SourceState | undefined;
+}
+
+export interface RecoveryPlan {
+  /** Changes when the log of any source does. */
+  readonly id: string;
+  readonly clusterId: bigint | undefined;
+  readonly directories: readonly MemberFiles[];
+  readonly archive: ArchiveSource | undefined;
+  readonly chosen: SourceState;
+  /** The voters whose WAL was not read. */
+  readonly absentVoters: readonly Member[];
+  /** Every majority includes a member whose WAL was read, so no acknowledged write is missing. */
+  readonly isComplete: boolean;
+  /** What the comparison of the sources has shown. */
+  readonly findings?: readonly string[];
+}
+
+/** Of equally new sources, the first intact one wins. Throws ToolError if the directories belong to different clusters. */
+export function planRecovery(directories: readonly MemberFiles[], archive?: ArchiveSource): RecoveryPlan {
+  requireOneCluster(directories);
+  const sources: readonly SourceState[] = archive?.state === undefined ? directories : [...directories, archive.state];
+  const damage = ({ loss }: SourceState): number => (loss === undefined ? 0 : 1);
+  const chosen = sources.toSorted(
+    (a, b) => b.last.term - a.last.term || b.last.index - a.last.index || damage(a) - damage(b),
+  )[0]!;
+  const read = directories
+    .filter(({ logProblem }) => logProblem === undefined)
+    .map(({ identity }) => identity?.memberId);
+  const voters = chosen.members.filter(({ isLearner }) => !isLearner);
+  const absentVoters = voters.filter(({ id }) => !read.includes(id));
+  // After a membership change in the tail, other majorities may have counted.
+  const areVotersKnown =
+    chosen !== archive?.state && chosen.entries.every(({ type }) => type === EntryType.EntryNormal);
+  const clusterId = directories.find(({ identity }) => identity !== undefined)?.identity?.clusterId;
+  const ends = sources.map(({ last }) => `${last.term}/${last.index}`);
+  return {
+    id: idHex(sha1Id(utf8(`${clusterId} ${ends.join(" ")}${chosen.loss ? JSON.stringify(chosen.loss) : ""}`))),
+    clusterId,
+    directories,
+    archive,
+    chosen,
+    absentVoters,
+    isComplete:
+      areVotersKnown && chosen.loss === undefined && voters.length > 0 && absentVoters.length <= voters.length / 2,
+  };
+}
+
+function requireOneCluster(directories: readonly MemberFiles[]): void {
+  for (const [at, a] of directories.entries()) {
+    const b = directories.slice(at + 1).find((other) => !isSameCluster(a, other));
+    if (b !== undefined)
+      throw new ToolError(`${goQuote(a.dataDir)} and ${goQuote(b.dataDir)} belong to different clusters`).withHint(
+        "if one of them was restored or recovered with --member, its earlier data is in its set-aside/restore-N.",
+      );
+  }
+}
+
+function isSameCluster(a: MemberFiles, b: MemberFiles): boolean {
+  if (a.identity !== undefined && b.identity !== undefined) return a.identity.clusterId === b.identity.clusterId;
+  if ([a, b].some(({ loss, members }) => loss !== undefined && members.length === 0)) return true;
+  // The cluster ID is only in the WAL.
+  return a.members.some(({ id }) => b.members.some((member) => member.id === id));
+}

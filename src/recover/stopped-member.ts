@@ -1,0 +1,227 @@
+/**
+ * Reads the data directory of a stopped member, etcd's or ours, without changing it.
+ *
+ *   WAL:  ... | applied to the database | committed | perhaps committed |
+ *                                       ^ applied   ^ commitIndex       ^ last
+ *
+ * The commit index reaches the disk only with the next write, so the last part usually holds acknowledged writes.
+ */
+
+import { historyOfOrigin, parseOrigin } from "../backup/lineage/origin.ts";
+import { ToolError } from "../base/errors/tool-error.ts";
+import { goQuote } from "../base/go/go-quote.ts";
+import type { ConsistentIndex } from "../core/apply/consistent-index.ts";
+import type { Member } from "../core/membership/member.ts";
+import type { DatabaseFacts } from "../core/start/facts.ts";
+import { assess, DEFAULT_SETTINGS } from "../core/start/findings.ts";
+import { loggedTerm } from "../core/start/log-outline.ts";
+import { LOST } from "../core/start/markers.ts";
+import { allTried, closeAfterFailure } from "../io/closing.ts";
+import { joinPath } from "../io/join-path.ts";
+import { LogRuns } from "../offline/salvage/log-runs.ts";
+import type { LossReport } from "../offline/salvage/loss-report.ts";
+import { type Rebuilt, rebuildDatabase } from "../offline/salvage/rebuilt-database.ts";
+import type { Scratch } from "../offline/salvage/scratch.ts";
+import { SegmentFiles } from "../offline/salvage/stored-entries.ts";
+import { storageFailure, type ToolEnvironment } from "../offline/tool-environment.ts";
+import type { Entry } from "../proto/generated/raft.ts";
+import { BoltDamagedError } from "../storage/bolt/errors.ts";
+import { type DataDir, dataDir } from "../storage/data-dir.ts";
+import type { EntryCheck } from "../storage/survey/damaged-database.ts";
+import { surveyDatabase } from "../storage/survey/database-survey.ts";
+import { ownerOf } from "../storage/survey/log-survey.ts";
+import { type Survey, surveyDataDir } from "../storage/survey/survey.ts";
+import type { IntactLog } from "../storage/wal/wal-check.ts";
+import { selectSegments } from "../storage/wal/wal-reader.ts";
+import { withAddedMembers } from "./log-members.ts";
+
+export interface StoppedMemberOptions {
+  /** The member's `--wal-dir`, if it had one. */
+  readonly walDir?: string | undefined;
+  /** For a database that has to be rebuilt. */
+  readonly scratch: Scratch;
+  readonly entryCheck?: EntryCheck | undefined;
+  /** `log` covers the whole WAL even if nothing is damaged. */
+  readonly keepsLog?: boolean;
+}
+
+export interface MemberFiles {
+  readonly dataDir: string;
+  /** `member/snap/db`, a newer database that was received from the leader and not yet installed, or a rebuilt one. */
+  readonly databasePath: string;
+  /** From the WAL; undefined if that is unreadable. */
+  readonly identity: { readonly memberId: bigint; readonly clusterId: bigint } | undefined;
+  /** The members in the database, and those that `entries` add. */
+  readonly members: readonly Member[];
+  /** The members for which the database records a CORRUPT alarm. */
+  readonly corruptIds: readonly bigint[];
+  readonly applied: ConsistentIndex;
+  /** As the database records it. `applied` has the term of the log at that index, if that is higher. */
+  readonly storedApplied?: ConsistentIndex;
+  readonly commitIndex: number;
+  /** The last of `entries`, or `applied` if there are none. */
+  readonly last: ConsistentIndex;
+  /** Consecutive, from `applied.index + 1`. Their data is read from the files on each use. */
+  readonly entries: readonly Entry[];
+  /** Why the WAL cannot be used to its end. The last writes may be missing. */
+  readonly logProblem: string | undefined;
+  /** The backup history that the member last shipped to, or was restored from. */
+  readonly history?: string | undefined;
+  readonly log?: LogRuns;
+  /** The files prove that the member had this entry. It is after `last` if entries are lost. */
+  readonly knownIndex?: number;
+  /** What is wrong with the member's own database. */
+  readonly damage?: string | undefined;
+  /** What was done about a damaged database. */
+  readonly repair?: string | undefined;
+  /** Set if the database is incomplete. */
+  readonly loss?: LossReport | undefined;
+  /** It was salvaged from a file without checksums. */
+  readonly isUnverified?: boolean | undefined;
+}
+
+export interface StoppedMember extends MemberFiles {
+  /** Releases the shared lock that keeps a member from starting in the directory. Entries have no data after that. */
+  close(): Promise<void>;
+}
+
+type Environment = Pick<ToolEnvironment, "fileSystem" | "clock" | "logger">;
+type Database = Pick<MemberFiles, "databasePath" | "applied" | "members" | "corruptIds">;
+
+const NOTHING_LEFT = "nothing in it can be salvaged: leave it out. If its member had a --wal-dir, give that too.";
+
+/**
+ * A damaged database is rebuilt, or else salvaged: the caller must look at `loss`. Throws ToolError if the directory is
+ * in use, or nothing in it can be read.
+ */
+export async function openStoppedMember(
+  environment: Environment,
+  directory: string,
+  options: StoppedMemberOptions,
+): Promise<StoppedMember> {
+  const { fileSystem } = environment;
+  const dirs = dataDir(joinPath(directory), options.walDir ?? "");
+  const isDirectory = (await fileSystem.stat(dirs.root))?.isDirectory === true;
+  const hasDatabase = isDirectory && (await fileSystem.stat(dirs.db)) !== undefined;
+  const segments = isDirectory && !hasDatabase ? await selectSegments(fileSystem, dirs.wal, undefined) : undefined;
+  const lockPath = hasDatabase ? dirs.db : segments?.ok ? segments.paths.at(-1) : undefined;
+  if (lockPath === undefined)
+    throw new ToolError(`${goQuote(directory)} is not a data directory: it has no member/snap/db`);
+  const file = await fileSystem.open(lockPath, "read");
+  const segmentFiles = new SegmentFiles(fileSystem);
+  const close = (): Promise<void> => allTried([() => segmentFiles.close(), () => file.close()]);
+  try {
+    if (!(await file.lock({ shared: true })))
+      throw new ToolError(`data directory ${goQuote(directory)} is in use: stop its member first`);
+    const survey = await surveyDataDir({ ...environment, dirs }, { ...options, isThorough: true });
+    const history = historyOfOrigin(parseOrigin(survey.markers.origin.value));
+    return { ...(await readFiles(environment, survey, segmentFiles, options)), history, close };
+  } catch (error) {
+    await closeAfterFailure({ close });
+    const failure = storageFailure(error);
+    if (failure === undefined) throw error;
+    const refusal = new ToolError(`cannot read ${goQuote(directory)}: ${failure.message}`);
+    throw failure instanceof BoltDamagedError ? refusal.withHint(NOTHING_LEFT) : refusal;
+  }
+}
+
+async function readFiles(
+  environment: Environment,
+  survey: Survey,
+  segmentFiles: SegmentFiles,
+  options: StoppedMemberOptions,
+): Promise<MemberFiles> {
+  const { dirs, readLog, log, database: facts, markers } = survey;
+  const logProblem = log.state === "absent" ? `wal: ${dirs.wal}: no segment file` : log.problem;
+  const missing = facts.state === "absent" ? `${dirs.db}: the file is missing` : undefined;
+  const damage = facts.problem ?? missing;
+  // What a start holds against an intact log.
+  const found = assess(survey, DEFAULT_SETTINGS);
+  const isOwnMark = log.owner === undefined || log.owner.memberId === markers.walMark.value?.memberId;
+  const mark = isOwnMark && found.log !== "whole" ? markers.walMark.value : undefined;
+  const markedIndex = mark === undefined ? 0 : Math.max(mark.heldIndex === LOST ? 0 : mark.heldIndex, mark.doubtIndex);
+  // Then the database has what the log lacks.
+  const isExplained = facts.index > log.lastIndex && mark?.heldIndex !== LOST;
+  const doubt = readLog === undefined || isExplained || found.log === "misplaced" ? undefined : found.logProblem;
+  let database: Database = databaseOf(facts);
+  if (readLog !== undefined && damage === undefined && facts.index >= log.snapshot.index) {
+    const { applied, tail } = await splitLog(segmentFiles, readLog, database.applied);
+    const files = filesOf(dirs, { ...database, applied }, { entries: tail, commitIndex: log.commit });
+    const runs = await LogRuns.read(segmentFiles, dirs.wal, {
+      fromIndex: options.keepsLog ? 0 : files.last.index,
+    });
+    // Otherwise the log only seemed to end: zeros in its middle look like a torn write.
+    if (Math.max(runs.commitIndex, markedIndex) <= files.last.index)
+      return { ...files, storedApplied: database.applied, identity: log.owner, log: runs, logProblem: doubt };
+  }
+  const runs = await LogRuns.read(segmentFiles, dirs.wal);
+  const logEnd = readLog === undefined ? runs.lastIndex : log.lastIndex;
+  if (readLog !== undefined) runs.endAt(logEnd);
+  let rebuilt: Rebuilt | undefined;
+  if (damage !== undefined) {
+    const path = await options.scratch();
+    const damaged = { ...options, path: facts.problem === undefined ? undefined : facts.path };
+    rebuilt = await rebuildDatabase({ environment, log: runs, path }, damaged);
+    if (rebuilt === undefined)
+      throw new ToolError(`cannot read ${goQuote(dirs.root)}: ${damage}`).withHint(NOTHING_LEFT);
+    database = await readDatabase(environment, path);
+  }
+  const tail = runs.tailAfter(database.applied);
+  const entries = rebuilt?.entries ?? tail?.entries ?? [];
+  const files = filesOf(dirs, database, { entries, commitIndex: tail?.commitIndex ?? 0 });
+  const knownIndex = Math.max(logEnd, runs.commitIndex, rebuilt?.appliedIndex ?? 0, markedIndex);
+  const gap = `the data ends at entry ${files.last.index}, but the member had reached entry ${knownIndex}`;
+  const isShort = files.last.index < knownIndex;
+  return {
+    ...files,
+    identity: runs.metadata && ownerOf(runs.metadata),
+    log: runs,
+    knownIndex,
+    logProblem: isShort ? (logProblem ?? gap) : tail?.endsLog ? doubt : (logProblem ?? doubt),
+    damage,
+    repair: rebuilt && `its database is damaged (${damage}), and was ${rebuilt.method}`,
+    loss: rebuilt?.loss,
+    isUnverified: rebuilt?.isUnverified,
+  };
+}
+
+function filesOf(
+  dirs: DataDir,
+  database: Database,
+  { entries, commitIndex }: Pick<MemberFiles, "entries" | "commitIndex">,
+): MemberFiles {
+  const { index, term } = entries.at(-1) ?? database.applied;
+  return {
+    ...database,
+    dataDir: dirs.root,
+    identity: undefined,
+    members: withAddedMembers(database.members, entries),
+    commitIndex: Math.max(database.applied.index, commitIndex),
+    last: { index, term },
+    entries,
+    logProblem: undefined,
+  };
+}
+
+async function splitLog(
+  files: SegmentFiles,
+  { start, contents: { log } }: IntactLog,
+  stored: ConsistentIndex,
+): Promise<{ applied: ConsistentIndex; tail: Entry[] }> {
+  const term = stored.index === start.index ? start.term : (loggedTerm(log, stored.index) ?? 0);
+  // etcd before 3.5 stores no term in the database.
+  const applied = { index: stored.index, term: Math.max(stored.term, term) };
+  // A follower can apply entries before its WAL has them. A deposed leader's entries may then still be in their place.
+  return { applied, tail: term < stored.term ? [] : await files.entriesAfter(log, stored.index) };
+}
+
+/** Throws BoltDamagedError. */
+export async function readDatabase(environment: Environment, path: string): Promise<Database> {
+  const facts = await surveyDatabase(environment, path, { isThorough: true });
+  if (facts.state !== "intact") throw new BoltDamagedError(path, -1, -1, facts.problem ?? "the file is empty");
+  return databaseOf(facts);
+}
+
+function databaseOf({ path, index, term, members, corruptIds }: DatabaseFacts): Database {
+  return { databasePath: path, applied: { index, term }, members, corruptIds };
+}

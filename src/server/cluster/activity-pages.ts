@@ -1,0 +1,151 @@
+/**
+ * `GET /etcd-ts/activity`. On a peer port it has the member's own report. On a client port it also has those of its
+ * peers, which it asks at that moment: the caller may lack a peer certificate, and their client ports may be closed.
+ */
+import { readFileSync } from "node:fs";
+import { idHex, utf8Text } from "../../base/bytes.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
+import {
+  ACTIVITY_ALPN,
+  ACTIVITY_PATH,
+  type Activity,
+  type ActivityReport,
+  parseActivityPage,
+} from "../../base/member-activity.ts";
+import { RELEASE } from "../../base/release.ts";
+import { parseUrlsMap } from "../../core/membership/member-urls.ts";
+import { sleep } from "../../io/clock.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { DialError, type PeerDialer } from "../../net/peer/dialer.ts";
+import type { PeerNetwork } from "../../net/peer/peer-network.ts";
+import { isMethod } from "../../net/transport/http/http-answer.ts";
+import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-exchange.ts";
+import type { ServerTls } from "../../tls/server-tls.ts";
+import { readCertificates } from "../../tls/shared-authority.ts";
+import type { ServerConfig } from "../config/config.ts";
+import { redactUrls } from "../config/options/secrets.ts";
+import type { ActivityBoard } from "../member/activity-board.ts";
+import type { Member } from "../member/member.ts";
+import type { Outside } from "../member/member-environment.ts";
+import { peerDialer } from "./peers.ts";
+
+/** Below the dial timeout of doctor, which waits for the whole page. */
+const PEER_TIMEOUT_MS = 1200;
+/** A starting member's peer port is closed for a moment between two of its listeners. */
+const REDIAL_MS = 100;
+const NAMED_ENTRY = /entry "(?:[^"\\]|\\.)*" cannot be read[^;]*/g;
+const PAGE_BYTES_MAX = 64 * 1024;
+
+export interface Run {
+  readonly member: Member;
+  readonly network: PeerNetwork;
+  readonly isRestarted: boolean;
+}
+
+export class ActivityPages {
+  /** Undefined while no member runs. */
+  run: Run | undefined;
+  readonly #config: ServerConfig;
+  readonly #outside: Outside;
+  readonly #board: ActivityBoard;
+  readonly #tls: ServerTls;
+  /** Requests that overlap share one round. */
+  #round: Promise<ActivityReport[]> | undefined;
+
+  constructor(config: ServerConfig, outside: Outside, parts: { board: ActivityBoard; tls: ServerTls }) {
+    this.run = undefined;
+    this.#config = config;
+    this.#outside = outside;
+    this.#board = parts.board;
+    this.#tls = parts.tls;
+    this.#round = undefined;
+  }
+
+  readonly forPeers: HttpHandler = (exchange) => {
+    if (isMethod(exchange, "GET")) this.#respond(exchange, []);
+  };
+
+  readonly forClients: HttpHandler = (exchange) => {
+    if (!isMethod(exchange, "GET")) return;
+    this.#round ??= this.#askPeers().finally(() => (this.#round = undefined));
+    void this.#round.then((peers) => this.#respond(exchange, peers));
+  };
+
+  #respond(exchange: HttpExchange, peers: readonly ActivityReport[]): void {
+    const { name, advertisePeerUrls, advertiseClientUrls } = this.#config;
+    const urls = { peerUrls: urlTexts(advertisePeerUrls), clientUrls: urlTexts(advertiseClientUrls) };
+    const { activity, servingSeconds } = this.#board.report();
+    const [join] = readCertificates(this.#config.joinCert ?? "", (path) => readFileSync(path));
+    const own: ActivityReport = {
+      name,
+      release: RELEASE,
+      ...urls,
+      isRestarted: this.run?.isRestarted,
+      isAuto: this.#config.autoBootstrap === true,
+      hasBackupUrl: this.#config.backupUrl !== "",
+      joinCertificate: join && {
+        serial: join.serialNumber,
+        notBeforeMs: Date.parse(join.validFrom),
+        notAfterMs: Date.parse(join.validTo),
+      },
+      activity: activity && this.#published(activity),
+      servingSeconds,
+    };
+    const headers = { "content-type": "application/json", "cache-control": "no-store" };
+    exchange.respond(200, headers, JSON.stringify({ members: [own, ...peers] }));
+  }
+
+  /** The page needs no login, and an obstacle may quote a URL with a password, or a damaged entry such as a user. */
+  #published(activity: Activity): Activity {
+    const member = this.run?.member;
+    const listed = parseUrlsMap(this.#config.initialCluster);
+    return {
+      ...activity,
+      obstacle: activity.obstacle && redactUrls(activity.obstacle).replace(NAMED_ENTRY, "an entry cannot be read"),
+      clusterId: member && idHex(member.clusterId),
+      voters: member?.state.cluster.votingMembers().length ?? (listed.ok ? listed.members.size : undefined),
+    };
+  }
+
+  /** Never rejects. */
+  async #askPeers(): Promise<ActivityReport[]> {
+    if (this.run === undefined) return [];
+    const { member, network } = this.run;
+    const members = member.state.cluster.members();
+    const others = members.filter(({ id }) => id !== member.memberId);
+    // A member that replaces itself is not listed between its removal and its addition.
+    const former = network.formerUrls().filter((url) => !members.some(({ peerURLs }) => peerURLs.includes(url)));
+    const dialer = peerDialer(member.config, { ...this.#outside, logger: SILENT_LOGGER }, () => ({
+      ...this.#tls.dialPeers(),
+      ALPNProtocols: ["http/1.1", ACTIVITY_ALPN],
+    }));
+    const ask = async (url: string): Promise<ActivityReport[]> => {
+      const report = await this.#ask(dialer, url);
+      if (report === undefined || (former.includes(url) && report.servingSeconds !== undefined)) return [];
+      // The member list has this URL, whatever the peer's flags say.
+      return [{ ...report, peerUrls: [...new Set([url, ...report.peerUrls])] }];
+    };
+    const reports = await Promise.all([...others.flatMap(({ peerURLs }) => peerURLs), ...former].map(ask));
+    dialer.close();
+    return reports.flat();
+  }
+
+  async #ask(dialer: PeerDialer, url: string): Promise<ActivityReport | undefined> {
+    const { clock } = this.#outside;
+    const endMs = clock.now() + PEER_TIMEOUT_MS;
+    for (let attempt = 0; attempt < 2 && clock.now() < endMs; attempt++) {
+      if (attempt > 0) await sleep(clock, REDIAL_MS);
+      const dialed = dialer.dial({ method: "GET", url: url + ACTIVITY_PATH, headers: {}, body: undefined });
+      const timer = clock.setTimer(Math.max(0, endMs - clock.now()), () => dialed.abort("request timed out"));
+      try {
+        const response = await dialed.response;
+        return parseActivityPage(utf8Text(await response.body(PAGE_BYTES_MAX)))[0];
+      } catch (error) {
+        if (!(error instanceof DialError)) return undefined;
+      } finally {
+        timer.cancel();
+      }
+    }
+    return undefined;
+  }
+}

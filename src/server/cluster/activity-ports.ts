@@ -1,0 +1,158 @@
+/**
+ * Serves the activity page on the ports of a member that does not serve yet. Every other connection waits or fails there
+ * as `starting-ports.ts` says.
+ *
+ * Client ports that a start has closed stay closed while a peer runs: clients and load balancers go to that peer, and
+ * so does doctor. If none runs, nobody else can say what this member is doing, so they open for the page alone.
+ */
+import type { Socket } from "node:net";
+import { AccessControl } from "../../api/http/access-control.ts";
+import { idHex } from "../../base/bytes.ts";
+import { isSecure } from "../../base/go/go-url.ts";
+import { ACTIVITY_ALPN, ACTIVITY_PATH } from "../../base/member-activity.ts";
+import { NONE } from "../../core/raft/types.ts";
+import type { Timer } from "../../io/clock.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { httpError } from "../../net/transport/http/http-answer.ts";
+import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
+import { Transport } from "../../net/transport/server/transport.ts";
+import type { ServerTls } from "../../tls/server-tls.ts";
+import type { ServerConfig } from "../config/config.ts";
+import type { ActivityBoard } from "../member/activity-board.ts";
+import type { Outside } from "../member/member-environment.ts";
+import { ActivityPages, type Run } from "./activity-pages.ts";
+import { closePorts, ListenError, type ReservedPorts, reservePorts } from "./listeners.ts";
+
+const CHECK_MS = 250;
+/** Running members dial a missing peer every 100 ms. */
+const QUIET_MS = 1500;
+const CONNECTIONS_MAX = 256;
+const TLS_HANDSHAKE = 0x16;
+
+interface Parts {
+  readonly board: ActivityBoard;
+  readonly tls: ServerTls;
+  /** The ports that the start holds at the moment. */
+  readonly reserved: () => ReservedPorts | undefined;
+}
+
+export class ActivityPorts {
+  readonly pages: ActivityPages;
+  readonly #config: ServerConfig;
+  readonly #outside: Outside;
+  readonly #parts: Parts;
+  /** By listener address. Made for the first request. */
+  readonly #transports: Map<string, { readonly transport: Transport; readonly accept: (socket: Socket) => void }>;
+  #timer: Timer | undefined;
+  #opened: Promise<ReservedPorts | undefined> | undefined;
+  #peerSeenMs: number;
+
+  constructor(config: ServerConfig, outside: Outside, parts: Parts) {
+    this.pages = new ActivityPages(config, outside, parts);
+    this.#config = config;
+    this.#outside = outside;
+    this.#parts = parts;
+    this.#transports = new Map();
+    this.#timer = this.#opened = undefined;
+    this.#peerSeenMs = 0;
+  }
+
+  /** Makes reserved ports serve the page, and watches the start until {@link stop}. */
+  attach(ports: ReservedPorts): ReservedPorts {
+    if (this.#timer === undefined) {
+      this.notePeer();
+      this.#timer = this.#outside.clock.setRepeating(CHECK_MS, () => this.#check());
+    }
+    for (const { host } of this.#config.listenPeerUrls) ports.get(host)?.server.on("connection", () => this.notePeer());
+    return this.#divert(ports);
+  }
+
+  /** A running peer has dialed this member. */
+  notePeer(): void {
+    this.#peerSeenMs = this.#outside.clock.now();
+  }
+
+  /** Resolves when the client ports are free for the member's own listeners. */
+  async stop(): Promise<void> {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    for (const { transport } of this.#transports.values()) transport.destroy();
+    this.#transports.clear();
+    await this.#closeClientPorts();
+  }
+
+  #divert(ports: ReservedPorts): ReservedPorts {
+    for (const [address, port] of ports) port.divert(isActivityRequest, (socket) => this.#acceptorOf(address)(socket));
+    return ports;
+  }
+
+  #acceptorOf(address: string): (socket: Socket) => void {
+    if (this.#timer === undefined) return (socket) => socket.destroy();
+    const known = this.#transports.get(address);
+    if (known !== undefined) return known.accept;
+    const [config, { tls }] = [this.#config, this.#parts];
+    const forClients = new AccessControl(config, SILENT_LOGGER).guard(this.pages.forClients);
+    const groups = [
+      { urls: config.listenPeerUrls, secured: tls.peer, page: this.pages.forPeers },
+      { urls: [...config.listenClientUrls, ...config.listenClientHttpUrls], secured: tls.client, page: forClients },
+      { urls: config.listenMetricsUrls, secured: tls.metrics, page: this.pages.forPeers },
+    ];
+    const { urls, secured, page } = groups.find((group) => group.urls.some(({ host }) => host === address))!;
+    const sharing = urls.filter(({ host }) => host === address);
+    const http: HttpHandler = (exchange) =>
+      exchange.path === ACTIVITY_PATH ? page(exchange) : httpError(exchange, 503, "this member does not serve yet");
+    const transport = new Transport({ clock: this.#outside.clock, logger: SILENT_LOGGER, http });
+    const accept = transport.acceptor(sharing.some(isSecure) ? secured : undefined, !sharing.every(isSecure));
+    this.#transports.set(address, { transport, accept });
+    return accept;
+  }
+
+  #check(): void {
+    const { board, reserved } = this.#parts;
+    const { listenPeerUrls, listenClientUrls, listenClientHttpUrls } = this.#config;
+    const { run } = this.pages;
+    const held = reserved();
+    if (run !== undefined) board.lackLeader(leaderlessReason(run));
+    const hasWaitingPeer = listenPeerUrls.some(({ host }) => held?.get(host)?.hasWaiting === true);
+    // A member that joins has found a cluster, which does not dial it while it is not listed.
+    if (hasWaitingPeer || board.kind === "joining" || (run !== undefined && run.member.leader !== NONE))
+      this.notePeer();
+    const holdsClients = [...listenClientUrls, ...listenClientHttpUrls].some(({ host }) => held?.has(host) === true);
+    if (holdsClients || this.#outside.clock.now() - this.#peerSeenMs < QUIET_MS) void this.#closeClientPorts();
+    else this.#opened ??= this.#openClientPorts();
+  }
+
+  /** Undefined if another process has taken one meanwhile. The member reports that when it needs the port. */
+  async #openClientPorts(): Promise<ReservedPorts | undefined> {
+    const onlyClients = { ...this.#config, listenPeerUrls: [], listenMetricsUrls: [] };
+    try {
+      const ports = await reservePorts(onlyClients, CONNECTIONS_MAX, this.#outside.logger);
+      for (const port of ports.values()) port.limitWait(this.#outside.clock, 0);
+      return this.#divert(ports);
+    } catch (error) {
+      if (error instanceof ListenError) return undefined;
+      throw error;
+    }
+  }
+
+  async #closeClientPorts(): Promise<void> {
+    const opened = this.#opened;
+    const ports = await opened;
+    if (this.#opened !== opened) return;
+    this.#opened = undefined;
+    if (ports !== undefined) closePorts(ports);
+  }
+}
+
+function isActivityRequest(first: Buffer): boolean {
+  return first[0] === TLS_HANDSHAKE ? first.includes(ACTIVITY_ALPN) : first.indexOf(`GET ${ACTIVITY_PATH} `) === 0;
+}
+
+function leaderlessReason({ member, network }: Run): string | undefined {
+  if (member.leader !== NONE) return undefined;
+  const missing = member.state.cluster
+    .votingMembers()
+    .filter(({ id }) => id !== member.memberId && network.activeSinceMs(id) === undefined);
+  const names = missing.map(({ id, name }) => name || idHex(id)).sort();
+  return names.length === 0 ? "it has no leader" : `it has no leader, and no connection to ${names.join(", ")}`;
+}

@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { freePort } from "../../../test/support/free-port.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { memberAsClient } from "../../net/transport/client/connection-advice.ts";
+import { type ClusterTls, dialCluster } from "./cluster-channel.ts";
+
+test("a member that cannot dial a cluster is told of its own flags, and may still try again", async () => {
+  const options = { clock: new NodeClock(), address: { host: "127.0.0.1", port: await freePort() } };
+  const flags = { cert: "", key: "", cacert: "", insecureSkipVerify: false };
+  const tls: ClusterTls = { use: "never", isPreferred: false, flags, secondOpinions: undefined, refusal: String };
+  await assert.rejects(dialCluster(options, tls), {
+    code: GrpcCode.Unavailable,
+    unprocessed: true,
+    details: /ECONNREFUSED.*not listening.*set --join /,
+  });
+  const hop = memberAsClient({ address: "--discovery-endpoints", prefix: "--discovery-" });
+  await assert.rejects(dialCluster(options, { ...tls, hop }), { details: /set --discovery-endpoints / });
+});

@@ -1,0 +1,68 @@
+/** The dial and login by which a member becomes a client: of a discovery service, or of the cluster that it joins. */
+import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
+import { joinHostPort } from "../../base/go/go-address.ts";
+import type { Clock } from "../../io/clock.ts";
+import { connectionAdvice, type Hop, memberAsClient } from "../../net/transport/client/connection-advice.ts";
+import type { EndpointAddress } from "../../net/transport/client/endpoint-address.ts";
+import { type ChannelOptions, GrpcChannel } from "../../net/transport/client/grpc-channel.ts";
+import { GrpcError } from "../../net/transport/client/grpc-error.ts";
+import type { DialTls } from "../../net/transport/socket/second-opinion.ts";
+import { AuthenticateRequest, AuthenticateResponse, AuthService } from "../../proto/generated/rpc.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { type ClientTlsFlags, clientTls } from "../../tls/client-tls.ts";
+import type { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
+import { TlsSettingsError } from "../../tls/tls-settings.ts";
+
+export interface ClusterTls {
+  /** What the endpoint's scheme demands. */
+  readonly use: EndpointAddress["tls"];
+  /** Use TLS also where the scheme leaves it open. */
+  readonly isPreferred: boolean;
+  readonly flags: Omit<ClientTlsFlags, "serverName">;
+  readonly secondOpinions: SecondOpinionPolicy | undefined;
+  /** The error message for unusable TLS files. */
+  readonly refusal: (reason: string) => string;
+  /** The flags to name when the dial fails. Default: those of --join. */
+  readonly hop?: Hop;
+}
+
+const JOIN_HOP = memberAsClient({ address: "--join (or its --advertise-client-urls)", prefix: "--join-" });
+
+/** Rejects with GrpcError, or with BootstrapError for unusable TLS files, which no retry would fix. */
+export async function dialCluster(options: Omit<ChannelOptions, "tls">, tls: ClusterTls): Promise<GrpcChannel> {
+  const loaded = tls.use === "always" || tls.isPreferred ? loadTls(tls, options.clock) : undefined;
+  const secure = tls.use === "never" ? undefined : loaded;
+  try {
+    return await GrpcChannel.dial({ ...options, tls: secure });
+  } catch (error) {
+    if (!(error instanceof GrpcError)) throw error;
+    const { code, details: reason, trailers, unprocessed } = error;
+    const proxy = options.proxy && joinHostPort(options.proxy.host, options.proxy.port);
+    const advice = connectionAdvice(
+      { endpoint: "", reason, usesTls: secure !== undefined, proxy },
+      tls.hop ?? JOIN_HOP,
+    );
+    throw new GrpcError({ code, message: `${reason}. The endpoint ${advice}`, trailers, unprocessed }, error.cause);
+  }
+}
+
+function loadTls({ flags, secondOpinions, refusal }: ClusterTls, clock: Clock): DialTls {
+  try {
+    return clientTls({ ...flags, serverName: "" }, clock, secondOpinions);
+  } catch (error) {
+    if (!(error instanceof TlsSettingsError)) throw error;
+    throw new BootstrapError(refusal(error.message), { cause: error });
+  }
+}
+
+/** Later calls on `channel` carry the user's token, unless authentication is off. Rejects with GrpcError. */
+export async function logIn(channel: GrpcChannel, user: AuthenticateRequest, timeoutMs: number): Promise<void> {
+  try {
+    const response = await channel.unary(AuthService.authenticate.path, AuthenticateRequest.encode(user), {
+      timeoutMs,
+    });
+    channel.setMetadata({ token: AuthenticateResponse.decode(response).token });
+  } catch (error) {
+    if (!(error instanceof GrpcError && error.details === ETCD_ERRORS.AuthNotEnabled.message)) throw error;
+  }
+}

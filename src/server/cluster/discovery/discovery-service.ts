@@ -1,0 +1,204 @@
+/**
+ * A client of the etcd cluster behind --discovery-endpoints: reads, writes and watches the registry. One connection, to the first endpoint
+ * that takes one; after a failure the next is tried.
+ */
+
+import { prefixRangeEnd, utf8, utf8Text } from "../../../base/bytes.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import type { Clock } from "../../../io/clock.ts";
+import { memberAsClient } from "../../../net/transport/client/connection-advice.ts";
+import { GRPC_DIAL_TIMEOUT_MS } from "../../../net/transport/client/dialling.ts";
+import { endpointAddress } from "../../../net/transport/client/endpoint-address.ts";
+import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
+import type { CallListener } from "../../../net/transport/client/grpc-client-call.ts";
+import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
+import { proxyFromEnvironment, proxyOf } from "../../../net/transport/client/proxy-from-environment.ts";
+import { clientIntervalMs } from "../../../net/transport/http2/keepalive.ts";
+import {
+  KVService,
+  PutRequest,
+  RangeRequest,
+  RangeResponse,
+  WatchRequest,
+  WatchResponse,
+  WatchService,
+} from "../../../proto/generated/rpc.ts";
+import { BootstrapError } from "../../../storage/bootstrap-error.ts";
+import type { SecondOpinionPolicy } from "../../../tls/second-opinion-policy.ts";
+import type { DiscoveryConfig } from "../../config/config.ts";
+import { dialCluster, logIn } from "../cluster-channel.ts";
+
+export interface RegistryEntry {
+  readonly key: string;
+  readonly value: string;
+  readonly createRevision: number;
+}
+
+const PORT_DEFAULT = 2379;
+
+export class DiscoveryService {
+  readonly #config: DiscoveryConfig;
+  readonly #clock: Clock;
+  readonly #secondOpinions: SecondOpinionPolicy | undefined;
+  #channel: GrpcChannel | undefined;
+  #next: number;
+  /** Endpoints are dialled one after the other, so it is long only once none was reached: one that is switched off holds up the next. */
+  #dialTimeoutMs: number;
+
+  constructor(config: DiscoveryConfig, clock: Clock, secondOpinions?: SecondOpinionPolicy) {
+    this.#config = config;
+    this.#clock = clock;
+    this.#secondOpinions = secondOpinions;
+    this.#channel = undefined;
+    this.#next = 0;
+    this.#dialTimeoutMs = config.dialTimeoutMs;
+  }
+
+  /** Rejects with GrpcError. */
+  async get(key: string): Promise<RegistryEntry | undefined> {
+    return (await this.#range({ key: utf8(key) })).entries[0];
+  }
+
+  /** All entries below a prefix and the revision they were read at. Rejects with GrpcError. */
+  list(prefix: string): Promise<{ entries: readonly RegistryEntry[]; revision: number }> {
+    const key = utf8(prefix);
+    return this.#range({ key, rangeEnd: prefixRangeEnd(key) });
+  }
+
+  /** Rejects with GrpcError. */
+  async put(key: string, value: string): Promise<void> {
+    const channel = await this.#connected();
+    const request = PutRequest.encode({ key: utf8(key), value: utf8(value) });
+    await this.#watched(channel.unary(KVService.put.path, request, { timeoutMs: this.#config.requestTimeoutMs }));
+  }
+
+  /** Hands over what is written below a prefix from a revision on, until `take` returns true. Rejects with GrpcError when the stream ends before. */
+  async watch(prefix: string, startRevision: number, take: (entry: RegistryEntry) => boolean): Promise<void> {
+    const channel = await this.#connected();
+    const key = utf8(prefix);
+    const ended = new Promise<void>((resolve, reject) => {
+      let isDone = false;
+      const listener: CallListener = {
+        onMessage: (bytes) => {
+          if (isDone) return;
+          const response = WatchResponse.decode(bytes);
+          if (response.canceled) {
+            isDone = true;
+            call.cancel();
+            reject(unavailable(`the watch was canceled: ${response.cancelReason}`));
+            return;
+          }
+          for (const { kv } of response.events) {
+            if (kv === undefined || !take(entryOf(kv))) continue;
+            isDone = true;
+            call.cancel();
+            resolve();
+            return;
+          }
+        },
+        onEnd: (status) => {
+          if (!isDone) reject(status.code === GrpcCode.OK ? unavailable("the watch ended") : new GrpcError(status));
+          isDone = true;
+        },
+      };
+      // DIVERGES from etcd, which waits at a member that is cut off for as long as that lasts.
+      const call = channel.open(WatchService.watch.path, listener, { metadata: { hasleader: "true" } });
+      const createRequest = { key, rangeEnd: prefixRangeEnd(key), startRevision };
+      call.send(WatchRequest.encode({ createRequest }));
+    });
+    await this.#watched(ended);
+  }
+
+  close(): void {
+    this.#channel?.close();
+    this.#channel = undefined;
+  }
+
+  async #range(request: Partial<RangeRequest>): Promise<{ entries: RegistryEntry[]; revision: number }> {
+    const channel = await this.#connected();
+    const bytes = RangeRequest.encode(RangeRequest.create(request));
+    const { requestTimeoutMs: timeoutMs } = this.#config;
+    const reply = RangeResponse.decode(await this.#watched(channel.unary(KVService.range.path, bytes, { timeoutMs })));
+    return { entries: reply.kvs.map(entryOf), revision: reply.header?.revision ?? 0 };
+  }
+
+  /** After a failure the connection is not used again. */
+  async #watched<T>(work: Promise<T>): Promise<T> {
+    try {
+      return await work;
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+  }
+
+  async #connected(): Promise<GrpcChannel> {
+    if (this.#channel?.usable === true) return this.#channel;
+    const { endpoints } = this.#config;
+    let failure: unknown;
+    for (let tried = 0; tried < endpoints.length; tried++) {
+      const endpoint = endpoints[this.#next++ % endpoints.length]!;
+      try {
+        this.#channel = await this.#dial(endpoint);
+        return this.#channel;
+      } catch (error) {
+        if (!(error instanceof GrpcError)) throw error;
+        failure = error;
+      }
+    }
+    // etcd's client gives a connection as long, whatever --discovery-dial-timeout says.
+    this.#dialTimeoutMs = Math.max(this.#dialTimeoutMs, GRPC_DIAL_TIMEOUT_MS);
+    throw failure;
+  }
+
+  async #dial(endpoint: string): Promise<GrpcChannel> {
+    const { keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs, user, password } = this.#config;
+    const { target, tls: use } = endpointAddress(endpoint, PORT_DEFAULT);
+    if (target === undefined) throw unavailable(`not a host and a port: ${endpoint}`);
+    const channel = await dialCluster(
+      {
+        clock: this.#clock,
+        address: target,
+        proxy: proxyOf(target, proxyFromEnvironment(process.env)),
+        dialTimeoutMs: this.#dialTimeoutMs,
+        keepalive: { intervalMs: clientIntervalMs(keepaliveTimeMs), timeoutMs: keepaliveTimeoutMs },
+      },
+      {
+        use,
+        isPreferred: asksForTls(this.#config),
+        flags: { ...this.#config, insecureSkipVerify: this.#config.insecureSkipTlsVerify },
+        secondOpinions: this.#secondOpinions,
+        refusal: (reason) => `failed to join discovery cluster (${reason})`,
+        hop: memberAsClient({ address: "--discovery-endpoints", prefix: "--discovery-" }),
+      },
+    );
+    if (user === "" || password === "") return channel;
+    try {
+      await logIn(channel, { name: user, password }, requestTimeoutMs);
+      return channel;
+    } catch (error) {
+      const code = error instanceof GrpcError ? error.code : undefined;
+      // The calls themselves show whether this endpoint serves them without a token.
+      if (code === GrpcCode.FailedPrecondition) return channel;
+      channel.close();
+      // A wrong password stays wrong: the start ends.
+      if (code === GrpcCode.InvalidArgument)
+        throw new BootstrapError(`failed to join discovery cluster (${(error as GrpcError).details})`, {
+          cause: error,
+        });
+      throw error;
+    }
+  }
+}
+
+function entryOf(kv: { key: Uint8Array; value: Uint8Array; createRevision: number }): RegistryEntry {
+  return { key: utf8Text(kv.key).trim(), value: utf8Text(kv.value).trim(), createRevision: kv.createRevision };
+}
+
+function unavailable(message: string): GrpcError {
+  return new GrpcError({ code: GrpcCode.Unavailable, message, trailers: [], unprocessed: false });
+}
+
+function asksForTls({ cert, key, cacert, insecureTransport, insecureSkipTlsVerify }: DiscoveryConfig): boolean {
+  return cert !== "" || key !== "" || cacert !== "" || !insecureTransport || insecureSkipTlsVerify;
+}

@@ -1,0 +1,192 @@
+/**
+ * Compares the copy with its source: by hash, and by keys and values where hashes differ or cannot be compared.
+ *
+ * A hash covers the history since the source's last compaction. The standby may keep more, and hashes as if it had
+ * compacted at the same revision.
+ */
+import { assert } from "../../../base/assert.ts";
+import { latin1, latin1Bytes, utf8Text } from "../../../base/bytes.ts";
+import { goQuote } from "../../../base/go/go-quote.ts";
+import {
+  contradictedRevision,
+  earlier,
+  isSameKeyValue,
+  type KeyDifference,
+  keyDifference,
+} from "../../../core/follow/source-evidence.ts";
+import { type BackendReader, Bucket } from "../../../core/mvcc/backend.ts";
+import { readCompactionMarks } from "../../../core/mvcc/compaction-marks.ts";
+import { isTombstoneKey, mainOf, revisionKey, subOf } from "../../../core/mvcc/revision-key.ts";
+import type { Store } from "../../../core/mvcc/store.ts";
+import type { WatchEvent } from "../../../core/mvcc/watch-event.ts";
+import { yieldTurn } from "../../../io/clock.ts";
+import { EventType, KeyValue } from "../../../proto/generated/kv.ts";
+import type { Member } from "../../member/member.ts";
+import { runHash } from "../../services/maintenance-server.ts";
+import { SourceConflict } from "./follow-errors.ts";
+import type { Source } from "./source.ts";
+
+const PAGE_KEYS = 1000;
+const PAGE_BYTES = 2 << 20;
+const ALL_FOLLOWING = "\0";
+/** As the revision of a read. */
+const LATEST = 0;
+
+export type Comparison =
+  /** Without a hash if keys and values were compared instead. */
+  | { readonly kind: "equal"; readonly hash: number | undefined }
+  /** The source has compacted the revision, and only its oldest keys could be compared. */
+  | { readonly kind: "compacted" };
+
+/** Reads all keys of the source at most once. Rejects with SourceConflict. */
+export function compareCopy(member: Member, source: Source, revision: number): Promise<Comparison> {
+  const { store } = member.state;
+  const { compactRevision } = store;
+  return holding<Comparison>(store, compactRevision, async () => {
+    const theirs = (await source.hasRevision(revision)) ? await source.hashKv(revision) : undefined;
+    const isComparable =
+      theirs !== undefined && theirs.compactRevision >= compactRevision && store.compactRevision === compactRevision;
+    if (isComparable && theirs.hash === (await runHash(member, store.startHash(revision, theirs.compactRevision))).hash)
+      return { kind: "equal", hash: theirs.hash };
+    const oldest = isComparable ? Math.max(1, theirs.compactRevision) : revision;
+    // The history shows the first differing revision, but that is not worth any price.
+    const base = source.prefersSnapshot(oldest) ? revision : oldest;
+    const keys = await compareKeys(store, source, { base, revision });
+    const isWhole = keys.readRevision === base;
+    const difference =
+      keys.difference ?? (isWhole ? await compareEvents(store, source, { after: base, until: revision }) : undefined);
+    if (difference === undefined)
+      return keys.readRevision === LATEST ? { kind: "compacted" } : { kind: "equal", hash: undefined };
+    const cause = keys.readRevision === LATEST ? "wiped or restored" : "restored, or one side is damaged";
+    const bound = keys.difference === undefined ? "" : " or earlier";
+    throw new SourceConflict(`the source was ${cause}: ${differenceText(difference)}${bound}`);
+  });
+}
+
+/** Rejects with SourceConflict if any version of a key in a snapshot contradicts the copy, which must stand still. */
+export async function checkSnapshot({ state: { store }, clock }: Member, snapshot: BackendReader): Promise<void> {
+  const { revision } = store;
+  // Until a compaction has removed them, older entries may be versions that were replaced before the copy's revision.
+  const isCompacted = (readCompactionMarks(snapshot).finished ?? 0) >= revision;
+  let from = revisionKey(isCompacted ? 0 : revision + 1, 0);
+  let first: KeyDifference | undefined;
+  for (let isDone = false; !isDone; await yieldTurn(clock)) {
+    let [keys, bytes] = [0, 0];
+    isDone = snapshot.scan(Bucket.Key, from, undefined, (position, value) => {
+      from = revisionKey(mainOf(position), subOf(position) + 1);
+      // A bump of the revision leaves an empty entry.
+      if (!isTombstoneKey(position) && value.length > 0) {
+        const theirs = KeyValue.decode(new Uint8Array(value));
+        const key = latin1(theirs.key);
+        const stored = theirs.createRevision > revision ? undefined : store.get(key, revision);
+        const at = contradictedRevision(stored && KeyValue.decode(stored), theirs, revision);
+        if (at !== undefined) first = earlier(first, { key, revision: at });
+      }
+      bytes += value.length;
+      return ++keys < PAGE_KEYS && bytes < PAGE_BYTES;
+    });
+  }
+  if (first !== undefined)
+    throw new SourceConflict(`the source was wiped or restored: ${differenceText(first)} or earlier`);
+}
+
+/** How many keys of a replaced store the member no longer has. Reads only the two indexes. */
+export async function countGoneKeys({ state: { store }, clock }: Member, replaced: Store): Promise<number> {
+  let count = 0;
+  for (let from: string | undefined = "\0"; from !== undefined; await yieldTurn(clock))
+    from = replaced.index.scan(from, ALL_FOLLOWING, PAGE_KEYS, (entry) => {
+      if (entry.isLive && store.index.get(entry.key)?.isLive !== true) count++;
+    });
+  return count;
+}
+
+function differenceText({ key, revision }: KeyDifference): string {
+  return `the first difference from the copy is in key ${goQuote(utf8Text(latin1Bytes(key)))}, at revision ${revision}`;
+}
+
+async function holding<T>(store: Store, revision: number, use: () => Promise<T>): Promise<T> {
+  store.hold(revision);
+  try {
+    return await use();
+  } finally {
+    store.release(revision);
+  }
+}
+
+/**
+ * Compares at `base`. If the source compacts that meanwhile, it goes on at `revision`, and then with the source's latest
+ * keys, so it never starts over. `readRevision` is that of the last page.
+ *
+ * The copy's keys bound each request: etcd counts all keys up to the end of a range, whatever its limit.
+ */
+async function compareKeys(
+  store: Store,
+  source: Source,
+  { base, revision }: Record<"base" | "revision", number>,
+): Promise<{ readonly difference: KeyDifference | undefined; readonly readRevision: number }> {
+  const read = await source.keyReader();
+  let first: KeyDifference | undefined;
+  let readRevision = base;
+  for (let from: string | undefined = "\0"; from !== undefined; ) {
+    const copyRevision = readRevision === LATEST ? revision : readRevision;
+    const own: KeyValue[] = [];
+    let bytes = 0;
+    const collect = ({ key }: { readonly key: string }): boolean => {
+      const stored = store.get(key, copyRevision);
+      if (stored !== undefined) own.push(KeyValue.decode(new Uint8Array(stored)));
+      bytes += stored?.length ?? 0;
+      return bytes < PAGE_BYTES;
+    };
+    let end = store.index.scan(from, ALL_FOLLOWING, PAGE_KEYS, collect);
+    const range = { key: latin1Bytes(from), rangeEnd: latin1Bytes(end ?? ALL_FOLLOWING) };
+    const page = await read({ ...range, revision: readRevision, limit: own.length + PAGE_KEYS });
+    if (page === undefined) {
+      assert(readRevision !== LATEST, "the latest revision is never compacted");
+      readRevision = readRevision === revision ? LATEST : revision;
+      continue;
+    }
+    const { kvs, more } = page;
+    const sourceRevision = readRevision === LATEST ? page.header!.revision : readRevision;
+    if (more) end = `${latin1(kvs.at(-1)!.key)}\0`;
+    const covered = more ? own.filter(({ key }) => latin1(key) < end!) : own;
+    first = earlier(first, keyDifference({ revision: copyRevision, kvs: covered }, { revision: sourceRevision, kvs }));
+    from = end;
+  }
+  return { difference: first, readRevision };
+}
+
+async function compareEvents(
+  store: Store,
+  source: Source,
+  { after, until }: Record<"after" | "until", number>,
+): Promise<KeyDifference | undefined> {
+  if (after >= until) return undefined;
+  const position = { revision: after + 1, subRevision: 0 };
+  let own: WatchEvent[] = [];
+  const next = (): WatchEvent | undefined => {
+    if (own.length === 0) {
+      store.scanEvents(position, until, PAGE_KEYS, { wants: () => true, visit: (event) => void own.push(event) });
+      own = own.reverse();
+    }
+    return own.pop();
+  };
+  let expected = next();
+  let seenRevision = after;
+  for await (const events of source.events(after + 1, "comparison"))
+    for (const event of events) {
+      if (event?.kv !== undefined) seenRevision = event.kv.modRevision;
+      if (event?.kv === undefined ? seenRevision >= until : seenRevision > until)
+        return expected && { key: expected.key, revision: expected.modRevision };
+      if (event?.kv === undefined) continue;
+      const isSame =
+        expected?.isDelete === (event.type === EventType.DELETE) &&
+        isSameKeyValue(KeyValue.decode(expected.kv), event.kv);
+      if (!isSame)
+        return earlier(
+          { key: latin1(event.kv.key), revision: seenRevision },
+          expected && { key: expected.key, revision: expected.modRevision },
+        );
+      expected = next();
+    }
+  return undefined;
+}

@@ -1,0 +1,58 @@
+/**
+ * A standby's way into its own log. It writes one batch at a time, and only when all earlier entries are applied. So
+ * the batch meets the state for which it was planned, and no alarm can refuse one revision and let the next one pass.
+ */
+import { etcdError } from "../../../base/errors/etcd-error.ts";
+import type { LogRequest } from "../../../core/follow/revision-request.ts";
+import { sleep } from "../../../io/clock.ts";
+import { Semaphore } from "../../../io/semaphore.ts";
+import { AlarmType } from "../../../proto/generated/rpc.ts";
+import type { Member } from "../../member/member.ts";
+
+const IDLE_POLL_MS = 2;
+const LEADER_POLL_MS = 20;
+
+export class CopyLog {
+  readonly #member: Member;
+  readonly #turns: Semaphore = new Semaphore({ activeMax: 1 });
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** Why nothing can be copied now, or undefined. */
+  get obstacle(): string | undefined {
+    const { state, outOfSpace, misplacement, damage } = this.#member;
+    if (outOfSpace) return "this member's disk is full";
+    if (state.alarms.isRaised(AlarmType.NOSPACE))
+      return "this member has a NOSPACE alarm: raise its --quota-backend-bytes, or let it keep less history";
+    if (state.alarms.isRaised(AlarmType.CORRUPT)) return "this member has a CORRUPT alarm";
+    return misplacement?.message ?? damage.current?.message;
+  }
+
+  /** Calls `then` in a turn in which this member leads, and has applied all that was proposed. Rejects once it stops. */
+  async whenIdle<T>(then: () => T | Promise<T>): Promise<T> {
+    const member = this.#member;
+    for (;;) {
+      if (member.isStopping) throw etcdError("Stopped");
+      const isApplied = member.appliedIndex === member.node.lastIndex && member.proposer.pending === 0;
+      if (member.isLeader && member.node.leader === member.memberId && isApplied) return await then();
+      await sleep(member.clock, member.isLeader ? IDLE_POLL_MS : LEADER_POLL_MS);
+    }
+  }
+
+  /** No other batch is written from the call of `plan` until its own is applied. Rejects if a request has failed. */
+  write(plan: () => readonly LogRequest[] | Promise<readonly LogRequest[]>): Promise<void> {
+    return this.#turns.run(async () => {
+      // A batch that has timed out may still be applied.
+      const requests = await this.whenIdle(plan);
+      if (requests.length === 0) return;
+      await this.whenIdle(() => {
+        const { obstacle } = this;
+        if (obstacle !== undefined) throw new Error(obstacle);
+        const { proposer, state } = this.#member;
+        return proposer.requestAll(requests, state.auth.rootInfo());
+      });
+    });
+  }
+}

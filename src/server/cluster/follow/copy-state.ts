@@ -1,0 +1,123 @@
+/** What a standby knows about its copy and its source, beyond one connection. The record is `member/follow.json`. */
+import { idHex, latin1Bytes } from "../../../base/bytes.ts";
+import { CopyLag } from "../../../core/follow/copy-lag.ts";
+import { staleUrls } from "../../../core/follow/source-members.ts";
+import type { FollowRecord } from "../../../core/start/markers.ts";
+import { Semaphore } from "../../../io/semaphore.ts";
+import type { FollowStatus } from "../../../proto/follow-methods.ts";
+import { KeyValue } from "../../../proto/generated/kv.ts";
+import { type MarkerLocation, writeMarker } from "../../../storage/marker-file.ts";
+import type { Member } from "../../member/member.ts";
+import type { CopyView } from "./source.ts";
+
+export class CopyState implements CopyView {
+  record: FollowRecord;
+  hasCopy = false;
+  /** The next connection takes a snapshot, for this reason. */
+  snapshotReason: string | undefined = undefined;
+  /** The member of the source that it reads from now. */
+  endpoint: string | undefined = undefined;
+  /** Why the last connection has ended, until the next one works. */
+  problem = "";
+  revisionsCopied = 0;
+  snapshotsCopied = 0;
+  lastEqual: FollowStatus["lastEqual"] = undefined;
+  snapshot: FollowStatus["snapshot"] = undefined;
+  readonly lag: CopyLag;
+  readonly #member: Member;
+  readonly #location: MarkerLocation;
+  readonly #saves: Semaphore = new Semaphore({ activeMax: 1 });
+
+  constructor(member: Member, location: MarkerLocation, record: FollowRecord) {
+    const { clock } = member;
+    // After a damaged record, the copy may be of any age.
+    const isNew = record.currentMs === 0 && record.phase === "following";
+    const ageMs = isNew ? 0 : Math.max(0, clock.wallNow() - record.currentMs);
+    this.record = record;
+    this.lag = new CopyLag(clock.now() - ageMs);
+    this.lag.sourceRevision = record.sourceRevision;
+    this.#member = member;
+    this.#location = location;
+  }
+
+  get lagMs(): number {
+    const { state, clock } = this.#member;
+    return this.lag.ms(state.store.revision, clock.now());
+  }
+
+  get revision(): number {
+    return this.#member.state.store.revision;
+  }
+
+  get usedBytes(): number {
+    return this.#member.state.backend.sizeInUseBytes;
+  }
+
+  lastChange(): ReturnType<CopyView["lastChange"]> {
+    const { store } = this.#member.state;
+    const { revision } = store;
+    let change: ReturnType<CopyView["lastChange"]>;
+    const visit = ({ key }: { readonly key: string }): undefined => {
+      const stored = store.get(key, revision);
+      change = { revision, key: latin1Bytes(key), kv: stored && KeyValue.decode(new Uint8Array(stored)) };
+    };
+    if (revision > store.compactRevision)
+      store.scanEvents({ revision, subRevision: 0 }, revision, 1, { wants: () => true, visit });
+    return change;
+  }
+
+  async freeBytes(wantedBytes: number): Promise<number> {
+    const { fileSystem, dirs } = this.#location;
+    const { snapshotFiles } = this.#member;
+    const read = async (): Promise<number> => (await fileSystem.availableBytes?.(dirs.root)) ?? Infinity;
+    const free = await read();
+    if (free >= wantedBytes) return free;
+    await snapshotFiles.databases.removeUnused();
+    await snapshotFiles.makeRoom();
+    return await read();
+  }
+
+  /** The changes count once they are durable. */
+  save(changes: Partial<FollowRecord>): Promise<void> {
+    return this.#saves.run(async () => {
+      const currentMs = Math.round(this.#member.clock.wallNow() - this.lagMs);
+      const record = { ...this.record, currentMs, sourceRevision: this.lag.sourceRevision, ...changes };
+      await writeMarker(this.#location, "follow", record);
+      this.record = record;
+    });
+  }
+
+  /** Shows the progress in the status, until the caller clears `snapshot`. */
+  async *withProgress(chunks: AsyncIterable<Uint8Array>, sizeBytes: number): AsyncGenerator<Uint8Array> {
+    let receivedBytes = 0;
+    this.snapshot = { receivedBytes, totalBytes: sizeBytes };
+    for await (const chunk of chunks) {
+      receivedBytes += chunk.length;
+      this.snapshot = { receivedBytes, totalBytes: Math.max(sizeBytes, receivedBytes) };
+      yield chunk;
+    }
+  }
+
+  status(): FollowStatus {
+    const { config, state } = this.#member;
+    const { phase, reason, sourceId } = this.record;
+    const stale = staleUrls(this.record.members, config.follow);
+    const running = this.endpoint === undefined ? "connecting" : "following";
+    return {
+      state: phase === "following" ? (this.hasCopy ? running : "copying") : "stopped",
+      problem: phase === "following" ? this.problem : reason,
+      source: config.follow,
+      endpoint: this.endpoint ?? "",
+      ...(stale.length === 0 ? {} : { staleUrls: stale }),
+      sourceClusterId: idHex(sourceId),
+      revision: state.store.revision,
+      // The watch may be ahead of the last read.
+      sourceRevision: Math.max(this.lag.sourceRevision, phase === "following" ? state.store.revision : 0),
+      lagSeconds: Math.round(this.lagMs) / 1000,
+      revisionsCopied: this.revisionsCopied,
+      snapshotsCopied: this.snapshotsCopied,
+      ...(this.snapshot === undefined ? {} : { snapshot: this.snapshot }),
+      ...(this.lastEqual === undefined ? {} : { lastEqual: this.lastEqual }),
+    };
+  }
+}

@@ -1,0 +1,171 @@
+/**
+ * Replaces a standby's database while it runs, as a snapshot from a Raft leader would. So a crash leaves the old
+ * database or the new one, and the backup goes on in the same history, with a gap.
+ */
+
+import { AlarmStore } from "../../../core/alarm/alarm-store.ts";
+import { saveConfState, saveConsistentIndex } from "../../../core/apply/consistent-index.ts";
+import {
+  loadMembership,
+  saveDowngradeInfo,
+  saveMember,
+  trimMembership,
+} from "../../../core/membership/membership-store.ts";
+import { encodeV2Membership } from "../../../core/membership/v2-snapshot.ts";
+import { type BackendReader, Bucket } from "../../../core/mvcc/backend.ts";
+import { writeScheduledCompact } from "../../../core/mvcc/compaction-marks.ts";
+import { revisionKey } from "../../../core/mvcc/revision-key.ts";
+import { MessageType, newMessage } from "../../../core/raft/types.ts";
+import { SET_ASIDE_FOLDER } from "../../../core/start/markers.ts";
+import { sleep } from "../../../io/clock.ts";
+import { withClosing } from "../../../io/closing.ts";
+import { passFileError } from "../../../io/discard.ts";
+import type { FileSystem } from "../../../io/file-system.ts";
+import { IncrementalSync } from "../../../io/incremental-sync.ts";
+import { AlarmType } from "../../../proto/generated/rpc.ts";
+import { BoltBackend } from "../../../storage/bolt/backend.ts";
+import { OfflineBolt } from "../../../storage/bolt/offline.ts";
+import { makeDurableDirectory } from "../../../storage/data-dir.ts";
+import { entryCheck } from "../../member/entry-check.ts";
+import type { Member } from "../../member/member.ts";
+import { openDatabaseCopy } from "../../member/snapshot/database-copy.ts";
+import type { CopyLog } from "./copy-log.ts";
+
+/** The new database stands so far after the log's end, which logins may move while it is written. */
+const INDEX_MARGIN = 100_000;
+const CACHE_BYTES = 8 << 20;
+const POLL_MS = 10;
+const KEPT_NAME = "previous-copy.db";
+
+export interface SwapParts {
+  readonly member: Member;
+  readonly fileSystem: FileSystem;
+  readonly log: CopyLog;
+}
+
+interface SwapOptions {
+  /** The database gets this revision, and no history before. */
+  readonly bumpedRevision?: number;
+  /** If it rejects, the old database stays. */
+  readonly check?: ((database: BackendReader) => Promise<void>) | undefined;
+}
+
+/** `chunks` are a database without a checksum. */
+export async function swapDatabase(
+  parts: SwapParts,
+  chunks: AsyncIterable<Uint8Array>,
+  { bumpedRevision, check }: SwapOptions,
+): Promise<void> {
+  const { member, fileSystem, log } = parts;
+  const { clock, logger, node, memberId, confState, state: before } = member;
+  const { databases } = member.snapshotFiles;
+  const index = node.lastIndex + INDEX_MARGIN;
+  const term = node.basicStatus().hardState.term + 1;
+  let data: Uint8Array | undefined;
+  await databases.receive(index, chunks, async (path) => {
+    const backend = await BoltBackend.open(
+      { fileSystem, clock, logger, path, cacheBytes: CACHE_BYTES },
+      entryCheck(path),
+    );
+    await withClosing(backend, async () => {
+      await check?.(backend);
+      trimMembership(backend);
+      saveMember(backend, before.cluster.member(memberId)!);
+      saveDowngradeInfo(backend, { enabled: false, targetVersion: "" });
+      const alarms = new AlarmStore(backend);
+      for (const { memberID, alarm } of alarms.get(AlarmType.NONE)) alarms.deactivate(memberID, alarm);
+      if (bumpedRevision !== undefined) {
+        backend.put(Bucket.Key, revisionKey(bumpedRevision, 0), new Uint8Array(0));
+        writeScheduledCompact(backend, bumpedRevision);
+      }
+      saveConsistentIndex(backend, index, term);
+      saveConfState(backend, confState);
+      backend.endBatch();
+      data = encodeV2Membership(loadMembership(backend));
+    });
+  });
+  await log.whenIdle(async () => {
+    if (node.lastIndex >= index || node.basicStatus().hardState.term >= term) {
+      await databases.remove(index);
+      throw new Error("this member's log has moved on while the database was written");
+    }
+    const snapshot = { data: data!, metadata: { index, term, confState } };
+    member.raft.driver.step({ ...newMessage(MessageType.MsgSnap, memberId), from: memberId, term, snapshot });
+    node.forgetLeader();
+  });
+  while (node.basicStatus().applied < index && !member.isStopping) await sleep(clock, POLL_MS);
+  if (!member.isStopping) member.raft.driver.campaign();
+  await log.whenIdle(() => undefined);
+}
+
+/** Stores a database for as long as `read` takes. */
+export async function readDatabase<T>(
+  { member, fileSystem }: SwapParts,
+  chunks: AsyncIterable<Uint8Array>,
+  read: (reader: BackendReader) => T,
+): Promise<T> {
+  const { databases } = member.snapshotFiles;
+  const index = member.node.lastIndex + INDEX_MARGIN;
+  let result: T | undefined;
+  await databases.receive(index, chunks, async (path) => {
+    const options = { fileSystem, clock: member.clock, path, lock: false, cacheBytes: CACHE_BYTES };
+    const bolt = await OfflineBolt.open({ ...options, visit: entryCheck(path) });
+    result = await withClosing(bolt, async () => read(bolt.reader));
+  });
+  await databases.remove(index);
+  return result!;
+}
+
+/** The member's own database, for {@link swapDatabase}. */
+export async function* ownDatabase({ state: { backend } }: Member): AsyncGenerator<Uint8Array> {
+  const snapshot = await backend.snapshot();
+  try {
+    yield* snapshot.pieces(entryCheck(backend.path));
+  } finally {
+    snapshot.close();
+  }
+}
+
+/** The free space that {@link keepDatabase} uses up. It also needs that of the whole database for a moment. */
+export async function keptBytes({ member, fileSystem }: SwapParts): Promise<number> {
+  const replaced = await fileSystem.stat(`${member.config.dataDir}/${SET_ASIDE_FOLDER}/${KEPT_NAME}`);
+  return Math.max(0, member.state.backend.sizeBytes - (replaced?.size ?? 0));
+}
+
+/**
+ * Saves the member's own database as a snapshot file, over the one saved before, and resolves to its path. A wiped
+ * source that has been filled again can look like one that has only compacted.
+ */
+export async function keepDatabase({ member, fileSystem }: SwapParts): Promise<string> {
+  const folder = `${member.config.dataDir}/${SET_ASIDE_FOLDER}`;
+  const path = `${folder}/${KEPT_NAME}`;
+  await makeDurableDirectory(fileSystem, folder);
+  const copy = await openDatabaseCopy(member);
+  try {
+    await writeChunks(fileSystem, `${path}.tmp`, copy.chunks);
+    await fileSystem.rename(`${path}.tmp`, path);
+    await fileSystem.syncDirectory(folder);
+    return path;
+  } catch (error) {
+    await fileSystem.remove(`${path}.tmp`).catch(passFileError);
+    throw error;
+  } finally {
+    copy.close();
+  }
+}
+
+async function writeChunks(fileSystem: FileSystem, path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  const file = await fileSystem.open(path, "truncate");
+  await withClosing(file, async () => {
+    const syncs = new IncrementalSync(() => file.datasync());
+    await withClosing(syncs, async () => {
+      let at = 0;
+      for await (const chunk of chunks) {
+        await file.writev([chunk], at);
+        at += chunk.length;
+        await syncs.wrote(chunk.length);
+      }
+    });
+    await file.datasync();
+  });
+}

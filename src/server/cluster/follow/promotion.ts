@@ -1,0 +1,165 @@
+/** The two commands that end following: a promotion, and giving up a copy that conflicts with its source. */
+
+import { textError } from "../../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { type PromotionStep, promotionStep, type SourceFinding } from "../../../core/follow/promotion-step.ts";
+import { sleep } from "../../../io/clock.ts";
+import type { ServerCall } from "../../../net/transport/grpc/server-call.ts";
+import type { Promotion, PromotionRefusal } from "../../../proto/follow-methods.ts";
+import { SnapshotRestart } from "../../member/snapshot/snapshot-restart.ts";
+import { ownDatabase, swapDatabase } from "./database-swap.ts";
+import { SnapshotNeeded, SourceConflict, SourceUnreachable } from "./follow-errors.ts";
+import { type Follower, PROMOTING } from "./follower.ts";
+import { type FoundSource, failureText } from "./source-search.ts";
+
+/** Kubernetes' controllers renew their leases every two seconds. */
+const QUIET_MS = 5000;
+/** Without a further revision in this time, it gives up waiting for the copy. */
+const CATCH_UP_MS = 10_000;
+const POLL_MS = 50;
+const SEARCH_PAUSE_MS = 500;
+const RESET_DELAY_MS = 200;
+
+interface PromoteOptions {
+  readonly isForced: boolean;
+  readonly call: Pick<ServerCall, "cancelled">;
+}
+
+/** A caller that leaves before the decision cancels it. */
+export async function promote(follower: Follower, options: PromoteOptions): Promise<Promotion | PromotionRefusal> {
+  try {
+    return await decideAndPromote(follower, options);
+  } finally {
+    follower.budget.isSuspended = false;
+  }
+}
+
+async function decideAndPromote(
+  follower: Follower,
+  { isForced, call }: PromoteOptions,
+): Promise<Promotion | PromotionRefusal> {
+  const { member, copy, log } = follower.parts;
+  const stepAfter = (finding: SourceFinding): PromotionStep => {
+    const { phase, reason, voters, members } = copy.record;
+    if (call.cancelled) return { kind: "refuse", reason: "the command was cancelled" };
+    return promotionStep(finding, {
+      ...copy.status(),
+      voters,
+      members,
+      stopReason: phase === "stopped" ? reason : undefined,
+      isForced,
+    });
+  };
+  const watched = await watchSource(follower);
+  const early = watched === undefined ? undefined : stepAfter(watched);
+  if (early?.kind === "refuse") return { refusal: early.reason };
+  await follower.stop();
+  try {
+    await log.whenIdle(() => undefined);
+    const step = stepAfter(watched ?? (await verify(follower)));
+    if (step.kind === "refuse") return { refusal: step.reason };
+    const copiedRevision = member.state.store.revision;
+    if (step.kind === "bump") {
+      await copy.save({ phase: "stopped", reason: PROMOTING });
+      await swapDatabase(follower.parts, ownDatabase(member), { bumpedRevision: step.revision });
+    }
+    await copy.save({ phase: "promoted", reason: "" });
+    member.endFollowing();
+    const result = { isVerified: step.kind === "keep", copiedRevision, revision: member.state.store.revision };
+    const loss = step.kind === "bump" ? step.loss : "";
+    member.logger.warn("promoted: this member takes writes, and ignores --follow from now on", {
+      "copied-revision": copiedRevision,
+      revision: result.revision,
+      loss: loss || "none",
+    });
+    return { ...result, loss };
+  } finally {
+    if (copy.record.phase === "following" && !member.isStopping) follower.start();
+  }
+}
+
+/** Undefined if the source is quiet, and the copy has reached it. */
+async function watchSource(follower: Follower): Promise<SourceFinding | undefined> {
+  const { member, copy } = follower.parts;
+  const { clock } = member;
+  let found: FoundSource;
+  try {
+    found = await searchPatiently(follower);
+  } catch (error) {
+    if (error instanceof SourceUnreachable && error.slowUrls.length > 0) return { kind: "slow", urls: error.slowUrls };
+    if (error instanceof SourceUnreachable)
+      return { kind: "unreachable", reason: error.brief, silentUrls: error.silentUrls };
+    return { kind: "unknown", reason: failureText(error) };
+  }
+  const { source, seen } = found;
+  try {
+    await sleep(clock, QUIET_MS);
+    const { revision } = await source.header();
+    if (revision !== seen.revision) return { kind: "writing", fromRevision: seen.revision, revision };
+  } catch (error) {
+    return { kind: "unknown", reason: failureText(error) };
+  } finally {
+    source.close();
+  }
+  // The source is quiet, and an operator is waiting.
+  follower.budget.isSuspended = true;
+  const isBehind = (): boolean => member.state.store.revision < seen.revision && copy.record.phase === "following";
+  for (let [reached, endMs] = [0, 0]; isBehind(); await sleep(clock, POLL_MS)) {
+    if (member.state.store.revision > reached)
+      [reached, endMs] = [member.state.store.revision, clock.now() + CATCH_UP_MS];
+    if (clock.now() > endMs || member.isStopping)
+      return { kind: "unknown", reason: `the copy has not caught up with revision ${seen.revision} yet` };
+  }
+  const { phase, reason } = copy.record;
+  return phase === "following" ? undefined : { kind: "conflict", reason, revision: seen.revision };
+}
+
+/** A restart or an election must not pass for an outage, so the source has to stay unreachable for a while. */
+async function searchPatiently(follower: Follower): Promise<FoundSource> {
+  const { member } = follower.parts;
+  for (const endMs = member.clock.now() + QUIET_MS; ; await sleep(member.clock, SEARCH_PAUSE_MS)) {
+    const isLast = member.clock.now() >= endMs || member.isStopping;
+    try {
+      return await follower.findSource({ needsOwnCluster: true });
+    } catch (error) {
+      if (isLast || !(error instanceof SourceUnreachable)) throw error;
+    }
+  }
+}
+
+async function verify(follower: Follower): Promise<SourceFinding> {
+  const { member, copy } = follower.parts;
+  try {
+    return await follower.withSession(async (session, { source }) => {
+      await session.open();
+      await session.copyLeasesAndUsers();
+      const [fromRevision, { revision }] = [member.state.store.revision, await source.header()];
+      return revision === fromRevision ? { kind: "equal" } : { kind: "writing", fromRevision, revision };
+    });
+  } catch (error) {
+    const reason = failureText(error);
+    if (error instanceof SnapshotNeeded) copy.snapshotReason = reason;
+    if (error instanceof SourceConflict) await follower.halt(reason);
+    // Also after a conflict, which the operator has not seen yet.
+    return { kind: "unknown", reason };
+  }
+}
+
+/** The next start sets the copy aside, and takes a new one. */
+export async function reset(follower: Follower): Promise<void> {
+  const { member, copy } = follower.parts;
+  const refusal = (text: string): Error => textError(GrpcCode.FailedPrecondition, text);
+  if (copy.record.phase !== "stopped") throw refusal("this standby has not stopped, so it keeps its copy");
+  // Without a source, the member would be left with nothing to serve.
+  const found = await follower.findSource().catch((error: unknown) => {
+    throw refusal(`this standby keeps its copy, since it cannot read the source: ${failureText(error)}`);
+  });
+  found.source.close();
+  await follower.stop();
+  await copy.save({ phase: "discarded" });
+  const text = "the member restarts to set its copy aside, and to take a new one";
+  // After the response.
+  member.clock.setTimer(RESET_DELAY_MS, () =>
+    member.fail(member.mayRestart ? new SnapshotRestart(text) : new Error(text)),
+  );
+}

@@ -1,0 +1,103 @@
+/** Watches all keys of the source, and repeats each revision as one entry of this member's log. */
+import { RequestField } from "../../../core/apply/raft-request.ts";
+import { type LogRequest, RevisionRequest } from "../../../core/follow/revision-request.ts";
+import { Slices } from "../../../io/slices.ts";
+import type { Member } from "../../member/member.ts";
+import type { CopyLog } from "./copy-log.ts";
+import { SnapshotNeeded, SourceConflict } from "./follow-errors.ts";
+import { isOutdated, keyCount, leaseGrants, leaseTtls } from "./leases.ts";
+import type { Source } from "./source.ts";
+import type { EventGroup } from "./source-watch.ts";
+
+/** Far below the 5000 unapplied entries at which the member refuses logins. */
+const BATCH_REVISIONS_MAX = 1000;
+
+export interface ReplayParts {
+  readonly member: Member;
+  readonly log: CopyLog;
+  readonly source: Source;
+  /** They may begin before the copy's next revision. */
+  readonly events: AsyncIterable<EventGroup>;
+  onCopied(revisions: number): void;
+}
+
+interface Finished extends Pick<RevisionRequest, "leases" | "events"> {
+  readonly request: LogRequest;
+}
+
+export class Replay {
+  readonly #parts: ReplayParts;
+  /** The last revision whose events have begun. */
+  #revision: number;
+  #open: RevisionRequest | undefined = undefined;
+  #batch: Finished[] = [];
+
+  /** All earlier entries must be applied. */
+  constructor(parts: ReplayParts) {
+    this.#parts = parts;
+    this.#revision = parts.member.state.store.revision;
+  }
+
+  /** Ends only with an error. */
+  async run(): Promise<void> {
+    const { member } = this.#parts;
+    const copied = this.#revision;
+    const slices = new Slices(member.clock);
+    for await (const events of this.#parts.events) {
+      for (const [i, event] of events.entries()) {
+        if (this.#open !== undefined && event?.kv?.modRevision !== this.#open.revision && this.#close())
+          await this.#flush();
+        if (event === undefined || (event.kv !== undefined && event.kv.modRevision <= copied)) continue;
+        const open = this.#open ?? this.#begin(event.kv?.modRevision);
+        if (open.needsStore) await this.#flush();
+        open.add(event);
+        if (i % 256 === 255 && slices.isOver) await slices.next();
+      }
+      await this.#flush();
+    }
+  }
+
+  #begin(revision: number | undefined): RevisionRequest {
+    const { state, config } = this.#parts.member;
+    // etcd before 3.5.16 loses a deletion at the revision of a compaction.
+    if (revision !== this.#revision + 1)
+      throw new SnapshotNeeded(`the source has sent revision ${revision} after ${this.#revision}`);
+    this.#revision = revision;
+    this.#open = new RevisionRequest(revision, state, config.followLimits);
+    return this.#open;
+  }
+
+  /** Returns whether the batch must be written before the next revision. */
+  #close(): boolean {
+    const open = this.#open!;
+    const request = open.finish();
+    if (request === undefined) throw new SnapshotNeeded(`revision ${open.revision} does not fit into a log entry`);
+    this.#open = undefined;
+    this.#batch.push({ request, leases: open.leases, events: open.events });
+    // A later revision may name the revoked lease again.
+    return request.field === RequestField.LeaseRevoke || this.#batch.length >= BATCH_REVISIONS_MAX;
+  }
+
+  async #flush(): Promise<void> {
+    const { member, log, source, onCopied } = this.#parts;
+    const batch = this.#batch.splice(0);
+    if (batch.length === 0) return;
+    const leasesOf = (part: readonly Finished[]): bigint[] => [...new Set(part.flatMap(({ leases }) => [...leases]))];
+    // Each event takes at most one key from a lease.
+    const earlierEvents = batch.slice(0, -1).reduce((sum, { events }) => sum + events, 0);
+    const ttls = await leaseTtls(
+      source,
+      leasesOf(batch).filter((id) => keyCount(member, id) <= earlierEvents),
+    );
+    // An outdated lease is replaced between the two revisions at which it has no keys.
+    const parts = [...ttls].some((lease) => isOutdated(member, lease)) ? batch.map((each) => [each]) : [batch];
+    for (const part of parts) {
+      const before = member.state.store.revision;
+      const named = leasesOf(part).flatMap((id) => (ttls.has(id) ? [[id, ttls.get(id)!] as const] : []));
+      await log.write(() => [...leaseGrants(member, named), ...part.map(({ request }) => request)]);
+      if (member.state.store.revision !== before + part.length)
+        throw new SourceConflict(`a revision after ${before} deletes keys that the copy lacks: one side is damaged`);
+      onCopied(part.length);
+    }
+  }
+}

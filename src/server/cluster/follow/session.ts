@@ -1,0 +1,306 @@
+/**
+ * One connection of a standby to a member of its source. Nothing is copied before {@link Session.open} has shown that
+ * the source continues the copy (ADR 0065).
+ */
+import { parseVersion, versionText } from "../../../base/text/semver.ts";
+import { RequestField } from "../../../core/apply/raft-request.ts";
+import { identityConflict, logConflict } from "../../../core/follow/source-evidence.ts";
+import { loadAccounts, userChanges } from "../../../core/follow/user-changes.ts";
+import type { BackendReader } from "../../../core/mvcc/backend.ts";
+import { Pauses } from "../../../io/pauses.ts";
+import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
+import { StreamEnded } from "../../../net/transport/client/response-body.ts";
+import { ClusterVersionSetRequest } from "../../../proto/generated/membership.ts";
+import { CompactionRequest } from "../../../proto/generated/rpc.ts";
+import { checkSnapshot, compareCopy, countGoneKeys } from "./comparison.ts";
+import type { CopyState } from "./copy-state.ts";
+import { keepDatabase, keptBytes, readDatabase, type SwapParts, swapDatabase } from "./database-swap.ts";
+import { EarlyEvents } from "./early-events.ts";
+import { SnapshotNeeded, SourceChanged, SourceConflict, SourceRefusal } from "./follow-errors.ts";
+import { copyLeases } from "./leases.ts";
+import { Replay } from "./replay.ts";
+import type { Source } from "./source.ts";
+import type { SourceRoster } from "./source-roster.ts";
+import type { FoundSource } from "./source-search.ts";
+
+const POLL_MS = 500;
+/** An election at the source is no reason for a new connection, which would cost it a hash. */
+const POLL_PATIENCE_MS = 10_000;
+/** For what a watch does not carry: leases, users, compactions and the version. */
+const SURVEY_MS = 10_000;
+/** Between two snapshots for the sake of users. */
+const USERS_PAUSE_MS = 60_000;
+/** Of a store that never had a user or a role. */
+const UNUSED_AUTH_REVISION = 1;
+/** A cluster of one can be moved to another member within seconds. */
+const MEMBERS_MS = 1000;
+/** Each may be given a longer deadline than the one before. */
+const SNAPSHOT_ATTEMPTS_MAX = 8;
+
+export interface SessionParts extends SwapParts {
+  readonly copy: CopyState;
+  readonly roster: SourceRoster;
+}
+
+export class Session {
+  readonly #parts: SessionParts;
+  readonly #source: Source;
+  readonly #seen: FoundSource["seen"];
+  readonly #pauses: Pauses;
+  #isClosed = false;
+  #early: EarlyEvents | undefined = undefined;
+  #comparedMs = Number.NEGATIVE_INFINITY;
+  #usersMs = Number.NEGATIVE_INFINITY;
+
+  /** The source must have been sighted after the copy's last change. */
+  constructor(parts: SessionParts, { source, seen }: FoundSource) {
+    this.#parts = parts;
+    this.#source = source;
+    this.#seen = seen;
+    this.#pauses = new Pauses(parts.member.clock);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#source.close();
+    this.#pauses.end();
+  }
+
+  /** Resolves when the copy is equal to the source at its revision, which may take a snapshot. Rejects with SourceConflict. */
+  async open(): Promise<void> {
+    const { member, copy, roster } = this.#parts;
+    const { clusterId: sourceId, term, surplusMin: surplus } = this.#seen;
+    copy.lag.sourceRevision = this.#seen.revision;
+    // A restore may have changed users alone, and left their revision as it was.
+    const authRevision = logConflict(copy.record, this.#seen) === undefined ? copy.record.authRevision : 0;
+    const snapshotReason = copy.hasCopy ? ((await this.#checkSource()) ?? copy.snapshotReason) : "it has no copy yet";
+    if (copy.hasCopy && copy.record.phase === "stopped")
+      member.logger.warn("the source equals the copy again, so following continues");
+    await copy.save({ phase: "following", reason: "", sourceId, term, surplus, authRevision });
+    await roster.read(this.#source);
+    if (snapshotReason !== undefined) await this.#takeSnapshot(snapshotReason);
+  }
+
+  /** Resolves to a reason if the copy is not to be continued revision by revision. */
+  async #checkSource(): Promise<string | undefined> {
+    const { member, copy, roster } = this.#parts;
+    const { revision } = member.state.store;
+    const { record } = copy;
+    const other = identityConflict(record, this.#seen, revision);
+    if (other !== undefined) throw new SourceConflict(other);
+    // The comparison may take long, or wait for the budget.
+    if (record.sourceId !== 0n) await roster.read(this.#source);
+    const conflict = record.phase === "stopped" ? record.reason : logConflict(record, this.#seen);
+    const isComparable = conflict === undefined || (await this.#source.hasRevision(revision));
+    if (isComparable && (await this.#compare())) {
+      const behind = `the copy is ${this.#seen.revision - revision} revisions behind`;
+      return this.#source.prefersSnapshot(revision) ? `${behind}, and a snapshot costs the source less` : undefined;
+    }
+    if (conflict !== undefined) throw new SourceConflict(conflict);
+    return `the source has compacted revision ${revision}`;
+  }
+
+  /** False if the source has compacted the copy's revision. */
+  async #compare(): Promise<boolean> {
+    const { member, copy } = this.#parts;
+    const { revision } = member.state.store;
+    const comparison = await compareCopy(member, this.#source, revision);
+    this.#comparedMs = member.clock.now();
+    if (comparison.kind === "compacted") return false;
+    const { hash } = comparison;
+    copy.lastEqual = { revision, hash, timeMs: Math.round(member.clock.wallNow()) };
+    member.logger.info("the copy equals the source", { revision, hash: hash ?? "none: keys and values were compared" });
+    return true;
+  }
+
+  async #takeSnapshot(reason: string): Promise<void> {
+    const { member, copy } = this.#parts;
+    const source = this.#source;
+    const { store: replaced } = member.state;
+    const before = replaced.revision;
+    const check = copy.hasCopy ? (snapshot: BackendReader) => checkSnapshot(member, snapshot) : undefined;
+    await source.untilSnapshotIsAllowed(copy.hasCopy ? await keptBytes(this.#parts) : 0);
+    // Logged beforehand too: a member that is short of memory restarts to open the snapshot.
+    const kept = copy.hasCopy ? { "previous-copy": await keepDatabase(this.#parts) } : {};
+    await this.#repeatIfLate(async () => {
+      this.#early?.close();
+      const sizeBytes = await source.untilSnapshotIsAllowed(0);
+      member.logger.info("taking a snapshot of the source", { endpoint: source.endpoint, reason, ...kept });
+      this.#early = new EarlyEvents(source, (await source.header()).revision + 1);
+      await swapDatabase(this.#parts, copy.withProgress(source.snapshot(), sizeBytes), { check }).finally(() => {
+        copy.snapshot = undefined;
+      });
+    });
+    this.#comparedMs = Number.NEGATIVE_INFINITY;
+    const { store, auth } = member.state;
+    if (copy.hasCopy && store.revision > before)
+      member.logger.warn("the copy has a gap: it continues from a new snapshot", {
+        reason,
+        "after-revision": before,
+        "until-revision": store.revision,
+        "keys-gone": await countGoneKeys(member, replaced),
+        ...kept,
+      });
+    copy.hasCopy = true;
+    copy.snapshotReason = undefined;
+    copy.snapshotsCopied++;
+    await copy.save({ authRevision: auth.revision });
+  }
+
+  /** A new session would have to compare the copy again first. */
+  async #repeatIfLate(takeSnapshot: () => Promise<void>): Promise<void> {
+    for (let attempt = 1; ; attempt++)
+      try {
+        return await takeSnapshot();
+      } catch (error) {
+        if (!(error instanceof StreamEnded) || attempt === SNAPSHOT_ATTEMPTS_MAX) throw error;
+        this.#parts.member.logger.warn("a snapshot was too slow; trying again", { error: error.message });
+      }
+  }
+
+  /** Rejects with the first failure, once nothing of this session runs any more. */
+  async run(): Promise<void> {
+    const { member, log, copy } = this.#parts;
+    const next = member.state.store.revision + 1;
+    // Behind a load balancer, a member that lags may have sent the snapshot.
+    const early = this.#early !== undefined && this.#early.startRevision <= next ? this.#early : undefined;
+    if (early === undefined) this.#early?.close();
+    const replay = new Replay({
+      member,
+      log,
+      source: this.#source,
+      events: early?.take() ?? this.#source.events(next, "copy"),
+      onCopied: (revisions) => {
+        copy.revisionsCopied += revisions;
+      },
+    });
+    const tasks = [replay.run(), this.#poll(), this.#keepUp(), this.#followMembers()];
+    try {
+      await Promise.race(tasks);
+    } finally {
+      this.close();
+      await Promise.allSettled(tasks);
+    }
+  }
+
+  async #poll(): Promise<void> {
+    const { member, copy } = this.#parts;
+    for (let answeredMs = member.clock.now(); !this.#isClosed; await this.#pause(POLL_MS)) {
+      const askedMs = member.clock.now();
+      const header = await this.#source.header().catch((error: unknown) => {
+        const isFinal = error instanceof SourceRefusal || error instanceof SourceChanged;
+        if (isFinal || member.clock.now() - answeredMs > POLL_PATIENCE_MS) throw error;
+      });
+      if (header === undefined) continue;
+      copy.lag.saw(header.revision, askedMs);
+      answeredMs = member.clock.now();
+    }
+  }
+
+  async #followMembers(): Promise<void> {
+    const { roster } = this.#parts;
+    for (; !this.#isClosed; await this.#pause(MEMBERS_MS)) {
+      // The poll decides when the source has been silent for too long.
+      await roster.read(this.#source).catch((error: unknown) => {
+        if (!(error instanceof GrpcError)) throw error;
+      });
+      roster.visit();
+    }
+  }
+
+  async #keepUp(): Promise<void> {
+    const { member, copy } = this.#parts;
+    const { clock, config } = member;
+    const source = this.#source;
+    let checks: "missing" | "all" = "all";
+    for (; !this.#isClosed; await this.#pause(Math.min(SURVEY_MS, config.followCheckIntervalMs))) {
+      // Before the hash, which could use up the budget again and again.
+      const needsUsers = (await this.#hasOtherUsers()) && clock.now() - this.#usersMs >= USERS_PAUSE_MS;
+      if (needsUsers) await this.#copyUsersIfAllowed();
+      const isDue = clock.now() - this.#comparedMs >= config.followCheckIntervalMs;
+      const isAllowed = isDue && (await source.obstacleToRoutine("hash")) === undefined;
+      // Without the revision there is no hash, and all keys would be read in vain.
+      if (isAllowed && (await source.hasRevision(copy.revision))) {
+        await this.#compare();
+        checks = "all";
+      }
+      await copyLeases(this.#parts, source, checks);
+      checks = "missing";
+      await this.#copyCompaction();
+      const { term, surplusMin: surplus, status } = await source.confirm();
+      await copy.save({ term, surplus });
+      await this.#copyVersion(status.version.startsWith("3.5.") ? "3.5.0" : status.storageVersion);
+    }
+  }
+
+  #pause(ms: number): Promise<void> | undefined {
+    return this.#isClosed ? undefined : this.#pauses.wait(ms);
+  }
+
+  /** For a promotion: makes leases and users equal to those of a quiet source, and relies on no earlier comparison. */
+  async copyLeasesAndUsers(): Promise<void> {
+    if (!(await copyLeases(this.#parts, this.#source, "all"))) throw new SnapshotNeeded("a lease has another TTL");
+    if ((await this.#hasOtherUsers()) || this.#parts.copy.record.authRevision > UNUSED_AUTH_REVISION)
+      await this.#repeatIfLate(() => this.#copyUsers());
+  }
+
+  async #hasOtherUsers(): Promise<boolean> {
+    const { member, copy } = this.#parts;
+    const { enabled, authRevision } = await this.#source.authStatus();
+    return enabled !== member.state.auth.enabled || authRevision !== copy.record.authRevision;
+  }
+
+  /** The keys go on being copied meanwhile. */
+  async #copyUsersIfAllowed(): Promise<void> {
+    const { member } = this.#parts;
+    const putOff = (reason: string): void => {
+      this.#usersMs = member.clock.now();
+      member.logger.warn("the changed users of the source are copied later", { reason });
+    };
+    const obstacle = await this.#source.obstacleToRoutine("snapshot");
+    if (obstacle !== undefined) return putOff(obstacle);
+    await this.#copyUsers().catch((error: unknown) => {
+      if (!(error instanceof StreamEnded)) throw error;
+      putOff(error.message);
+    });
+  }
+
+  /** Only a snapshot has password hashes. Their changes become entries, so the copy keeps its history. */
+  async #copyUsers(): Promise<void> {
+    const { member, log, copy } = this.#parts;
+    this.#usersMs = member.clock.now();
+    const wanted = await readDatabase(this.#parts, this.#source.snapshot(), loadAccounts);
+    const changes = (): ReturnType<typeof userChanges> => userChanges(loadAccounts(member.state.backend), wanted);
+    await log
+      .write(changes)
+      .catch((error: unknown) => member.logger.warn("failed to copy users", { error: String(error) }));
+    if (changes().length > 0) throw new SnapshotNeeded("its users cannot be copied one by one");
+    await copy.save({ authRevision: wanted.revision });
+    member.logger.info("copied the users and roles of the source");
+  }
+
+  /** With --auto-compaction-retention, the member decides by itself. */
+  async #copyCompaction(): Promise<void> {
+    const { member, log } = this.#parts;
+    const { store } = member.state;
+    let [gone, revision] = [Math.max(1, store.compactRevision), store.revision];
+    if (member.config.autoCompaction !== undefined || (await this.#source.hasRevision(gone))) return;
+    while (revision - gone > 1) {
+      const middle = Math.floor((gone + revision) / 2);
+      if (await this.#source.hasRevision(middle)) revision = middle;
+      else gone = middle;
+    }
+    await this.#source.confirm();
+    const request = { field: RequestField.Compaction, bytes: CompactionRequest.encode({ revision }) };
+    await log.write(() => (revision > store.compactRevision ? [request] : []));
+  }
+
+  /** The copy has the source's version, also after a downgrade, so that the source's release can open it. */
+  async #copyVersion(storageVersion: string): Promise<void> {
+    const { member, log } = this.#parts;
+    const [own, theirs] = [member.state.cluster.version, parseVersion(storageVersion)];
+    if (theirs === undefined || (own !== undefined && versionText(own) === versionText(theirs))) return;
+    const bytes = ClusterVersionSetRequest.encode({ ver: versionText(theirs) });
+    await log.write(() => [{ field: RequestField.ClusterVersionSet, bytes }]);
+  }
+}

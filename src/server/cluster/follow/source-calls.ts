@@ -1,0 +1,174 @@
+/** The transport under `Source`: the login, a deadline on every call, and the check that one cluster gives all responses. */
+
+import { idHex } from "../../../base/bytes.ts";
+import { ETCD_ERRORS, type EtcdErrorName } from "../../../base/errors/etcd-error.ts";
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { STALL_MS } from "../../../core/follow/source-budget.ts";
+import type { Clock } from "../../../io/clock.ts";
+import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
+import { logInWithAny } from "../../../net/transport/client/password-login.ts";
+import { type BodyRequest, responseBody } from "../../../net/transport/client/response-body.ts";
+import { AuthService, type ResponseHeader } from "../../../proto/generated/rpc.ts";
+import type { Init, MethodInfo } from "../../../proto/message-codec.ts";
+import { SourceChanged, SourceRefusal } from "./follow-errors.ts";
+import type { SourceDialer, SourceLink } from "./source-link.ts";
+
+export const READ_TIMEOUT_MS = 5000;
+/** A small request is repeated with these while its response queues behind other data. */
+const CONGESTED_TIMEOUTS_MS = [60_000, 300_000];
+/** More than the responses to small requests add up to within their timeout. */
+const CONGESTED_BYTES_MIN = 16_000;
+
+const TOKEN_ERRORS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
+const CREDENTIAL_ERRORS: readonly EtcdErrorName[] = ["AuthFailed", "PermissionDenied", "UserEmpty", "UserNotFound"];
+/** The Maintenance service of etcd 3.5 responds with the errors of its auth package, untranslated. */
+const UNTRANSLATED: Partial<Record<EtcdErrorName, string>> = {
+  InvalidAuthToken: "auth: invalid auth token",
+  AuthOldRevision: "auth: revision in header is old",
+  UserEmpty: "auth: user name is empty",
+  UserNotFound: "auth: user not found",
+  PermissionDenied: "auth: permission denied",
+};
+
+export interface CallParts {
+  readonly clock: Clock;
+  readonly dialer: SourceDialer;
+  /** Empty if the certificate is the login, or none is needed. */
+  readonly user: string;
+}
+
+interface UnaryOptions {
+  readonly timeoutMs?: number;
+  /** By default, a member without a leader refuses: it would send no events and no error. */
+  readonly needsLeader?: boolean;
+}
+
+export class SourceCalls {
+  readonly endpoint: string;
+  /** The highest that any response has shown. */
+  revision = 0;
+  readonly #parts: CallParts;
+  readonly #link: SourceLink;
+  #login: Readonly<Record<string, string>> = {};
+  #clusterId = 0n;
+  #queuedCalls = 0;
+  #change: SourceChanged | undefined = undefined;
+
+  constructor(endpoint: string, link: SourceLink, parts: CallParts) {
+    this.endpoint = endpoint;
+    this.#link = link;
+    this.#parts = parts;
+  }
+
+  /** Whether a response is queuing behind other data on a slow link. */
+  get isCongested(): boolean {
+    return this.#queuedCalls > 0;
+  }
+
+  close(): void {
+    this.#link.close();
+  }
+
+  /** Ends all calls, present and future, with the error that it returns. */
+  changed(reason: string): SourceChanged {
+    this.#change ??= new SourceChanged(`the source has changed behind ${this.endpoint}: ${reason}`);
+    this.close();
+    return this.#change;
+  }
+
+  /** Throws SourceChanged. */
+  observe({ clusterId, revision }: ResponseHeader): void {
+    this.#clusterId ||= clusterId;
+    if (clusterId !== 0n && clusterId !== this.#clusterId) throw this.changed(`it is cluster ${idHex(clusterId)} now`);
+    this.revision = Math.max(this.revision, revision);
+  }
+
+  async logIn(): Promise<void> {
+    const { dialer, user } = this.#parts;
+    if (user === "") return;
+    try {
+      const { token } = await logInWithAny(
+        dialer.passwords(),
+        (password) => this.#send(AuthService.authenticate, { name: user, password }, { login: {} }),
+        (error) => isError(error, ["AuthFailed"]),
+      );
+      this.#login = { token };
+    } catch (error) {
+      if (!isError(error, ["AuthNotEnabled"])) throw this.#explained(error);
+      this.#login = {};
+    }
+  }
+
+  async unary<Q extends object, R extends object>(
+    method: MethodInfo<Q, R>,
+    request: Init<Q>,
+    options: UnaryOptions = {},
+  ): Promise<R> {
+    try {
+      return await this.#send(method, request, options).catch(async (error: unknown) => {
+        if (!isError(error, TOKEN_ERRORS)) throw error;
+        await this.logIn();
+        return await this.#send(method, request, options);
+      });
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  async *body(request: Omit<BodyRequest, "metadata">): AsyncGenerator<Uint8Array> {
+    const metadata = { hasleader: "true", ...this.#login };
+    try {
+      yield* responseBody(this.#link, this.#parts.clock, { stallMs: STALL_MS, ...request, metadata });
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  async #send<Q extends object, R extends object>(
+    method: MethodInfo<Q, R>,
+    request: Init<Q>,
+    options: UnaryOptions & { readonly login?: Readonly<Record<string, string>> },
+  ): Promise<R> {
+    const { timeoutMs, needsLeader = true, login = this.#login } = options;
+    const metadata = needsLeader ? { hasleader: "true", ...login } : login;
+    const link = this.#link;
+    const send = (ms: number, [nextMs, ...laterMs]: readonly number[]): Promise<Uint8Array> => {
+      const bytesBefore = link.receivedBytes ?? 0;
+      const sent = link.unary(method.path, method.request.encode(request), { timeoutMs: ms, metadata });
+      return sent.catch((error: unknown) => {
+        // Over a slow link, a response queues behind megabytes of a snapshot or a watch, even one that was given up.
+        const isCongested = (link.receivedBytes ?? 0) - bytesBefore >= CONGESTED_BYTES_MIN;
+        const isLate = error instanceof GrpcError && error.code === GrpcCode.DeadlineExceeded;
+        if (nextMs === undefined || !isLate || !isCongested) throw error;
+        this.#queuedCalls++;
+        return send(nextMs, laterMs).finally(() => this.#queuedCalls--);
+      });
+    };
+    const bytes = await (timeoutMs === undefined ? send(READ_TIMEOUT_MS, CONGESTED_TIMEOUTS_MS) : send(timeoutMs, []));
+    const response = method.response.decode(bytes);
+    const { header } = response as { readonly header?: ResponseHeader };
+    if (header !== undefined) this.observe(header);
+    return response;
+  }
+
+  #explained(error: unknown): unknown {
+    if (this.#change !== undefined) return this.#change;
+    if (!(error instanceof GrpcError)) return error;
+    const answer = `${this.endpoint} responds "${error.details}"`;
+    if (error.code === GrpcCode.Unimplemented)
+      return new SourceRefusal(`${answer}, so it is no client URL of etcd: check --follow`, { cause: error });
+    if (!isError(error, CREDENTIAL_ERRORS)) return error;
+    const advice = "give a user with the root role, by --join-user and --join-password-file or by --join-cert";
+    return new SourceRefusal(`${answer}: ${advice}`, { cause: error });
+  }
+}
+
+/** etcd's errors differ only by their messages. */
+function isError(error: unknown, names: readonly EtcdErrorName[]): boolean {
+  if (!(error instanceof GrpcError)) return false;
+  return names.some((name) => ETCD_ERRORS[name].message === error.details || UNTRANSLATED[name] === error.details);
+}
+
+export function unlessCompacted<T>(response: Promise<T>): Promise<T | undefined> {
+  return response.catch((error: unknown) => (isError(error, ["Compacted"]) ? undefined : Promise.reject(error)));
+}

@@ -1,0 +1,160 @@
+/** Chooses the member of the source to read from. */
+
+import { idHex } from "../../../base/bytes.ts";
+import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { minorVersion, minorVersionText, parseVersion, versionLessThan } from "../../../base/text/semver.ts";
+import { otherUrls, type Reached, type SourceMember, withList } from "../../../core/follow/source-members.ts";
+import { SERVER_MINOR_VERSION, V3_5 } from "../../../core/version/server-version.ts";
+import { isUnanswered } from "../../../net/transport/client/connection-advice.ts";
+import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
+import { BootstrapError } from "../../../storage/bootstrap-error.ts";
+import { SourceRefusal, SourceUnreachable } from "./follow-errors.ts";
+import { type Seen, Source, type SourceParts } from "./source.ts";
+
+export interface FoundSource {
+  readonly source: Source;
+  readonly seen: Seen;
+}
+
+export interface SourceWishes {
+  /** Of --follow. */
+  readonly endpoints: readonly string[];
+  /** The cluster of the copy; 0 if there is none. */
+  readonly clusterId: bigint;
+  /** As last listed. They are asked if no URL of --follow can be used. */
+  readonly members: readonly SourceMember[];
+  /** They are also asked if --follow leads to another cluster. */
+  readonly needsOwnCluster: boolean;
+  /** The endpoint that failed last. */
+  readonly failed?: string | undefined;
+  /** Where members of this cluster have responded. */
+  onReached(clusterId: bigint, reached: Reached): void;
+}
+
+interface Failure {
+  readonly endpoint: string;
+  readonly error: unknown;
+  /** It has completed the HTTP/2 handshake, which takes a running process. */
+  readonly isAlive?: boolean;
+  /** From a member that responds, but cannot be used. */
+  readonly list: Awaited<ReturnType<Source["members"]>> | undefined;
+}
+
+type Probe = FoundSource | Failure;
+
+/**
+ * Prefers the cluster of the copy, and then a member that does not lead: a hash holds up the writes of etcd. Only members
+ * with a quorum count. Rejects with SourceRefusal if one responds and none can be used.
+ */
+export async function findSource(parts: SourceParts, wishes: SourceWishes): Promise<FoundSource> {
+  const { clusterId, failed } = wishes;
+  const probes = await probeAll(parts, wishes);
+  const rank = ({ source, seen }: FoundSource): number =>
+    4 * Number(seen.clusterId !== clusterId) +
+    2 * Number(source.endpoint === failed) +
+    Number(seen.status.leader === seen.status.header?.memberId);
+  const found = probes.filter((each) => "source" in each).sort((a, b) => rank(a) - rank(b));
+  const isMixed = clusterId === 0n && new Set(found.map(({ seen }) => seen.clusterId)).size > 1;
+  for (const { source } of found.slice(isMixed ? 0 : 1)) source.close();
+  if (isMixed) {
+    const clusters = found.map(({ source, seen }) => `${source.endpoint} is in ${idHex(seen.clusterId)}`);
+    throw new SourceRefusal(`--follow names members of several clusters: ${clusters.join(", ")}`);
+  }
+  if (found[0] === undefined) throw searchError(probes as Failure[], wishes.endpoints);
+  wishes.onReached(found[0].seen.clusterId, reachedIn(found[0].seen.clusterId, found));
+  return found[0];
+}
+
+/** Which members of a cluster respond at these URLs. */
+export async function reach(parts: SourceParts, urls: readonly string[], clusterId: bigint): Promise<Reached> {
+  const found = (await Promise.all(urls.map((url) => probe(parts, url)))).filter((each) => "source" in each);
+  for (const { source } of found) source.close();
+  return reachedIn(clusterId, found);
+}
+
+function reachedIn(clusterId: bigint, found: readonly FoundSource[]): Reached {
+  const own = found.filter(({ seen }) => seen.clusterId === clusterId);
+  return new Map(own.map(({ source, seen }) => [source.endpoint, seen.status.header?.memberId ?? 0n]));
+}
+
+/** First --follow, then the known members, and then those that only a member without a quorum knows of. */
+async function probeAll(parts: SourceParts, wishes: SourceWishes): Promise<Probe[]> {
+  const { endpoints, clusterId, members, needsOwnCluster } = wishes;
+  const probes = await Promise.all(endpoints.map((endpoint) => probe(parts, endpoint)));
+  const isEnough = (each: Probe): boolean =>
+    "source" in each && (!needsOwnCluster || each.seen.clusterId === clusterId);
+  const asked = new Set<string>();
+  while (clusterId !== 0n && !probes.some(isEnough)) {
+    const listed = probes.flatMap((each) =>
+      "list" in each && each.list?.clusterId === clusterId ? each.list.members : [],
+    );
+    const urls = otherUrls([...members, ...withList([], listed)], endpoints).filter((url) => !asked.has(url));
+    if (urls.length === 0) break;
+    for (const url of urls) asked.add(url);
+    for (const each of await Promise.all(urls.map((url) => probe(parts, url)))) {
+      // Nobody has told the standby to follow whatever has taken over a member's address.
+      if ("source" in each && each.seen.clusterId !== clusterId) {
+        each.source.close();
+        probes.push({ endpoint: each.source.endpoint, error: new Error("it is in another cluster"), list: undefined });
+      } else probes.push(each);
+    }
+  }
+  return probes;
+}
+
+function searchError(failures: readonly Failure[], endpoints: readonly string[]): Error {
+  const given = failures.filter(({ endpoint }) => endpoints.includes(endpoint));
+  const errors = given.map(({ error }) => error);
+  const refusal = errors.find((error) => error instanceof SourceRefusal || error instanceof BootstrapError);
+  if (refusal !== undefined) return new SourceRefusal(refusal.message, { cause: refusal });
+  const briefText = (error: unknown): string => failureText(error).split(". ")[0]!;
+  const list = (text: (error: unknown) => string): string =>
+    failures.map((each) => `${each.endpoint}: ${(given.includes(each) ? text : briefText)(each.error)}`).join("; ");
+  // A refused certificate, for one, says nothing about whether the source still serves others.
+  const isSilent = ({ error }: Failure): boolean =>
+    isUnanswered(briefText(error)) || briefText(error) === ETCD_ERRORS.NoLeader.message;
+  if (!given.every(isSilent)) return new Error(list(failureText));
+  const isSlow = ({ error, isAlive }: Failure): boolean => isAlive === true && isUnanswered(briefText(error));
+  const slowUrls = failures.filter(isSlow).map(({ endpoint }) => endpoint);
+  const silentUrls = failures.filter((each) => isSilent(each) && !isSlow(each)).map(({ endpoint }) => endpoint);
+  return new SourceUnreachable({ message: list(failureText), brief: list(briefText) }, { silentUrls, slowUrls });
+}
+
+async function probe(parts: SourceParts, endpoint: string): Promise<Probe> {
+  let source: Source | undefined;
+  try {
+    source = new Source(endpoint, await parts.dialer.dial(endpoint), parts);
+    await source.logIn();
+    const seen = await source.sighting();
+    const { errors, version: text } = seen.status;
+    const version = parseVersion(text);
+    if (
+      version === undefined ||
+      versionLessThan(minorVersion(version), V3_5) ||
+      versionLessThan(SERVER_MINOR_VERSION, minorVersion(version))
+    )
+      throw new SourceRefusal(
+        `${endpoint} has version ${JSON.stringify(text)}, and sources must have 3.5 to ${minorVersionText(SERVER_MINOR_VERSION)}`,
+      );
+    const intermediary = await source.intermediary();
+    // Its copy may be stale, which neither the lag nor a promotion would show.
+    if (intermediary === "standby")
+      throw new SourceRefusal(`${endpoint} is a standby itself: give --follow the URLs of its source`);
+    if (intermediary === "proxy")
+      throw new SourceRefusal(
+        `${endpoint} is a gRPC proxy, which would hide a restore of the source: give --follow the URLs of the members`,
+      );
+    if (errors.some((alarm) => alarm.includes("alarm:CORRUPT"))) throw new Error("its cluster has a CORRUPT alarm");
+    return { source, seen };
+  } catch (error) {
+    const isLeaderless = failureText(error) === ETCD_ERRORS.NoLeader.message;
+    const list = isLeaderless ? await source?.members().catch(() => undefined) : undefined;
+    source?.close();
+    return { endpoint, error, list, isAlive: source !== undefined };
+  }
+}
+
+export function failureText(error: unknown): string {
+  return error instanceof GrpcError ? error.details : reasonOf(error);
+}

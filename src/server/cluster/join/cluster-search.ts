@@ -1,0 +1,199 @@
+/** A member without data looks for its cluster until it has joined one, or all initial members agree to start one. */
+import { unreachable } from "../../../base/assert.ts";
+import { idHex } from "../../../base/bytes.ts";
+import { urlTexts } from "../../../base/go/go-url.ts";
+import { staticMembers } from "../../../core/membership/bootstrap-members.ts";
+import {
+  type BootstrapProposal,
+  bootstrapStep,
+  type EmptyStatus,
+  type PeerState,
+} from "../../../core/membership/bootstrap-step.ts";
+import { sortedTexts } from "../../../core/membership/member.ts";
+import { urlsMapText } from "../../../core/membership/member-urls.ts";
+import type { Markers } from "../../../core/start/facts.ts";
+import { sleep } from "../../../io/clock.ts";
+import { BootstrapError } from "../../../storage/bootstrap-error.ts";
+import { prepareDataDir } from "../../../storage/data-dir.ts";
+import { removeMarker, writeMarker } from "../../../storage/marker-file.ts";
+import type { MemberConfig } from "../../config/member-config.ts";
+import type { InitialCluster } from "../../member/bootstrap/bootstrap.ts";
+import type { MaintenanceAction } from "../../member/metrics/maintenance-metrics.ts";
+import { waitLog } from "../../member/wait-log.ts";
+import { ClusterFinder, TRAFFIC_VETO_MS } from "./cluster-finder.ts";
+import { Enrollment, type EnrollmentResult } from "./enrollment.ts";
+import { firstPoint, requireSameSource } from "./first-state.ts";
+import { type EmptyMember, type JoinEnvironment, voterEndpoints } from "./join-environment.ts";
+
+const SURVEY_RETRY_MS = 200;
+const JOIN_RETRY_MS = 1000;
+/** Members dial a missing peer every 100 ms. Those outside --initial-cluster get this long to show that they exist. */
+const LISTEN_FIRST_MS = 1000;
+/** A member that lists nobody else has no other protection, so it outwaits a dial that hung while its host was down. */
+const LISTEN_ALONE_MS = 3000;
+
+export type SearchResult =
+  | { readonly kind: "joined"; readonly cluster: InitialCluster }
+  | { readonly kind: "start"; readonly proposal: BootstrapProposal };
+
+/**
+ * Has no time limit. `loss`: why this directory must not found a cluster. Rejects with BootstrapError, or when the disk
+ * or the archive fails.
+ */
+export async function searchCluster(
+  environment: JoinEnvironment,
+  markers: Markers,
+  loss: string | undefined,
+): Promise<SearchResult & { readonly actions: readonly MaintenanceAction[] }> {
+  const { config, fileSystem, dirs, logger, peers } = environment;
+  requireUsableFlags(config);
+  // Before the cluster is changed: an unwritable directory is no wiped member.
+  await prepareDataDir(fileSystem, dirs, logger);
+  const search = new ClusterSearch(environment, markers, loss);
+  const stopListening = await peers.listen(search);
+  try {
+    const result = await search.run();
+    await removeMarker(environment, result.kind === "start" ? "rejoin" : "bootstrap");
+    return { ...result, actions: search.enrollment.actions };
+  } finally {
+    await stopListening();
+  }
+}
+
+function requireUsableFlags(config: MemberConfig): void {
+  if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0)
+    throw new BootstrapError("--join and --initial-cluster-state=auto cannot be combined with discovery");
+  if (config.autoBootstrap !== true || config.join.length > 0) return;
+  const planned = staticMembers(config.initialCluster, config.initialClusterToken);
+  if (!planned.ok) throw new BootstrapError(`--initial-cluster has a duplicate URL: ${planned.reason}`);
+  const listed = config.initialCluster.get(config.name);
+  const advertised = sortedTexts(urlTexts(config.advertisePeerUrls)).join();
+  if (listed !== undefined && sortedTexts(listed).join() !== advertised)
+    throw new BootstrapError(
+      `--initial-cluster has ${config.name}=${listed.join()}, but --initial-advertise-peer-urls is ${advertised}`,
+    );
+}
+
+class ClusterSearch implements EmptyMember {
+  readonly enrollment: Enrollment;
+  readonly #environment: JoinEnvironment;
+  readonly #finder: ClusterFinder;
+  readonly #instance: string;
+  readonly #isInitialMember: boolean;
+  readonly #loss: string | undefined;
+  /** Stored in the data directory. */
+  #accepted: BootstrapProposal | undefined;
+  /** Offered or accepted by this process. A stored proposal is not offered again: the archive may have changed. */
+  #reported: BootstrapProposal | undefined;
+  #quietUntilMs: number;
+  #isDecided: boolean;
+  #retryMs: number;
+
+  constructor(environment: JoinEnvironment, { bootstrap, rejoin }: Markers, loss: string | undefined) {
+    const { config, random, clock } = environment;
+    this.#environment = environment;
+    this.#finder = new ClusterFinder(environment, rejoin.value);
+    this.#instance = idHex(random.u64());
+    this.enrollment = new Enrollment(environment, this.#instance);
+    this.#isInitialMember =
+      config.autoBootstrap === true && config.join.length === 0 && config.initialCluster.has(config.name);
+    this.#loss = loss;
+    this.#accepted = bootstrap.value?.hasRun === false && loss === undefined ? bootstrap.value.proposal : undefined;
+    this.#reported = undefined;
+    this.#quietUntilMs = clock.now() + (config.initialCluster.size > 1 ? LISTEN_FIRST_MS : LISTEN_ALONE_MS);
+    this.#isDecided = false;
+    this.#retryMs = SURVEY_RETRY_MS;
+  }
+
+  status(): EmptyStatus {
+    const { config, clock } = this.#environment;
+    const takesPart =
+      this.#isInitialMember && this.#loss === undefined && !this.#isDecided && clock.now() >= this.#quietUntilMs;
+    return {
+      name: config.name,
+      instance: this.#instance,
+      configuration: takesPart ? `${config.initialClusterToken} ${urlsMapText(config.initialCluster)}` : "",
+      proposal: takesPart ? this.#reported : undefined,
+    };
+  }
+
+  onRaftTraffic(peerUrls: readonly string[]): void {
+    this.#finder.onDialed(peerUrls);
+    this.#quietUntilMs = this.#environment.clock.now() + TRAFFIC_VETO_MS;
+  }
+
+  async run(): Promise<SearchResult> {
+    const { config, clock } = this.#environment;
+    this.#environment.activity?.begin("starting", "it has no data, and looks for its cluster");
+    this.#environment.activity?.noteData("none");
+    const logWait = waitLog(this.#environment, "waiting to join or start a cluster");
+    for (;;) {
+      const result = await (config.join.length > 0 ? this.#join(config.join) : this.#survey());
+      if (result.kind === "progress") continue;
+      if (result.kind !== "wait") {
+        this.#isDecided = true;
+        return result;
+      }
+      logWait(result.reason);
+      await sleep(clock, this.#retryMs);
+    }
+  }
+
+  #join(endpoints: readonly string[], clusterId?: bigint): Promise<EnrollmentResult> {
+    const { activity } = this.#environment;
+    // With --join, nothing shows that a cluster exists until it has responded.
+    if (clusterId !== undefined && activity?.kind !== "joining")
+      activity?.begin("joining", "it has no data, and asks for the member list");
+    this.#retryMs = JOIN_RETRY_MS;
+    return this.enrollment.advance(endpoints, clusterId);
+  }
+
+  async #survey(): Promise<EnrollmentResult | SearchResult> {
+    const { config } = this.#environment;
+    const proposal = this.#accepted;
+    const planned = proposal && staticMembers(config.initialCluster, proposal.token);
+    const plannedId = planned?.ok === true ? planned.clusterId : undefined;
+    const found = await this.#finder.find(plannedId);
+    if (found.kind === "wait") return found;
+    if (found.kind === "none") return this.#bootstrap(found.peers);
+    const { clusterId, members } = found.cluster;
+    if (proposal !== undefined && clusterId === plannedId) return { kind: "start", proposal };
+    return this.#join([...new Set(voterEndpoints(members, config.name))], clusterId);
+  }
+
+  async #bootstrap(peers: ReadonlyMap<string, PeerState>): Promise<EnrollmentResult | SearchResult> {
+    this.#environment.activity?.begin("waiting", "it has no data, and has found no running cluster");
+    if (!this.#isInitialMember) return { kind: "wait", reason: "no member of --initial-cluster runs a cluster" };
+    if (this.#loss !== undefined) return { kind: "wait", reason: this.#loss };
+    const own = this.status();
+    if (own.configuration === "")
+      return { kind: "wait", reason: "members of an existing cluster may be dialing this one" };
+    const step = bootstrapStep(own, peers);
+    switch (step.kind) {
+      case "wait":
+        return step;
+      case "start":
+        return { kind: "start", proposal: step.proposal };
+      case "propose":
+        return this.#accept(await this.#newProposal());
+      case "accept":
+        await requireSameSource(this.#environment, step.proposal.restorePoint);
+        return this.#accept(step.proposal);
+      default:
+        return unreachable(step);
+    }
+  }
+
+  async #newProposal(): Promise<BootstrapProposal> {
+    const { config } = this.#environment;
+    const restorePoint = await firstPoint(this.#environment);
+    return { token: `${config.initialClusterToken}-${this.#instance}`, restorePoint };
+  }
+
+  async #accept(proposal: BootstrapProposal): Promise<EnrollmentResult> {
+    await writeMarker(this.#environment, "bootstrap", { proposal, hasRun: false });
+    this.#accepted = proposal;
+    this.#reported = proposal;
+    return { kind: "progress" };
+  }
+}

@@ -1,0 +1,154 @@
+/** Gets a member without data into the member list of a running cluster. `core/membership/join-step.ts` decides. */
+import { unreachable } from "../../../base/assert.ts";
+import { idHex } from "../../../base/bytes.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { urlTexts } from "../../../base/go/go-url.ts";
+import { changing } from "../../../base/text/printed-command.ts";
+import { shellCommand } from "../../../base/text/shell-quote.ts";
+import { type Joiner, type JoinStep, joinStep } from "../../../core/membership/join-step.ts";
+import type { Member } from "../../../core/membership/member.ts";
+import { BootstrapError } from "../../../storage/bootstrap-error.ts";
+import { writeMarker } from "../../../storage/marker-file.ts";
+import type { InitialCluster } from "../../member/bootstrap/bootstrap.ts";
+import type { MaintenanceAction } from "../../member/metrics/maintenance-metrics.ts";
+import { findUrlOwner, type JoinEnvironment, mayReplace, otherPeerUrls } from "./join-environment.ts";
+import { etcdctlWords } from "./printed-commands.ts";
+import { reasonToStay } from "./remaining-quorum.ts";
+import { rejoinRecordOf } from "./set-aside.ts";
+
+export type EnrollmentResult =
+  | { readonly kind: "joined"; readonly cluster: InitialCluster }
+  | { readonly kind: "progress" }
+  | { readonly kind: "wait"; readonly reason: string };
+
+const STEP_TEXTS: Partial<Record<JoinStep["kind"], string>> = {
+  remove: "it has no data, and is removing its previous identity",
+  add: "it is adding itself as a learner",
+  adopt: "it was added, and is taking the leader's data",
+};
+
+export class Enrollment {
+  /** For the counters of the member, which does not exist yet. */
+  readonly actions: MaintenanceAction[];
+  readonly #environment: JoinEnvironment;
+  readonly #instance: string;
+  readonly #peerUrls: readonly string[];
+  #hasRequestedAdd: boolean;
+  #failures: number;
+
+  /** `instance`: as in this process's EmptyStatus. */
+  constructor(environment: JoinEnvironment, instance: string) {
+    this.actions = [];
+    this.#environment = environment;
+    this.#instance = instance;
+    this.#peerUrls = urlTexts(environment.config.advertisePeerUrls);
+    this.#hasRequestedAdd = false;
+    this.#failures = 0;
+  }
+
+  /**
+   * Takes one step, through another endpoint after each failure. `expectedId`: the cluster that the endpoints must lead
+   * to, unless the operator has named them. Rejects with BootstrapError.
+   */
+  async advance(endpoints: readonly string[], expectedId: bigint | undefined): Promise<EnrollmentResult> {
+    const endpoint = endpoints[this.#failures % endpoints.length];
+    if (endpoint === undefined)
+      return { kind: "wait", reason: "a cluster exists, but none of its voters serves clients" };
+    try {
+      return await this.#advanceThrough(endpoint, expectedId);
+    } catch (error) {
+      if (error instanceof BootstrapError) throw error;
+      this.#failures++;
+      return { kind: "wait", reason: `the cluster at ${endpoint} is unreachable or not ready: ${reasonOf(error)}` };
+    }
+  }
+
+  async #advanceThrough(endpoint: string, expectedId: bigint | undefined): Promise<EnrollmentResult> {
+    // In this order: the quorum that serves the list must not include a predecessor that has stopped since.
+    const joiner = await this.#joiner();
+    const { clusterId, members } = await this.#environment.admin.list(endpoint);
+    if (clusterId !== (expectedId ?? clusterId)) throw new Error(`it leads to another cluster, ${idHex(clusterId)}`);
+    const step: JoinStep = joinStep(joiner, members);
+    const { activity } = this.#environment;
+    const doing = STEP_TEXTS[step.kind] ?? (activity?.kind === "joining" ? undefined : "it has found its cluster");
+    if (doing !== undefined) activity?.begin("joining", doing);
+    switch (step.kind) {
+      case "refuse":
+        throw new BootstrapError(`cannot join: ${step.reason}${this.#removalAdvice(endpoint, step.conflictId)}`);
+      case "wait":
+        return { kind: "wait", reason: step.reason };
+      case "adopt":
+        await this.#requireCompatible(members);
+        this.actions.push("join");
+        this.#environment.logger.info("joining the cluster", {
+          reason: "the data directory is empty",
+          "local-member-id": idHex(step.id),
+          "cluster-id": idHex(clusterId),
+        });
+        return { kind: "joined", cluster: { clusterId, members, localId: step.id } };
+      case "remove": {
+        await this.#requireCompatible(members);
+        const reason = await reasonToStay(this.#environment, { clusterId, members }, step.id);
+        if (reason !== undefined) return { kind: "wait", reason };
+        await this.#remember({ clusterId, members }, step.id);
+        await this.#removePredecessor(endpoint, step.id);
+        return { kind: "progress" };
+      }
+      case "add":
+        await this.#requireCompatible(members);
+        this.#hasRequestedAdd = true;
+        await this.#environment.admin.addLearner(endpoint, this.#peerUrls);
+        return { kind: "progress" };
+      default:
+        return unreachable(step);
+    }
+  }
+
+  async #joiner(): Promise<Joiner> {
+    const { config } = this.#environment;
+    return {
+      name: config.name,
+      peerUrls: this.#peerUrls,
+      mayReplace: mayReplace(config),
+      learnersMax: config.maxLearners,
+      hasRequestedAdd: this.#hasRequestedAdd,
+      urlOwner: await findUrlOwner(this.#environment, this.#instance),
+    };
+  }
+
+  /** Also keeps a member that cannot reach its peers, as with a wrong peer certificate, from changing the cluster. */
+  async #requireCompatible(members: readonly Member[]): Promise<void> {
+    const others = members.filter(({ peerURLs }) => !peerURLs.some((url) => this.#peerUrls.includes(url)));
+    if (!(await this.#environment.peers.isCompatible(others)))
+      throw new Error("no peer URL reports a compatible cluster version; check the releases and the peer TLS flags");
+  }
+
+  #removalAdvice(endpoint: string, id: bigint | undefined): string {
+    if (id === undefined) return "";
+    const { config } = this.#environment;
+    const etcdctl = etcdctlWords(config, { endpoint, needsLogin: config.joinUser !== "" });
+    const command = shellCommand(changing`${etcdctl} member remove ${idHex(id)}`);
+    return `, or, if that member is gone for good, run: ${command}`;
+  }
+
+  /** After the removal the cluster neither lists nor dials this member, and might not be recognized again. */
+  async #remember({ clusterId, members }: Omit<InitialCluster, "localId">, formerId: bigint): Promise<void> {
+    const environment = this.#environment;
+    const record = await rejoinRecordOf(environment, clusterId);
+    const formerIds = [...new Set([...record.formerIds, formerId])];
+    await writeMarker(environment, "rejoin", {
+      ...record,
+      peerUrls: otherPeerUrls(members, environment.config),
+      formerIds,
+    });
+  }
+
+  async #removePredecessor(endpoint: string, id: bigint): Promise<void> {
+    await this.#environment.admin.remove(endpoint, id);
+    this.actions.push("replace");
+    this.#environment.logger.warn("removed this member's previous identity", {
+      reason: "its data directory is empty, and the cluster has a quorum without it",
+      "removed-member-id": idHex(id),
+    });
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * Ends the NOSPACE alarms of a member's earlier identities, which no other member would clear. A wiped disk no longer
+ * shows who raised such an alarm, so it counts as the quota's, unless data that was set aside showed otherwise.
+ */
+import { idHex } from "../../../base/bytes.ts";
+import { RequestField } from "../../../core/apply/raft-request.ts";
+import { hasRoom } from "../../../core/space/space-policy.ts";
+import type { RejoinRecord } from "../../../core/start/markers.ts";
+import { AlarmAction, AlarmRequest, AlarmType } from "../../../proto/generated/rpc.ts";
+import { type MarkerLocation, removeMarker } from "../../../storage/marker-file.ts";
+import { raiseNoSpace } from "../../member/apply/no-space-alarm.ts";
+import type { Member } from "../../member/member.ts";
+import { type Job, periodicJob } from "../../member/upkeep/job.ts";
+import { countedUsage } from "../../member/upkeep/space-usage.ts";
+
+const CHECK_MS = 2000;
+
+/** Also removes the rejoin record, once the member votes and no such alarm is left. */
+export function formerAlarmsJob(location: MarkerLocation, member: Member, record: RejoinRecord): Job {
+  const isInherited = (id: bigint): boolean =>
+    member.config.autoMaintenance &&
+    record.formerIds.includes(id) &&
+    !record.unalarmedIds.includes(id) &&
+    member.state.cluster.member(id) === undefined;
+  const alarmedIds = (): bigint[] => member.state.alarms.get(AlarmType.NOSPACE).map(({ memberID }) => memberID);
+  let isDone = false;
+  const failureMessage = "failed to clear the NOSPACE alarm of this member's previous identity";
+  return periodicJob(member, { periodMs: CHECK_MS, failureMessage }, async () => {
+    if (isDone || !member.isPublished || member.state.cluster.isLocalMemberLearner) return;
+    await member.linearizableRead();
+    const ids = alarmedIds().filter(isInherited);
+    if (ids.length === 0) {
+      isDone = true;
+      await removeMarker(location, "rejoin");
+      return;
+    }
+    if (member.state.alarms.isRaised(AlarmType.CORRUPT) || member.misplacement !== undefined) return;
+    if (hasRoom(countedUsage(member.state))) for (const id of ids) await disarm(member, id);
+    // Only a member's own alarm starts a rescue compaction, without which there might never be room.
+    else if (!alarmedIds().includes(member.memberId)) await new Promise<void>((done) => raiseNoSpace(member, done));
+  });
+}
+
+async function disarm({ proposer, state, metrics, logger }: Member, id: bigint): Promise<void> {
+  const request = AlarmRequest.encode({ action: AlarmAction.DEACTIVATE, memberID: id, alarm: AlarmType.NOSPACE });
+  await proposer.request(RequestField.Alarm, request, { identity: state.auth.rootInfo() });
+  metrics.maintenance.count("disarm");
+  logger.info("cleared the NOSPACE alarm of this member's previous identity", {
+    reason: "the database has room again",
+    "previous-member-id": idHex(id),
+  });
+}

@@ -1,0 +1,124 @@
+/**
+ * The peer port of a member without data, and the probe of other members' ports. Both use etcd's `GET /members`:
+ * a running member returns its member list, an empty one 503 with its EmptyStatus as JSON.
+ */
+import { idHex, utf8Text } from "../../../base/bytes.ts";
+import { urlTexts } from "../../../base/go/go-url.ts";
+import { ACTIVITY_PATH } from "../../../base/member-activity.ts";
+import { isJsonObject, parseBigJson } from "../../../base/text/big-json.ts";
+import type { EmptyStatus, PeerState } from "../../../core/membership/bootstrap-step.ts";
+import { parseIdHex, parseMembers } from "../../../core/membership/member.ts";
+import type { Owner } from "../../../core/start/facts.ts";
+import { proposalFromJson } from "../../../core/start/markers.ts";
+import type { Clock } from "../../../io/clock.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
+import { DialError, type PeerDialer } from "../../../net/peer/dialer.ts";
+import { isCompatible } from "../../../net/peer/join-cluster.ts";
+import { MEMBER_ID_HEADER, TOKEN_CLAIM_HEADER } from "../../../net/peer/member-handler.ts";
+import { senderOf } from "../../../net/peer/peer-headers.ts";
+import { PeerRequests } from "../../../net/peer/peer-requests.ts";
+import { httpError } from "../../../net/transport/http/http-answer.ts";
+import type { HttpExchange } from "../../../net/transport/http/http-exchange.ts";
+import { Transport } from "../../../net/transport/server/transport.ts";
+import type { ServerTls } from "../../../tls/server-tls.ts";
+import type { MemberConfig } from "../../config/member-config.ts";
+import type { Outside } from "../../member/member-environment.ts";
+import type { ActivityPorts } from "../activity-ports.ts";
+import { listenAll } from "../listeners.ts";
+import { peerDialer } from "../peers.ts";
+import type { EmptyMember, JoinPeers } from "./join-environment.ts";
+
+const PROBE_TIMEOUT_MS = 3000;
+const RESPONSE_BYTES_MAX = 1024 * 1024;
+const WAITING = "this member is waiting to join or start a cluster";
+
+export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: ServerTls, ports: ActivityPorts): JoinPeers {
+  const { clock, logger } = outside;
+  // A running member probes too, so no connection outlasts its request.
+  const dialing = async <T>(use: (dialer: PeerDialer) => Promise<T>): Promise<T> => {
+    const dialer = peerDialer(config, { ...outside, logger: SILENT_LOGGER }, tls.dialPeers);
+    try {
+      return await use(dialer);
+    } finally {
+      dialer.close();
+    }
+  };
+  const requestsBy = (dialer: PeerDialer): PeerRequests =>
+    new PeerRequests({ dialer, clock, logger, timeoutMs: PROBE_TIMEOUT_MS });
+  return {
+    probe: (url, sender) => dialing((dialer) => probe(dialer, clock, url, sender && senderHeaders(config, sender))),
+    isCompatible: (members) => dialing((dialer) => isCompatible(requestsBy(dialer), members, 0n)),
+    async listen(member) {
+      const peer = new Transport({ clock, logger, http: (exchange) => servePeer(exchange, member, ports) });
+      const health = new Transport({ clock, logger, http: serveHealth });
+      const close = async (): Promise<void> => {
+        await Promise.all([peer.close(0), health.close(0)]);
+      };
+      const options = { reusePort: config.socketReusePort };
+      try {
+        await listenAll(peer, config.listenPeerUrls, tls.peer, options);
+        await listenAll(health, config.listenMetricsUrls, tls.metrics, options);
+      } catch (error) {
+        await close();
+        throw error;
+      }
+      return close;
+    },
+  };
+}
+
+function servePeer(exchange: HttpExchange, member: EmptyMember, ports: ActivityPorts): void {
+  if (exchange.path.startsWith("/raft")) ports.notePeer();
+  if (exchange.header("x-etcd-cluster-id") !== undefined) member.onRaftTraffic(senderOf(exchange)?.urls ?? []);
+  if (exchange.path === ACTIVITY_PATH) ports.pages.forPeers(exchange);
+  else if (exchange.path !== "/members") httpError(exchange, 503, WAITING);
+  else exchange.respond(503, { "content-type": "application/json" }, JSON.stringify(member.status()));
+}
+
+/** A restart would not shorten the wait, so the member is alive, but not ready. */
+function serveHealth(exchange: HttpExchange): void {
+  if (exchange.path === "/livez") exchange.respond(200, { "content-type": "text/plain; charset=utf-8" }, "ok\n");
+  else httpError(exchange, 503, WAITING);
+}
+
+function senderHeaders(config: MemberConfig, { clusterId, memberId }: Owner): Record<string, string> {
+  const peerUrls = urlTexts(config.advertisePeerUrls).join(",");
+  return { "X-Etcd-Cluster-ID": idHex(clusterId), "X-Server-From": idHex(memberId), "X-PeerURLs": peerUrls };
+}
+
+async function probe(
+  dialer: PeerDialer,
+  clock: Clock,
+  url: string,
+  sender?: Record<string, string>,
+): Promise<PeerState> {
+  const headers = { [TOKEN_CLAIM_HEADER]: "?", ...sender };
+  const dialed = dialer.dial({ method: "GET", url: `${url}/members`, headers, body: undefined });
+  const timer = clock.setTimer(PROBE_TIMEOUT_MS, () => dialed.abort("request timed out"));
+  try {
+    const response = await dialed.response;
+    const body = utf8Text(await response.body(RESPONSE_BYTES_MAX));
+    const clusterId = parseIdHex(response.header("x-etcd-cluster-id") ?? "");
+    const tokenClaim = response.header(TOKEN_CLAIM_HEADER);
+    const memberId = parseIdHex(response.header(MEMBER_ID_HEADER) ?? "");
+    if (clusterId !== undefined)
+      return { kind: "member", clusterId, members: parseMembers(body) ?? [], tokenClaim, memberId };
+    const status = response.status === 503 ? parseStatus(body) : undefined;
+    return status === undefined
+      ? { kind: "silent", reason: `HTTP status ${response.status}` }
+      : { kind: "empty", status };
+  } catch (error) {
+    if (!(error instanceof DialError)) throw error;
+    return { kind: "silent", reason: error.message };
+  } finally {
+    timer.cancel();
+  }
+}
+
+function parseStatus(text: string): EmptyStatus | undefined {
+  const parsed = parseBigJson(text);
+  if (!parsed.ok || !isJsonObject(parsed.value)) return undefined;
+  const { name, instance, configuration, proposal } = parsed.value;
+  if (typeof name !== "string" || typeof instance !== "string" || typeof configuration !== "string") return undefined;
+  return { name, instance, configuration, proposal: proposalFromJson(proposal) };
+}

@@ -1,0 +1,50 @@
+/**
+ * A member whose --initial-cluster names only itself, with --initial-cluster-state=new: the first member of a cluster
+ * that has grown since. Wiped, it has nobody to ask, but its old cluster still dials it. It then acts as under `auto`.
+ *
+ * DIVERGES (ADR 0056): etcd starts a second cluster with the same IDs, and acknowledges writes in it.
+ */
+import { idHex } from "../../../base/bytes.ts";
+import { isRestoredPeer } from "../../../core/membership/restored-step.ts";
+import { sleep } from "../../../io/clock.ts";
+import type { FetchedCluster } from "../../../net/peer/peer-requests.ts";
+import { makeDurableDirectory } from "../../../storage/data-dir.ts";
+import { writeMarker } from "../../../storage/marker-file.ts";
+import { probeAll, whileListening } from "../repair/peer-search.ts";
+import { ClusterFinder } from "./cluster-finder.ts";
+import { type JoinEnvironment, otherPeerUrls } from "./join-environment.ts";
+import { rejoinRecordOf } from "./set-aside.ts";
+
+const LISTEN_MS = 2000;
+const SURVEY_MS = 100;
+
+/** For a lone founder without data: listens for members of its old cluster, which may be restored and waiting. */
+export function findOldCluster(environment: JoinEnvironment): Promise<FetchedCluster | "restored" | undefined> {
+  const { clock } = environment;
+  const finder = new ClusterFinder(environment, undefined);
+  return whileListening(environment, async (dialers) => {
+    for (const endMs = clock.now() + LISTEN_MS; clock.now() < endMs; ) {
+      await sleep(clock, SURVEY_MS);
+      for (const url of dialers) finder.onDialed([url]);
+      const found = await finder.find(undefined);
+      if (found.kind === "own") return found.cluster;
+      if ([...(await probeAll(environment, dialers)).values()].some(isRestoredPeer)) return "restored";
+    }
+    return undefined;
+  });
+}
+
+/** Writes the rejoin record, which keeps this and later starts from founding another cluster. */
+export async function rememberCluster(
+  environment: JoinEnvironment,
+  { clusterId, members }: FetchedCluster,
+): Promise<void> {
+  const { config, fileSystem, logger } = environment;
+  logger.warn("this member's cluster is still running, so it starts no new one", {
+    reason: "the data directory is empty, and a member of that cluster has dialed this one",
+    "cluster-id": idHex(clusterId),
+  });
+  await makeDurableDirectory(fileSystem, config.dataDir);
+  const record = await rejoinRecordOf(environment, clusterId);
+  await writeMarker(environment, "rejoin", { ...record, peerUrls: otherPeerUrls(members, config) });
+}

@@ -1,0 +1,96 @@
+/**
+ * Whether a member whose data cannot go on may set it aside and rejoin under a new ID: after a successor has taken its
+ * place, or after damage. `core/membership/rejoin-safety.ts` decides.
+ */
+import { idHex } from "../../../base/bytes.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { urlTexts } from "../../../base/go/go-url.ts";
+import type { Member } from "../../../core/membership/member.ts";
+import { placeHolder, setAsideStep } from "../../../core/membership/rejoin-safety.ts";
+import { sleep } from "../../../io/clock.ts";
+import { MemberRemovedError } from "../../../net/peer/peer-error.ts";
+import type { FetchedCluster } from "../../../net/peer/peer-requests.ts";
+import { BootstrapError } from "../../../storage/bootstrap-error.ts";
+import type { MemberConfig } from "../../config/member-config.ts";
+import { type Job, periodicJob } from "../../member/upkeep/job.ts";
+import { waitLog } from "../../member/wait-log.ts";
+import type { RunningMember } from "../../start/running-member.ts";
+import { memberLists } from "../repair/peer-search.ts";
+import { findUrlOwner, type JoinEnvironment, otherPeerUrls, voterEndpoints } from "./join-environment.ts";
+import { reasonToStay } from "./remaining-quorum.ts";
+import type { FormerIdentity } from "./set-aside.ts";
+
+const RETRY_MS = 1000;
+const SUCCESSOR_CHECK_MS = 5000;
+
+export function identityOf({ clusterId, memberId, state }: RunningMember["member"]): FormerIdentity {
+  return { clusterId, memberId, members: state.cluster.members() };
+}
+
+/**
+ * Waits, without a time limit, until a quorum says whether it holds a place for this stopped member. Resolves to its
+ * member list if it does. `listed` gives possibly stale lists of the cluster; `instance` is what this process serves.
+ * Rejects with BootstrapError.
+ */
+export async function awaitPlace(
+  environment: JoinEnvironment,
+  listed: () => Promise<FetchedCluster[]>,
+  instance: string,
+): Promise<FetchedCluster | undefined> {
+  const { config, clock, admin } = environment;
+  const place = placeOf(config);
+  const withPlace = async (): Promise<FetchedCluster | undefined> =>
+    (await listed()).find(({ members }) => placeHolder(place, members));
+  const logWait = waitLog(environment, "waiting to set this member's data aside and rejoin");
+  for (let attempt = 0, seen = await withPlace(); seen !== undefined; attempt++, seen = (await withPlace()) ?? seen) {
+    const endpoints = [...config.join, ...voterEndpoints(seen.members, config.name)];
+    const endpoint = endpoints[attempt % endpoints.length];
+    try {
+      if (endpoint === undefined) throw new Error("none of the other voters serves clients");
+      const urlOwner = await findUrlOwner(environment, instance);
+      const current = await admin.list(endpoint);
+      if (current.clusterId !== seen.clusterId)
+        throw new Error(`it leads to another cluster, ${idHex(current.clusterId)}`);
+      const step = setAsideStep({ ...place, urlOwner }, current.members);
+      if (step.kind === "stay-out") return undefined;
+      const { id } = placeHolder(place, current.members)!;
+      const reason = step.kind === "wait" ? step.reason : await reasonToStay(environment, current, id);
+      if (reason === undefined) return current;
+      logWait(reason);
+    } catch (error) {
+      if (error instanceof BootstrapError) throw error;
+      const cluster = endpoint === undefined ? "" : `the cluster at ${endpoint} is unreachable or has no quorum: `;
+      logWait(cluster + reasonOf(error));
+    }
+    await sleep(clock, RETRY_MS);
+  }
+  return undefined;
+}
+
+export function placeOf(config: MemberConfig): { readonly name: string; readonly peerUrls: readonly string[] } {
+  return { name: config.name, peerUrls: urlTexts(config.advertisePeerUrls) };
+}
+
+/**
+ * Peers tell a member of its removal when it dials them. One that knows no current peer is never told, so a member
+ * that does not become ready looks for a successor itself. It ends as removed once a quorum has confirmed one.
+ */
+export function successorWatch(environment: JoinEnvironment, member: RunningMember["member"]): Job {
+  const { config, admin } = environment;
+  const failureMessage = "failed to look for a successor of this member";
+  let attempt = 0;
+  return periodicJob(environment, { periodMs: SUCCESSOR_CHECK_MS, failureMessage }, async () => {
+    if (member.isPublished) return;
+    const former = identityOf(member);
+    const lacksMember = (members: readonly Member[]): boolean => members.every(({ id }) => id !== former.memberId);
+    const lists = await memberLists(environment, otherPeerUrls(former.members, config));
+    const seen = lists.find(
+      (list) => list.clusterId === former.clusterId && placeHolder(placeOf(config), list.members),
+    )?.members;
+    if (seen === undefined || !lacksMember(seen)) return;
+    const endpoints = voterEndpoints(seen, config.name);
+    if (endpoints.length === 0) return;
+    const { clusterId, members } = await admin.list(endpoints[attempt++ % endpoints.length]!);
+    if (clusterId === former.clusterId && lacksMember(members)) member.end(new MemberRemovedError());
+  });
+}

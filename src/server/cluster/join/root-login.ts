@@ -1,0 +1,61 @@
+/** How a member could get the root role, judged by its cluster's users, so that advice asks for no missing password. */
+
+import { changing, inlineCommand } from "../../../base/text/printed-command.ts";
+import { commonName } from "../../../codec/subject-name.ts";
+import { readTlsFile } from "../../../tls/followed-files.ts";
+import { readCertificates } from "../../../tls/shared-authority.ts";
+import type { MemberConfig } from "../../config/member-config.ts";
+import type { Member } from "../../member/member.ts";
+import type { RootLogin } from "../../member/metrics/maintenance-metrics.ts";
+import { etcdctlWords, joinTlsFiles } from "./printed-commands.ts";
+
+type Host = Pick<Member, "config" | "state">;
+
+const ROOT = "root";
+const ROOT_FILES = { joinCert: "ROOT_CERT_FILE", joinKey: "ROOT_KEY_FILE" };
+
+/** Undefined without authentication. */
+export function rootLogin(member: Host): RootLogin | undefined {
+  const { config, state } = member;
+  if (!state.auth.enabled) return undefined;
+  if (state.auth.credential(ROOT).ok) return { method: "password", newUser: "" };
+  // A certificate names a user only with --client-cert-auth.
+  if (!config.clientTls.clientCertAuth) return { method: "other-user", newUser: "" };
+  // A login takes precedence over the certificate.
+  if (config.joinUser !== "") return { method: "certificate-alone", newUser: "" };
+  // A user that exists may be an application's.
+  const name = certificateName(config);
+  return { method: "certificate", newUser: state.auth.userRoles(name) === undefined ? name : "" };
+}
+
+/** The settings and the login with which a printed etcdctl command has the root role. */
+export function asAdministrator(member: Host): { config: MemberConfig; needsLogin: boolean } {
+  const { config, state } = member;
+  const method = rootLogin(member)?.method;
+  if (method?.startsWith("certificate") !== true || state.auth.credential(config.joinUser).ok)
+    return { config, needsLogin: method !== undefined };
+  const isRoot = state.auth.hasRole(certificateName(config), ROOT);
+  return { config: isRoot ? config : { ...config, ...ROOT_FILES }, needsLogin: false };
+}
+
+/** For a member whose join credentials are refused at `endpoint`. */
+export function credentialsHint(member: Host, endpoint: string): string {
+  const { method = "password", newUser = "" } = rootLogin(member) ?? {};
+  if (method === "password")
+    return "correct the join credentials, such as with --join-user=root --join-password-file=PASSWORD_FILE";
+  if (method === "other-user")
+    return "root has no password: give a user with the root role by --join-user=USER --join-password-file=PASSWORD_FILE";
+  const removal = method === "certificate" ? "" : "remove --join-user and --join-password-file, and ";
+  const restart = `root has no password: ${removal}restart with --join-cert=ROOT_CERT_FILE --join-key=ROOT_KEY_FILE`;
+  if (newUser === "") return restart;
+  const etcdctl = etcdctlWords({ ...member.config, ...ROOT_FILES }, { endpoint, needsLogin: false });
+  const add = inlineCommand(changing`${etcdctl} user add ${newUser} --no-password`);
+  const grant = inlineCommand(changing`${etcdctl} user grant-role ${newUser} root`);
+  return `${restart}. Or, if only members have certificates for ${JSON.stringify(newUser)}, run ${add} and ${grant}`;
+}
+
+/** Empty if the member presents none. */
+function certificateName(config: MemberConfig): string {
+  const [leaf] = readCertificates(joinTlsFiles(config).cert, readTlsFile);
+  return leaf === undefined ? "" : commonName(leaf.raw);
+}

@@ -1,0 +1,149 @@
+/**
+ * A learner requests its own promotion once it has kept up for a while. The request goes through a client URL, so it
+ * also works under an etcd leader. etcd's own test, 90% of the leader's log, admits any lag in an old cluster.
+ */
+import { idHex } from "../../../base/bytes.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { type Settlement, settlement } from "../../../base/settlement.ts";
+import type { HashStanding } from "../../../core/corruption/voter-hashes.ts";
+import type { RaftCluster } from "../../../core/membership/cluster.ts";
+import { Pauses } from "../../../io/pauses.ts";
+import type { MaintenanceMetrics } from "../../member/metrics/maintenance-metrics.ts";
+import type { Job } from "../../member/upkeep/job.ts";
+import { waitLog } from "../../member/wait-log.ts";
+import { type JoinEnvironment, voterEndpoints } from "./join-environment.ts";
+
+const CHECK_MS = 500;
+const STABLE_MS = 10_000;
+const LAG_ENTRIES_MAX = 1000;
+/** A voter may lag, be down, or need longer for a hash than a request lasts. Silence is no evidence of damage. */
+const INCOMPLETE_COMPARISONS_MAX = 3;
+/** Each comparison reads every voter's database. */
+const DISPUTE_RETRY_MS = 30_000;
+
+export interface Learner {
+  readonly memberId: bigint;
+  readonly ready: Promise<void>;
+  readonly appliedIndex: number;
+  readonly state: { readonly cluster: RaftCluster };
+  readonly metrics: { readonly maintenance: MaintenanceMetrics };
+  readonly damage: { readonly current: Error | undefined };
+  linearizableRead(): Promise<void>;
+}
+
+export class SelfPromotion implements Job {
+  readonly #environment: JoinEnvironment;
+  readonly #member: Learner;
+  readonly #pauses: Pauses;
+  readonly #voting: Settlement<void>;
+  readonly #compareHashes: () => Promise<HashStanding>;
+  #isCleared: boolean;
+  #disputedMs: number | undefined;
+  #incompleteComparisons: number;
+  #requests: number;
+  #isStopped: boolean;
+
+  constructor(environment: JoinEnvironment, member: Learner, compareHashes: () => Promise<HashStanding>) {
+    this.#environment = environment;
+    this.#member = member;
+    this.#pauses = new Pauses(environment.clock);
+    this.#voting = settlement();
+    this.#compareHashes = compareHashes;
+    this.#isCleared = false;
+    this.#disputedMs = undefined;
+    this.#incompleteComparisons = 0;
+    this.#requests = 0;
+    this.#isStopped = false;
+  }
+
+  /** Resolves once the member is published and a voter. */
+  get voting(): Promise<void> {
+    return this.#voting.promise;
+  }
+
+  start(): void {
+    // Only after publishing its name: a voter must never look unstarted, or its wiped successor would adopt its ID.
+    void this.#member.ready.then(() => this.#run());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#pauses.end();
+  }
+
+  async #run(): Promise<void> {
+    const { clock, logger, activity } = this.#environment;
+    const member = this.#member;
+    const logWait = waitLog(this.#environment, "this learner is not promoted yet");
+    let stableSinceMs = clock.now();
+    while (member.state.cluster.isLocalMemberLearner) {
+      activity?.begin("joining", "it is a learner, and becomes a voter once it keeps up with the leader");
+      const lag = await this.#lag();
+      if (lag !== undefined) stableSinceMs = clock.now();
+      const obstacle =
+        clock.now() - stableSinceMs >= STABLE_MS ? ((await this.#doubt()) ?? (await this.#request())) : lag;
+      if (this.#isStopped) return;
+      if (obstacle === undefined) activity?.block(undefined);
+      else logWait(obstacle);
+      await this.#pauses.wait(CHECK_MS);
+      if (this.#isStopped) return;
+    }
+    if (this.#requests > 0) {
+      member.metrics.maintenance.count("promote");
+      const reason = `it has kept up with the leader for ${STABLE_MS / 1000}s`;
+      logger.info("promoted this member to a voter", { reason, "local-member-id": idHex(member.memberId) });
+    }
+    this.#voting.resolve();
+  }
+
+  /** A linearizable read ends when the leader's commit index is applied here, so the entries until then are the lag. */
+  async #lag(): Promise<string | undefined> {
+    const { clock, config } = this.#environment;
+    const { appliedIndex } = this.#member;
+    const startMs = clock.now();
+    try {
+      await this.#member.linearizableRead();
+    } catch (error) {
+      return `it cannot catch up with a leader: ${reasonOf(error)}`;
+    }
+    const entries = this.#member.appliedIndex - appliedIndex;
+    // A busy cluster has more entries than the limit in flight to every follower.
+    const isPrompt = clock.now() - startMs <= 2 * config.heartbeatIntervalMs;
+    return entries <= LAG_ENTRIES_MAX || isPrompt ? undefined : `it lags by ${entries} entries`;
+  }
+
+  /** Its data is a copy of the leader's. With a vote, it could make a majority for that member's damage. */
+  async #doubt(): Promise<string | undefined> {
+    const { clock } = this.#environment;
+    if (this.#member.damage.current !== undefined) return "its disk is damaged";
+    if (this.#isCleared) return undefined;
+    if (this.#disputedMs === undefined || clock.now() - this.#disputedMs >= DISPUTE_RETRY_MS) {
+      const standing = await this.#compareHashes().catch((): HashStanding => "unknown");
+      // A voter that has disagreed is not overruled by falling silent.
+      if (standing === "confirmed") this.#isCleared = true;
+      else if (standing === "disputed" || standing === "outvoted" || this.#disputedMs !== undefined)
+        this.#disputedMs = clock.now();
+      else this.#isCleared = ++this.#incompleteComparisons >= INCOMPLETE_COMPARISONS_MAX;
+    }
+    if (this.#isCleared) return undefined;
+    if (this.#disputedMs === undefined) return "too few voters have given their hash";
+    return "its hash differs from a voter's: compare them with `etcdctl endpoint hashkv --cluster`, and replace the wrong one";
+  }
+
+  async #request(): Promise<string | undefined> {
+    if (this.#isStopped) return undefined;
+    const { admin, config } = this.#environment;
+    const { memberId, state } = this.#member;
+    const endpoints = [...config.join, ...voterEndpoints(state.cluster.members(), config.name)].filter(
+      (endpoint) => !config.advertiseClientUrls.some(({ text }) => text === endpoint),
+    );
+    const endpoint = endpoints[this.#requests++ % endpoints.length];
+    if (endpoint === undefined) return "no voter advertises a client URL that differs from this member's";
+    try {
+      await admin.promote(endpoint, memberId);
+      return undefined;
+    } catch (error) {
+      return `${endpoint}: ${reasonOf(error)}`;
+    }
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * Moves a stopped member's data out of the way, so that its next start finds an empty directory. Nothing is deleted.
+ *
+ *   <data>/member        ->  <data>/set-aside/N/member     set-aside/N is a data directory that etcdutl can read
+ *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/N/        only with --wal-dir, which may be another file system
+ *
+ * The rejoin record announces the move, so a start after a crash completes it and never runs on half of the data.
+ */
+import { resolve } from "node:path";
+import { changing } from "../../../base/text/printed-command.ts";
+import { shellCommand } from "../../../base/text/shell-quote.ts";
+import type { Member } from "../../../core/membership/member.ts";
+import { type RejoinRecord, SET_ASIDE_FOLDER } from "../../../core/start/markers.ts";
+import { passFileError } from "../../../io/discard.ts";
+import type { FileSystem } from "../../../io/file-system.ts";
+import { BootstrapError } from "../../../storage/bootstrap-error.ts";
+import { type DataDir, makeDurableDirectory, requireUnlocked } from "../../../storage/data-dir.ts";
+import { type MarkerLocation, readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
+
+/** A fault that repeats must not fill the disk. */
+const COPIES_MAX = 3;
+
+/** Whose data the directory holds. */
+export interface FormerIdentity {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  /** As far as the data tells; may be empty. */
+  readonly members: readonly Member[];
+}
+
+interface Location {
+  readonly fileSystem: FileSystem;
+  readonly dirs: DataDir;
+  readonly config: { readonly dataDir: string; readonly walDir: string };
+}
+
+export function asidePath(root: string, asideNumber: number): string {
+  return `${root}/${SET_ASIDE_FOLDER}/${asideNumber}`;
+}
+
+/** Resolves to the folder. Rejects with BootstrapError if there are too many, or with the errors of the storage. */
+export async function setDataAside(
+  location: Location,
+  { clusterId, memberId }: FormerIdentity,
+  peerUrls: readonly string[],
+  cause: Pick<RejoinRecord, "wasRemoved"> = {},
+): Promise<string> {
+  const { fileSystem, config } = location;
+  await makeDurableDirectory(fileSystem, config.dataDir);
+  const asideNumber = await nextNumber(location);
+  await requireUnlocked(location);
+  const marker = await readMarker(location, "quotaAlarm").catch(passFileError);
+  const before = await rejoinRecordOf(location, clusterId);
+  const record: RejoinRecord = {
+    clusterId,
+    peerUrls,
+    formerIds: [...before.formerIds, memberId],
+    unalarmedIds: marker?.value === memberId ? before.unalarmedIds : [...before.unalarmedIds, memberId],
+    asideNumber,
+    isMoving: true,
+    ...cause,
+  };
+  await writeMarker(location, "rejoin", record);
+  await finishSettingAside(location, record);
+  return asidePath(config.dataDir, asideNumber);
+}
+
+/** The stored record if it is of this cluster, or else an empty one. */
+export async function rejoinRecordOf(location: MarkerLocation, clusterId: bigint): Promise<RejoinRecord> {
+  const { value: stored } = await readMarker(location, "rejoin");
+  if (stored?.clusterId === clusterId) return stored;
+  return { clusterId, peerUrls: [], formerIds: [], unalarmedIds: [], asideNumber: 0, isMoving: false };
+}
+
+/** Also completes a move that a crash interrupted. */
+export async function finishSettingAside(location: Location, record: RejoinRecord): Promise<void> {
+  const { fileSystem, config } = location;
+  const moveEntries = async (root: string, matches: (name: string) => boolean): Promise<void> => {
+    const target = asidePath(root, record.asideNumber);
+    await makeDurableDirectory(fileSystem, target, true);
+    for (const name of (await fileSystem.list(root)).filter(matches))
+      await fileSystem.rename(`${root}/${name}`, `${target}/${name}`);
+    await fileSystem.syncDirectory(target);
+    await fileSystem.syncDirectory(root);
+  };
+  await moveEntries(config.dataDir, (name) => name === "member");
+  // A --wal-dir inside member/ has moved with it.
+  if (config.walDir !== "" && (await fileSystem.stat(config.walDir)) !== undefined)
+    await moveEntries(config.walDir, (name) => name.endsWith(".wal"));
+  await removeMarker(location, "bootstrap");
+  await writeMarker(location, "rejoin", { ...record, isMoving: false });
+}
+
+async function nextNumber({ fileSystem, config }: Location): Promise<number> {
+  const roots = config.walDir === "" ? [config.dataDir] : [config.dataDir, config.walDir];
+  const taken = new Set<number>();
+  for (const root of roots) {
+    const folder = `${root}/${SET_ASIDE_FOLDER}`;
+    if ((await fileSystem.stat(folder)) === undefined) continue;
+    for (const name of await fileSystem.list(folder)) if (/^[1-9]\d{0,8}$/.test(name)) taken.add(Number(name));
+  }
+  if (taken.size < COPIES_MAX) return Math.max(0, ...taken) + 1;
+  const oldest = roots.map((root) => resolve(asidePath(root, Math.min(...taken))));
+  throw new BootstrapError(
+    `cannot rejoin: this member has set its data aside ${taken.size} times. Find the cause, ` +
+      `then delete the oldest copy and start again: ${shellCommand(changing`rm -rf ${oldest}`)}`,
+  );
+}

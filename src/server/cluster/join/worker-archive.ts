@@ -1,0 +1,112 @@
+/** The archive at --backup-url or a snapshot file, as a first start uses it. Each request has a backup worker of its own. */
+import { rm, rmdir } from "node:fs/promises";
+import type { FirstStartRequest, PointWithWarnings } from "../../../backup/restore/first-start.ts";
+import { parseArchiveUrl } from "../../../backup/store/archive-url.ts";
+import { callWorker } from "../../../backup/writer/worker-writer.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { urlTexts } from "../../../base/go/go-url.ts";
+import { urlsMapText } from "../../../core/membership/member-urls.ts";
+import { SET_ASIDE_FOLDER } from "../../../core/start/markers.ts";
+import { removeFilesNamed } from "../../../io/discard.ts";
+import type { FileSystem } from "../../../io/file-system.ts";
+import { BootstrapError } from "../../../storage/bootstrap-error.ts";
+import { makeDurableDirectory, RESTORE_MARK } from "../../../storage/data-dir.ts";
+import type { MemberConfig } from "../../config/member-config.ts";
+import type { Outside } from "../../member/member-environment.ts";
+import type { JoinArchive } from "./join-environment.ts";
+
+export function workerArchive(config: MemberConfig, outside: Outside): JoinArchive {
+  return workerSource(config, outside, { method: "firstStart", flag: "--backup-url", url: config.backupUrl });
+}
+
+export function workerSnapshot(config: MemberConfig, outside: Outside): Omit<JoinArchive, "isEmpty"> {
+  const url = config.initialClusterFromSnapshot;
+  return workerSource(config, outside, { method: "snapshotStart", flag: "--initial-cluster-from-snapshot", url });
+}
+
+/** A missing backup directory counts as empty, because a first start creates it. It may also be an unmounted volume. */
+export async function warnOfMissingDirectory(
+  { backupUrl }: MemberConfig,
+  { fileSystem, logger }: Pick<Outside, "fileSystem" | "logger">,
+): Promise<void> {
+  const parsed = parseArchiveUrl(backupUrl);
+  if (!parsed.ok || parsed.location.kind !== "file") return;
+  const { path } = parsed.location;
+  if ((await fileSystem.stat(path)) === undefined)
+    logger.warn("the backup directory does not exist, so the cluster starts empty; is its volume mounted?", { path });
+}
+
+function workerSource(
+  config: MemberConfig,
+  { fileSystem, logger }: Outside,
+  { method, flag, url }: { method: "firstStart" | "snapshotStart"; flag: string; url: string },
+): JoinArchive {
+  const { name, dataDir, walDir, backupIdentityFile } = config;
+  const request = <T>(message: FirstStartRequest): Promise<T> =>
+    callWorker<T>(url, method, message).catch((cause: unknown) => {
+      throw new BootstrapError(`cannot start a new cluster: ${flag}: ${reasonOf(cause)}`, { cause });
+    });
+  const requestPoint = async (message: FirstStartRequest): Promise<string> => {
+    const { point, warnings } = await request<PointWithWarnings>(message);
+    for (const warning of warnings) logger.warn(...warning);
+    return point;
+  };
+  const discardRestore = async (): Promise<void> => {
+    if (walDir !== "" && (await fileSystem.stat(walDir)) !== undefined)
+      await removeFilesNamed(fileSystem, walDir, (file) => /\.(wal|tmp)$/.test(file));
+    // The mark goes last: until then, a crash leads here again.
+    for (const entry of ["member", "restore.db", RESTORE_MARK])
+      await rm(`${dataDir}/${entry}`, { recursive: true, force: true });
+  };
+  return {
+    async isEmpty() {
+      const isEmpty = await request<boolean>({ kind: "isEmpty" });
+      if (isEmpty && config.initialClusterFromBackup && config.initialClusterFromSnapshot === "")
+        logger.warn("there is no backup to restore, so the cluster starts empty; is the backup's volume mounted?", {
+          "backup-url": config.backupUrl,
+        });
+      else if (isEmpty) await warnOfMissingDirectory(config, { fileSystem, logger });
+      return isEmpty;
+    },
+    newestPoint: () => requestPoint({ kind: "newestPoint" }),
+    discardRestore,
+    async restore(point, initialClusterToken) {
+      // The check for an empty member has created its directories, and a restore wants none. Whatever was put there
+      // during the wait stays, and the restore refuses it by name.
+      for (const entry of ["member/snap", "member"]) await rmdir(`${dataDir}/${entry}`).catch(() => undefined);
+      const cluster = { initialCluster: urlsMapText(config.initialCluster), initialClusterToken };
+      const member = { name, dataDir, walDir, peerURLs: urlTexts(config.advertisePeerUrls), ...cluster };
+      const identityFiles = backupIdentityFile === "" ? [] : [backupIdentityFile];
+      const restore = (dirs: RestoreDirs): Promise<string> =>
+        requestPoint({ kind: "restore", point, identityFiles, member: { ...member, ...dirs } });
+      const hasSetAside = (await fileSystem.stat(`${dataDir}/${SET_ASIDE_FOLDER}`)) !== undefined;
+      await (hasSetAside ? restoreBesideOldData(fileSystem, config, restore) : restore({ dataDir, walDir }));
+    },
+  };
+}
+
+type RestoreDirs = Pick<MemberConfig, "dataDir" | "walDir">;
+
+/** A restore needs vacant directories, and these hold data that was set aside. The WAL comes last: it makes a member. */
+async function restoreBesideOldData(
+  fileSystem: FileSystem,
+  { dataDir, walDir }: RestoreDirs,
+  restore: (dirs: RestoreDirs) => Promise<unknown>,
+): Promise<void> {
+  const stagedData = `${dataDir}/${SET_ASIDE_FOLDER}/restoring`;
+  const stagedWal = walDir === "" ? "" : `${walDir}/${SET_ASIDE_FOLDER}/restoring-wal`;
+  const discard = async (): Promise<void> => {
+    for (const path of [stagedData, stagedWal]) if (path !== "") await rm(path, { recursive: true, force: true });
+  };
+  await discard();
+  await restore({ dataDir: stagedData, walDir: stagedWal });
+  await fileSystem.rename(`${stagedData}/member`, `${dataDir}/member`);
+  await fileSystem.syncDirectory(dataDir);
+  if (walDir !== "") {
+    await makeDurableDirectory(fileSystem, walDir);
+    for (const name of await fileSystem.list(stagedWal))
+      if (name.endsWith(".wal")) await fileSystem.rename(`${stagedWal}/${name}`, `${walDir}/${name}`);
+    await fileSystem.syncDirectory(walDir);
+  }
+  await discard();
+}

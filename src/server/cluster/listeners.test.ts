@@ -1,0 +1,101 @@
+/** Addresses that cannot be opened are told, by etcd's texts, before anything else happens. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:net";
+import { networkInterfaces, tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { freePort } from "../../../test/support/free-port.ts";
+import { type GoUrl, hostUrl, parseGoUrl } from "../../base/go/go-url.ts";
+import type { Logger } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { Transport } from "../../net/transport/server/transport.ts";
+import { DEFAULT_SERVER_CONFIG } from "../config/default-config.ts";
+import { closePorts, ListenError, listenAll, type ReservedPorts, reservePorts } from "./listeners.ts";
+
+const SILENT: Logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => SILENT };
+
+function reserve(listenPeerUrls: GoUrl[], listenClientUrls: GoUrl[] = [], limit = 100): Promise<ReservedPorts> {
+  return reservePorts({ ...DEFAULT_SERVER_CONFIG, listenPeerUrls, listenClientUrls }, limit, SILENT);
+}
+
+test("on a reserved peer port a Raft stream waits, and other requests fail at once", async (t) => {
+  const url = hostUrl("http", `127.0.0.1:${await freePort()}`);
+  const ports = await reserve([url]);
+  const stream = fetch(`${url.text}/raft/stream/message/1`);
+  await assert.rejects(fetch(`${url.text}/members`));
+  const transport = new Transport({
+    clock: new NodeClock(),
+    logger: SILENT,
+    http: (call) => call.respond(200, {}, call.path),
+  });
+  t.after(() => transport.close(0));
+  await listenAll(transport, [url], undefined, { reusePort: false, ports });
+  assert.equal(await (await stream).text(), "/raft/stream/message/1");
+});
+
+test("a reserved port closes connections beyond its limit, and the others when it is closed", async () => {
+  const port = await freePort();
+  const ports = await reserve([], [hostUrl("http", `127.0.0.1:${port}`)], 1);
+  const first = connect(port, "127.0.0.1");
+  await once(first, "connect");
+  await once(connect(port, "127.0.0.1"), "close");
+  assert.equal(first.destroyed, false);
+  closePorts(ports);
+  await once(first, "close");
+});
+
+test("reservePorts() refuses an address that two groups share, and lets URLs of one group share it", async () => {
+  const url = hostUrl("http", `127.0.0.1:${await freePort()}`);
+  closePorts(await reserve([url, url]));
+  await assert.rejects(reserve([url], [url]), new ListenError(`listen tcp ${url.host}: bind: address already in use`));
+  closePorts(await reserve([url]));
+});
+
+test("reservePorts() names a port that cannot be", async () => {
+  const refusal = { message: "listen tcp: address 99999: invalid port" };
+  await assert.rejects(reserve([hostUrl("http", "127.0.0.1:99999")]), refusal);
+});
+
+test("a socket whose path is too long, or in no folder, is refused by that name", async (t) => {
+  const transport = new Transport({ clock: new NodeClock(), logger: SILENT });
+  t.after(() => transport.close(0));
+  const refusal = (path: string): Promise<string> => {
+    const parsed = parseGoUrl(`unix://${path}`);
+    assert.ok(parsed.ok);
+    return listenAll(transport, [parsed.url], undefined, { reusePort: false }).then(
+      () => "none",
+      (error: Error) => error.message,
+    );
+  };
+  const long = join(tmpdir(), "x".repeat(120));
+  assert.equal(await refusal(long), `listen unix ${long}: bind: invalid argument`);
+  const lost = join(tmpdir(), "no-such-folder-here", "socket");
+  assert.equal(await refusal(lost), `listen unix ${lost}: bind: no such file or directory`);
+});
+
+test("a URL that ends in its colon gets a port that is free", async (t) => {
+  const transport = new Transport({ clock: new NodeClock(), logger: SILENT });
+  t.after(() => transport.close(0));
+  const [bound] = await listenAll(transport, [hostUrl("http", "127.0.0.1:")], undefined, { reusePort: false });
+  assert.ok(bound!.port > 1023, bound!.address);
+});
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"));
+
+test("0.0.0.0 listens for IPv6 too, and tells addresses of IPv4 as such", {
+  skip: !hasIpv6 && "needs IPv6",
+}, async (t) => {
+  const transport = new Transport({
+    clock: new NodeClock(),
+    logger: SILENT,
+    http: (exchange) => exchange.respond(200, {}, exchange.connection.remoteAddress),
+  });
+  t.after(() => transport.close(0));
+  const [bound] = await listenAll(transport, [hostUrl("http", "0.0.0.0:0")], undefined, { reusePort: false });
+  const { port, address } = bound!;
+  assert.equal(address, `[::]:${port}`);
+  const from = async (host: string): Promise<string> => (await fetch(`http://${host}:${port}`)).text();
+  assert.match(await from("127.0.0.1"), /^127\.0\.0\.1:\d+$/);
+  assert.match(await from("[::1]"), /^\[::1\]:\d+$/);
+});

@@ -1,0 +1,215 @@
+/**
+ * The listeners of a server: clients (gRPC and plain HTTP on one port), peers, metrics. Which address speaks TLS follows from its URL's
+ * scheme, as in etcd (server/embed/serve.go, etcd.go).
+ */
+import { once } from "node:events";
+import { joinHostPort } from "../../base/go/go-address.ts";
+import { type GoUrl, isSecure } from "../../base/go/go-url.ts";
+import type { Logger } from "../../io/logger.ts";
+import type { ListenAddress } from "../../net/transport/server/incoming-sockets.ts";
+import { ReservedPort } from "../../net/transport/server/reserved-port.ts";
+import type { Transport } from "../../net/transport/server/transport.ts";
+import {
+  bindHost,
+  LISTENING,
+  listenErrorText,
+  socketErrorText,
+  withoutMapping,
+} from "../../net/transport/socket/bind-host.ts";
+import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
+import type { ServerConfig } from "../config/config.ts";
+
+/** Descriptors that clients do not get: for the log, the database, snapshots and peers (etcd: reservedInternalFDNum). */
+const RESERVED_DESCRIPTORS = 150;
+
+/**
+ * How many connections clients may have open under the process's limit of descriptors (0: unknown). With one more file that cannot be opened a member
+ * cannot write its log, and would have to stop. Throws ListenError when nothing is left for clients.
+ */
+export function clientConnectionsMax(descriptorLimit: number): number {
+  if (descriptorLimit === 0) return Number.POSITIVE_INFINITY;
+  if (descriptorLimit > RESERVED_DESCRIPTORS) return descriptorLimit - RESERVED_DESCRIPTORS;
+  throw new ListenError(
+    `file descriptor limit of etcd process is too low; please set higher (limit ${descriptorLimit}, needed more than ${RESERVED_DESCRIPTORS})`,
+  );
+}
+
+/** An address could not be opened. The message is etcd's: what, where, why. */
+export class ListenError extends Error {
+  override readonly name = "ListenError";
+  readonly #url: GoUrl | undefined;
+
+  constructor(message?: string, options?: ErrorOptions & { readonly url?: GoUrl }) {
+    super(message, options);
+    this.#url = options?.url;
+  }
+
+  get url(): GoUrl | undefined {
+    return this.#url;
+  }
+}
+
+/** An opened URL. */
+export interface Listening {
+  readonly isSecure: boolean;
+  /** That of the listener, as the log names it: `127.0.0.1:2379` for `http://localhost:2379`, or the path of a socket. */
+  readonly address: string;
+  /** The one that was picked where the URL says 0. */
+  readonly port: number;
+}
+
+/**
+ * Opens the URLs of a group; those of one address share a listener, which speaks TLS and plaintext when their schemes say both.
+ * Rejects with ListenError. Returns them in the order of the URLs.
+ */
+export async function listenAll(
+  transport: Transport,
+  urls: readonly GoUrl[],
+  tls: ListenerTls | undefined,
+  options: { readonly reusePort: boolean; readonly ports?: ReservedPorts },
+): Promise<Listening[]> {
+  const opened = new Map<string, { readonly host: string; readonly port: number }>();
+  const all: Listening[] = [];
+  for (const url of urls) {
+    const key = addressText(url);
+    let bound = opened.get(key);
+    if (bound === undefined) {
+      // Each URL with port 0 gets a port of its own.
+      const sharing = url.port === "0" ? [url] : urls.filter((other) => addressText(other) === key);
+      requireSocketPath(url);
+      const alsoPlain = sharing.some((other) => !isSecure(other));
+      try {
+        const secured = sharing.some(isSecure) ? tls : undefined;
+        const reserved = options.ports?.get(key);
+        bound = await transport.listen(addressOf(url), secured, { alsoPlain, reusePort: options.reusePort, reserved });
+      } catch (error) {
+        throw new ListenError(urlErrorText(url, error), { cause: error, url });
+      }
+      if (url.port !== "0") opened.set(key, bound);
+    }
+    const address = url.scheme.startsWith("unix") ? key : joinHostPort(withoutMapping(bound.host), bound.port);
+    all.push({ isSecure: isSecure(url), address, port: bound.port });
+  }
+  return all;
+}
+
+/** HTTP of its own cannot share an address with gRPC. Throws ListenError. */
+export function requireSeparate(grpcUrls: readonly GoUrl[], httpUrls: readonly GoUrl[]): void {
+  for (const url of httpUrls) {
+    if (url.port === "0" || !grpcUrls.some((other) => addressText(other) === addressText(url))) continue;
+    throw new ListenError(
+      `cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ${url.text}`,
+      { url },
+    );
+  }
+}
+
+/** Says what is served, and whether anybody on the way can read it. */
+export function logServing(logger: Logger, listening: readonly Listening[], traffic: string): void {
+  for (const { isSecure, address } of listening) {
+    const fields = { traffic, address };
+    if (isSecure) logger.info("serving client traffic securely", fields);
+    else logger.info("serving client traffic insecurely; this is strongly discouraged!", fields);
+  }
+}
+
+/** Says of each address for peers that it is `serving`, or no longer. */
+export function logPeerTraffic(
+  logger: Logger,
+  listening: readonly Listening[],
+  what: "serving" | "stopped serving",
+): void {
+  for (const { address } of listening) logger.info(`${what} peer traffic`, { address });
+}
+
+/** `host:port`, or the path of a socket. */
+function addressText(url: GoUrl): string {
+  return url.scheme.startsWith("unix") ? url.host + url.path : url.host;
+}
+
+/** By `host:port`. */
+export type ReservedPorts = ReadonlyMap<string, ReservedPort>;
+
+type ListenConfig = Pick<
+  ServerConfig,
+  "listenPeerUrls" | "listenClientUrls" | "listenClientHttpUrls" | "listenMetricsUrls" | "socketReusePort"
+>;
+
+const WAITING_CONNECTIONS_MAX = 1024;
+
+/**
+ * Opens the TCP ports before any file is touched; {@link listenAll} serves them later. URLs of one group may share an
+ * address. Unix sockets are left out, since binding one would unlink that of a running member. Rejects with ListenError.
+ */
+export async function reservePorts(
+  config: ListenConfig,
+  connectionsMax: number,
+  logger: Logger,
+): Promise<ReservedPorts> {
+  const groups = [
+    config.listenPeerUrls,
+    config.listenClientUrls,
+    config.listenClientHttpUrls,
+    config.listenMetricsUrls,
+  ];
+  const share = Math.ceil(Math.min(connectionsMax, WAITING_CONNECTIONS_MAX) / groups.flat().length);
+  const ports = new Map<string, ReservedPort>();
+  for (const urls of groups) {
+    const mayWait = urls === config.listenPeerUrls ? isRaftStream : undefined;
+    for (const [key, url] of new Map(urls.map((each) => [addressText(each), each]))) {
+      const address = addressOf(url);
+      if ("socketPath" in address || address.port === 0) continue;
+      const port = new ReservedPort({ connectionsMax: share, mayWait });
+      try {
+        port.server.listen({
+          port: address.port,
+          host: bindHost(address.host),
+          ...LISTENING,
+          reusePort: config.socketReusePort,
+        });
+        await once(port.server, "listening");
+      } catch (error) {
+        closePorts(ports);
+        throw new ListenError(urlErrorText(url, error), { cause: error, url });
+      }
+      port.server.on("error", (error) => logger.warn("listener failed", { error: error.message }));
+      ports.set(key, port);
+    }
+  }
+  return ports;
+}
+
+export function closePorts(ports: ReservedPorts): void {
+  for (const port of ports.values()) port.close();
+}
+
+/**
+ * DIVERGES: in etcd every peer request waits. Members that start together ask each other for member lists and hashes
+ * before they serve peers, and each of those requests would run into its timeout.
+ */
+function isRaftStream(first: Buffer): boolean {
+  return first.includes("GET /raft/stream/");
+}
+
+function addressOf(url: GoUrl): ListenAddress {
+  if (url.scheme === "unix" || url.scheme === "unixs") return { socketPath: addressText(url) };
+  return {
+    host: url.hostname === "" ? "0.0.0.0" : url.hostname,
+    // `127.0.0.1:` is any port, to Go.
+    port: Number(url.port),
+  };
+}
+
+/** Without its final zero. Node would cut a longer path off and listen there. */
+const SOCKET_PATH_BYTES_MAX = process.platform === "linux" ? 107 : 103;
+
+function requireSocketPath(url: GoUrl): void {
+  if (!url.scheme.startsWith("unix") || Buffer.byteLength(addressText(url)) <= SOCKET_PATH_BYTES_MAX) return;
+  throw new ListenError(`listen unix ${addressText(url)}: bind: invalid argument`, { url });
+}
+
+function urlErrorText(url: GoUrl, error: unknown): string {
+  const code = (error as NodeJS.ErrnoException).code ?? "";
+  if (code === "ERR_SOCKET_BAD_PORT") return `listen tcp: address ${url.port}: invalid port`;
+  return url.scheme.startsWith("unix") ? socketErrorText(addressText(url), error) : listenErrorText(url.host, error);
+}

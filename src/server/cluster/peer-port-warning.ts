@@ -1,0 +1,32 @@
+/**
+ * Warns while a client's certificate would pass as a peer's. Without authentication such a client may do everything
+ * anyway. Both can change while the member runs. `etcdctl doctor` reads the result from a metric.
+ */
+import { FollowedFiles, readTlsFile } from "../../tls/followed-files.ts";
+import {
+  authorityFiles,
+  SHARED_AUTHORITY_FIX,
+  SHARED_AUTHORITY_RISK,
+  sharedAuthority,
+} from "../../tls/shared-authority.ts";
+import type { Member } from "../member/member.ts";
+import { type Job, timerJob } from "../member/upkeep/job.ts";
+
+const CHECK_MS = 2000;
+
+export function peerPortWarning(member: Member): Job {
+  const files = new FollowedFiles(authorityFiles(member.config));
+  let shared: string | undefined;
+  let wasExposed = false;
+  const check = (): boolean => {
+    const { enabled } = member.state.auth;
+    if (enabled && files.changed()) shared = sharedAuthority(member.config, readTlsFile);
+    const isExposed = enabled && shared !== undefined;
+    if (isExposed && !wasExposed)
+      member.logger.warn(SHARED_AUTHORITY_RISK, { reason: shared, hint: SHARED_AUTHORITY_FIX });
+    wasExposed = isExposed;
+    return isExposed;
+  };
+  member.metrics.maintenance.admitsClientsAsPeers = check;
+  return timerJob(member.clock, { periodMs: CHECK_MS, runsAtStart: true }, check);
+}

@@ -1,0 +1,59 @@
+/**
+ * `--initial-advertise-peer-urls` counts only at the first start. After a move, or a restore with other URLs, the other
+ * members keep dialing the stored ones. DIVERGES: etcd does not mention it.
+ */
+
+import { resolve } from "node:path";
+import { idHex } from "../../base/bytes.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
+import { changing, reading } from "../../base/text/printed-command.ts";
+import { shellCommand } from "../../base/text/shell-quote.ts";
+import type { Member } from "../member/member.ts";
+import { etcdctlWords } from "./join/printed-commands.ts";
+import { asAdministrator } from "./join/root-login.ts";
+
+const FLAG_DEFAULT = "http://localhost:2380";
+
+const listText = (urls: readonly string[]): string => [...new Set(urls)].sort().join(",");
+
+/** `member update` needs a quorum. A member that has none is told of the way that works without one. */
+export function warnOfStalePeerUrls(member: Member, { hasQuorum }: { readonly hasQuorum: boolean }): void {
+  const { config, logger, state } = member;
+  // A joining member has no record yet, and an embedded one may have no peer listener at all.
+  const stored = state.cluster.member(member.memberId);
+  if (stored === undefined || config.listenPeerUrls.length === 0) return;
+  const configured = listText(urlTexts(config.advertisePeerUrls));
+  if (configured === listText(stored.peerURLs)) return;
+  // A restart may omit the flag, and its default says nothing about a member that listens elsewhere.
+  if (configured === FLAG_DEFAULT && configured !== listText(urlTexts(config.listenPeerUrls))) return;
+  member.metrics.maintenance.unregisteredPeerUrls = () =>
+    listText(state.cluster.member(member.memberId)?.peerURLs ?? []) === FLAG_DEFAULT && configured !== FLAG_DEFAULT
+      ? configured
+      : undefined;
+  logger.warn("the stored peer URLs differ from --initial-advertise-peer-urls; other members dial the stored ones", {
+    "stored-peer-urls": stored.peerURLs,
+    "initial-advertise-peer-urls": urlTexts(config.advertisePeerUrls),
+    hint: hasQuorum ? updateHint(member, configured) : recoveryHint(member, configured),
+  });
+}
+
+function updateHint(member: Member, peerUrls: string): string {
+  const { memberId } = member;
+  const { config, needsLogin } = asAdministrator(member);
+  const endpoint = urlTexts([...config.advertiseClientUrls, ...config.listenClientUrls])[0] ?? "CLIENT_URL";
+  const etcdctl = etcdctlWords(config, { endpoint, needsLogin });
+  const command = shellCommand(changing`${etcdctl} member update ${idHex(memberId)} --peer-urls=${peerUrls}`);
+  return `correct the flag or, if this member has moved, run: ${command}`;
+}
+
+function recoveryHint({ config }: Member, peerUrls: string): string {
+  const source = resolve(config.dataDir);
+  const walDir = config.walDir === "" ? [] : [`--source-wal-dir=${resolve(config.walDir)}`];
+  const command = shellCommand(reading`etcdutl recover ${source} ${walDir} --data-dir=${source}.recovered
+    --name=${config.name} --initial-advertise-peer-urls=${peerUrls}`);
+  return (
+    "there is no quorum, which a change of the stored URLs needs. Start the other members, or make the stored URLs " +
+    "reachable again. If most members have moved for good, stop all of them, add the others' data directories where " +
+    `you can, and on one member run: ${command}`
+  );
+}

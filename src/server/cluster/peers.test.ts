@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { SimulatedClock } from "../../../test/sim/clock.ts";
+import { CLUSTER_ID, startPeerNode } from "../../../test/support/peer-node.ts";
+import { etcdError } from "../../base/errors/etcd-error.ts";
+import { createMember } from "../../core/membership/member.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import type { DialResponse, PeerDialer } from "../../net/peer/dialer.ts";
+import { DEFAULT_SERVER_CONFIG } from "../config/default-config.ts";
+import { type MemberConfig, memberConfig } from "../config/member-config.ts";
+import type { MemberHost } from "../member/member-host.ts";
+import { createPeers } from "./peers.ts";
+
+test("a member joins also while the name of another one, which is down, cannot be resolved", async () => {
+  const node = await startPeerNode(1n);
+  after(() => node.close());
+  // No name at all, so that nobody is asked for it.
+  const urls = [node.url, `http://${"x".repeat(64)}:2380`, "http://127.0.0.1:7"];
+  node.server.clusterMembers = urls.map((url, i) =>
+    createMember({ id: BigInt(i + 1), name: `m${i}`, peerURLs: [url] }),
+  );
+  // Whether a downgrade is under way.
+  node.server.refusal = etcdError("Timeout");
+  const config = {
+    name: "m2",
+    initialCluster: new Map(urls.map((url, i) => [`m${i}`, [url]])),
+    initialClusterToken: "t",
+    maxLearners: 1,
+    electionTicks: 10,
+    heartbeatIntervalMs: 100,
+  } as Partial<MemberConfig> as MemberConfig;
+  const { dialer } = node;
+  const peers = createPeers({
+    config,
+    clock: new NodeClock(),
+    logger: SILENT_LOGGER,
+    dialer,
+  });
+  const joined = await peers.network.joinExisting(config);
+  assert.deepEqual([joined.clusterId, joined.localId], [CLUSTER_ID, 3n]);
+});
+
+test("a stream may be silent for --raft-read-timeout, a third of which etcd lets pass between its link heartbeats", async () => {
+  const clock = new SimulatedClock();
+  const endsMs: number[] = [];
+  const silent: DialResponse = {
+    status: 200,
+    header: () => "3.7.1",
+    body: () => Promise.resolve(new Uint8Array(0)),
+    stream: () => undefined,
+  };
+  const dialer: PeerDialer = {
+    dial: () => ({ response: Promise.resolve(silent), abort: () => void endsMs.push(clock.now()) }),
+    close: () => undefined,
+  };
+  const config = memberConfig(
+    { ...DEFAULT_SERVER_CONFIG, initialCluster: "m=http://a:1", raftReadTimeoutMs: 30_000 },
+    { memoryBytes: 2 ** 30, heapBytes: 2 ** 29 },
+  );
+  const { network } = createPeers({ config, clock, logger: SILENT_LOGGER, dialer });
+  const transport = network.connect({ memberId: 1n, clusterId: CLUSTER_ID } as MemberHost);
+  transport.addPeer(2n, ["http://silent:1"]);
+  await clock.run(31_000);
+  assert.deepEqual(endsMs, [30_000, 30_000]);
+  transport.stop();
+});

@@ -1,0 +1,110 @@
+/** A member's place among its peers: the network that carries raft, and what it asks them before it begins or joins a cluster. */
+import { isIP } from "node:net";
+import { type GoUrl, urlTexts } from "../../base/go/go-url.ts";
+import type { Clock } from "../../io/clock.ts";
+import type { Logger } from "../../io/logger.ts";
+import type { PeerDialer } from "../../net/peer/dialer.ts";
+import { joinExistingCluster } from "../../net/peer/join-cluster.ts";
+import { NodeDialer, type NodeDialerOptions } from "../../net/peer/node-dialer.ts";
+import { PeerNetwork } from "../../net/peer/peer-network.ts";
+import { PeerRequests } from "../../net/peer/peer-requests.ts";
+import { bootstrapRefusal, joinRefusal } from "../../net/peer/verify-bootstrap.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import type { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
+import { type MemberConfig, requestTimeoutMs } from "../config/member-config.ts";
+import type { Outside } from "../member/member-environment.ts";
+import type { MemberNetwork } from "../member/member-parts.ts";
+import { peerServer } from "../services/peer-server.ts";
+import type { RunningMember } from "../start/running-member.ts";
+import { discoverMembers } from "./discovery/initial-cluster.ts";
+import { MACHINE_RESOLVER, NameError } from "./discovery/name-resolver.ts";
+
+export interface Peers {
+  /** What the member reaches the others by. */
+  readonly network: MemberNetwork;
+  /** To be called as soon as the member runs. Gives what serves the peer URLs. */
+  attach(running: RunningMember): PeerNetwork;
+}
+
+export function createPeers(options: {
+  config: MemberConfig;
+  clock: Clock;
+  logger: Logger;
+  dialer: PeerDialer;
+  secondOpinions?: SecondOpinionPolicy | undefined;
+}): Peers {
+  const { config, clock, logger, dialer } = options;
+  let running!: RunningMember;
+  let connections: PeerNetwork | undefined;
+  const isStreaming = (url: string): boolean => connections?.isStreaming(url) ?? false;
+  const requests = new PeerRequests({ dialer, clock, logger, timeoutMs: requestTimeoutMs(config), isStreaming });
+  return {
+    attach: (member) => {
+      running = member;
+      return connections!;
+    },
+    network: {
+      requests,
+      verifyFirstStart: async (planned) => {
+        await verifyFirstStart(planned);
+        return discoverMembers(planned, options);
+      },
+      joinExisting: async (planned) => {
+        const joined = await joinExistingCluster(requests, { ...planned, resolve: resolveHost });
+        if (!joined.ok) throw new BootstrapError(joined.reason);
+        return joined;
+      },
+      connect: ({ memberId, clusterId }) => {
+        const local = { memberId, clusterId, peerUrls: urlTexts(config.advertisePeerUrls) };
+        const timeouts = { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs };
+        connections = new PeerNetwork({ local, server: peerServer(() => running), dialer, timeouts, clock, logger });
+        return connections;
+      },
+    },
+  };
+}
+
+/** Checks a member without data against its configuration. Throws BootstrapError. */
+async function verifyFirstStart(config: MemberConfig): Promise<void> {
+  const { initialCluster, initialClusterState } = config;
+  const isNew = initialClusterState === "new";
+  const refusal = isNew
+    ? await bootstrapRefusal(config, initialCluster, resolveHost)
+    : joinRefusal(config, initialCluster);
+  if (refusal !== undefined) throw new BootstrapError(refusal);
+}
+
+export function peerDialer(
+  config: MemberConfig,
+  { clock, logger }: Outside,
+  tls: NodeDialerOptions["tls"],
+): PeerDialer {
+  return new NodeDialer({
+    clock,
+    dialTimeoutMs: 1000 + config.electionTicks * config.heartbeatIntervalMs,
+    tls,
+    localAddress: config.features.SetMemberLocalAddr ? localAddress(config.advertisePeerUrls, logger) : undefined,
+  });
+}
+
+/** The first that is advertised and not a loopback one; undefined: the system's choice. */
+function localAddress(advertisePeerUrls: readonly GoUrl[], logger: Logger): string | undefined {
+  const fields = { "advertise-peer-urls": urlTexts(advertisePeerUrls) };
+  logger.info("searching for a suitable member local address in AdvertisePeerURLs", fields);
+  for (const { hostname } of advertisePeerUrls) {
+    if (isIP(hostname) === 0 || hostname.startsWith("127.") || ["0.0.0.0", "::", "::1"].includes(hostname)) continue;
+    logger.info("setting member local address", { LocalAddr: hostname });
+    return hostname;
+  }
+  logger.warn("unable to set a member local address due to lack of suitable local addresses", fields);
+  return undefined;
+}
+
+async function resolveHost(host: string): Promise<string | undefined> {
+  try {
+    return await MACHINE_RESOLVER.address(host);
+  } catch (error) {
+    if (!(error instanceof NameError)) throw error;
+    return undefined;
+  }
+}

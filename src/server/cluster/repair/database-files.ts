@@ -1,0 +1,108 @@
+/**
+ * The files of a database repair. The damaged database stays in place until its replacement is complete and verified.
+ *
+ *   <data>/member/repair.db     the replacement, while it is made
+ *   <data>/set-aside/db-N       damaged databases; the newest two are kept
+ */
+import { humanBytes } from "../../../base/text/human-bytes.ts";
+import { SET_ASIDE_FOLDER } from "../../../core/start/markers.ts";
+import { withClosing } from "../../../io/closing.ts";
+import { IncrementalSync } from "../../../io/incremental-sync.ts";
+import { type DataDir, makeDurableDirectory } from "../../../storage/data-dir.ts";
+import type { MemberEnvironment } from "../../member/member-environment.ts";
+import { RepairRefusal } from "./repair-environment.ts";
+
+type Location = Pick<MemberEnvironment, "fileSystem" | "clock" | "logger" | "dirs">;
+
+const COPIES_MAX = 2;
+/** Left free for the WAL's next segment. */
+const RESERVE_BYTES = 64 << 20;
+const WRITE_BYTES = 1 << 20;
+const SYNC_BYTES = 32 << 20;
+
+export function stagedPath(dirs: DataDir): string {
+  return `${dirs.member}/repair.db`;
+}
+
+export async function writeStaged(
+  { fileSystem, dirs }: Location,
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): Promise<void> {
+  const file = await fileSystem.open(stagedPath(dirs), "truncate");
+  await withClosing(file, async () => {
+    const syncs = new IncrementalSync(() => file.datasync(), SYNC_BYTES);
+    await withClosing(syncs, async () => {
+      // A socket gives a few kilobytes at a time, and each write is a trip to the thread pool.
+      let [at, parts, bytes] = [0, [] as Uint8Array[], 0];
+      const flush = async (): Promise<void> => {
+        await file.writev(parts, at);
+        await syncs.wrote(bytes);
+        [at, parts, bytes] = [at + bytes, [], 0];
+      };
+      for await (const chunk of chunks) {
+        parts.push(new Uint8Array(chunk));
+        bytes += chunk.length;
+        if (bytes >= WRITE_BYTES) await flush();
+      }
+      if (bytes > 0) await flush();
+    });
+  });
+}
+
+/** Deletes earlier damaged databases if a replacement of this size needs their space. Rejects with RepairRefusal. */
+export async function makeRoom(location: Location, bytes: number): Promise<void> {
+  const { fileSystem, dirs } = location;
+  const fits = async (): Promise<boolean> =>
+    ((await fileSystem.availableBytes?.(dirs.member)) ?? Number.POSITIVE_INFINITY) >= bytes + RESERVE_BYTES;
+  for (const number of await asideNumbers(location)) if (!(await fits())) await removeCopy(location, number);
+  if (!(await fits())) throw new RepairRefusal(`it needs ${humanBytes(bytes + RESERVE_BYTES)} of free disk space`);
+}
+
+/** A crash in between leaves a member without a database, which the next start repairs. `damagedPath`: see `DatabaseFacts`. */
+export async function installStaged(location: Location, damagedPath: string): Promise<string | undefined> {
+  const { fileSystem, dirs } = location;
+  const file = await fileSystem.open(stagedPath(dirs), "write");
+  await withClosing(file, () => file.datasync());
+  if (damagedPath !== dirs.db) await fileSystem.rename(damagedPath, dirs.db);
+  const aside = await setDatabaseAside(location);
+  await makeDurableDirectory(fileSystem, dirs.snap);
+  await fileSystem.rename(stagedPath(dirs), dirs.db);
+  await fileSystem.syncDirectory(dirs.snap);
+  await fileSystem.syncDirectory(dirs.member);
+  return aside;
+}
+
+/** Resolves to its new path; undefined if there is no database. */
+export async function setDatabaseAside(location: Location): Promise<string | undefined> {
+  const { fileSystem, dirs } = location;
+  if ((await fileSystem.stat(dirs.db)) === undefined) return undefined;
+  const numbers = await asideNumbers(location);
+  const path = asidePath(dirs, (numbers.at(-1) ?? 0) + 1);
+  await makeDurableDirectory(fileSystem, asideFolder(dirs));
+  await fileSystem.rename(dirs.db, path);
+  await fileSystem.syncDirectory(asideFolder(dirs));
+  await fileSystem.syncDirectory(dirs.snap);
+  for (const number of numbers.slice(0, 1 - COPIES_MAX)) await removeCopy(location, number);
+  return path;
+}
+
+function asideFolder(dirs: DataDir): string {
+  return `${dirs.root}/${SET_ASIDE_FOLDER}`;
+}
+
+function asidePath(dirs: DataDir, number: number): string {
+  return `${asideFolder(dirs)}/db-${number}`;
+}
+
+/** Oldest first. */
+async function asideNumbers({ fileSystem, dirs }: Location): Promise<number[]> {
+  if ((await fileSystem.stat(asideFolder(dirs))) === undefined) return [];
+  const names = (await fileSystem.list(asideFolder(dirs))).filter((name) => /^db-[1-9]\d{0,8}$/.test(name));
+  return names.map((name) => Number(name.slice("db-".length))).sort((a, b) => a - b);
+}
+
+async function removeCopy({ fileSystem, dirs, logger }: Location, number: number): Promise<void> {
+  const path = asidePath(dirs, number);
+  await fileSystem.remove(path);
+  logger.warn("deleted a database that an earlier repair had set aside", { path });
+}

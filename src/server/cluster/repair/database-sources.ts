@@ -1,0 +1,118 @@
+/** Makes a replacement for a damaged database from each kind of source. `database-repair.ts` judges the result. */
+
+import { anchorAfter, anchorsDiffer, UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";
+import { loadOrigin } from "../../../backup/lineage/origin.ts";
+import { idHex } from "../../../base/bytes.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { hashStanding } from "../../../core/corruption/voter-hashes.ts";
+import type { Member } from "../../../core/membership/member.ts";
+import { Bucket } from "../../../core/mvcc/backend.ts";
+import type { Owner } from "../../../core/start/facts.ts";
+import { sleep } from "../../../io/clock.ts";
+import { withoutChecksum } from "../../../offline/replay/snapshot-checksum.ts";
+import { copyTransaction } from "../../../offline/salvage/exact-rebuild.ts";
+import { DEFAULT_PAGE_BYTES, emptyDatabase } from "../../../storage/bolt/empty-database.ts";
+import { DamagedDatabase, wholeTransactions } from "../../../storage/survey/damaged-database.ts";
+import { entryBatches } from "../../../storage/wal/outlined-entries.ts";
+import { entryCheck } from "../../member/entry-check.ts";
+import { makeRoom, stagedPath, writeStaged } from "./database-files.ts";
+import { readOwnLog } from "./own-log.ts";
+import { memberLists, PEER_RETRY_MS } from "./peer-search.ts";
+import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
+
+export async function stageEmpty(environment: RepairEnvironment): Promise<void> {
+  await makeRoomLikeOwn(environment);
+  await writeStaged(environment, [emptyDatabase(DEFAULT_PAGE_BYTES, Object.values(Bucket))]);
+}
+
+/** The newest whole transaction of its own file. Only checksums can show that no later commit has overwritten one. */
+export async function stageOwnTransaction(
+  environment: RepairEnvironment,
+  { needsChecksums }: { readonly needsChecksums: boolean },
+): Promise<void> {
+  const { fileSystem, dirs } = environment;
+  await DamagedDatabase.with(fileSystem, { path: dirs.db, entryCheck }, async (database) => {
+    if (needsChecksums && !database.hasChecksums) throw new RepairRefusal("it has no checksums");
+    const [transaction] = wholeTransactions(database);
+    if (transaction === undefined) throw new RepairRefusal("none of its transactions is whole");
+    await makeRoomLikeOwn(environment);
+    await copyTransaction({ environment, path: stagedPath(dirs) }, transaction);
+  });
+}
+
+async function makeRoomLikeOwn(environment: RepairEnvironment): Promise<void> {
+  await makeRoom(environment, (await environment.fileSystem.stat(environment.dirs.db))?.size ?? 0);
+}
+
+/** From the first other voter that gives its database and is not in doubt. `accept` rejects if the copy does not fit. */
+export async function stageFromPeer<T>(
+  environment: RepairEnvironment,
+  owner: Owner,
+  peerUrls: Iterable<string>,
+  accept: () => Promise<T>,
+): Promise<T> {
+  const list = (await memberLists(environment, peerUrls)).find(({ clusterId }) => clusterId === owner.clusterId);
+  if (list === undefined) throw new RepairRefusal("no other member responds");
+  const voters = list.members.filter(({ isLearner }) => !isLearner);
+  const reasons: string[] = [];
+  for (const voter of voters.filter(({ id }) => id !== owner.memberId)) {
+    try {
+      await requireUndisputed(environment, owner, voter, voters);
+      await download(environment, owner, voter);
+      return await accept();
+    } catch (error) {
+      reasons.push(`member ${idHex(voter.id)}: ${reasonOf(error)}`);
+    }
+  }
+  throw new RepairRefusal(reasons.join(", ") || "there is no other voter");
+}
+
+/** etcd's database has no checksums, and ours may have been wrong before it got them. */
+async function requireUndisputed(
+  { hashKv, clock }: RepairEnvironment,
+  { memberId, clusterId }: Owner,
+  source: Member,
+  voters: readonly Member[],
+): Promise<void> {
+  const witnesses = voters.filter(({ id }) => id !== source.id && id !== memberId);
+  if (witnesses.length === 0) return;
+  const own = await hashKv(source.peerURLs, clusterId, 0);
+  const ask = ({ peerURLs }: Member) => hashKv(peerURLs, clusterId, own.hashRevision).catch(() => undefined);
+  // A witness may not have reached that revision yet.
+  const askTwice = async (witness: Member) =>
+    (await ask(witness)) ?? (await sleep(clock, PEER_RETRY_MS).then(() => ask(witness)));
+  const hashes = await Promise.all(witnesses.map(askTwice));
+  const standing = hashStanding(own, true, hashes);
+  if (standing === "outvoted" || standing === "disputed")
+    throw new RepairRefusal(`its hash at revision ${own.hashRevision} differs from another voter's`);
+}
+
+function download(environment: RepairEnvironment, owner: Owner, source: Member): Promise<void> {
+  return environment.withPeerDatabase(source, owner, async (database) => {
+    await makeRoom(environment, database.sizeBytes);
+    environment.logger.info("copying the database of a peer", {
+      "remote-peer-id": idHex(source.id),
+      bytes: database.sizeBytes,
+    });
+    await writeStaged(environment, withoutChecksum(database.chunks()));
+  });
+}
+
+/** Index and term repeat after a restore or an empty restart. The anchor shows that the archive holds this very log. */
+export async function stageFromBackup(environment: RepairEnvironment, { clusterId }: Owner): Promise<void> {
+  const { backup, fileSystem, dirs } = environment;
+  if (backup === undefined) throw new RepairRefusal("--backup-url is not set");
+  const origin = await loadOrigin(fileSystem, dirs.root);
+  const history = origin?.kind === "history" ? origin.history : undefined;
+  await makeRoomLikeOwn(environment);
+  const built = await backup.build({ clusterId: idHex(clusterId), history }, stagedPath(dirs));
+  const { outline } = await readOwnLog(environment, built.index);
+  // An archive that goes beyond the log is refused by its index.
+  if (built.index > outline.lastIndex) return;
+  let anchor = UNKNOWN_ANCHOR;
+  for await (const entries of entryBatches(fileSystem, outline, { lastIndex: built.index }))
+    anchor = anchorAfter(anchor, entries);
+  const isProven = anchor !== UNKNOWN_ANCHOR && anchor === built.anchor;
+  if (anchorsDiffer(anchor, built.anchor) || (!isProven && built.history !== history))
+    throw new RepairRefusal(`history ${built.history} does not hold this member's log at index ${built.index}`);
+}

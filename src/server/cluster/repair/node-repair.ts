@@ -1,0 +1,80 @@
+/** The environment of a start and of a repair, with real sockets and a real archive. */
+
+import { rm } from "node:fs/promises";
+import type { RepairRequest } from "../../../backup/repair/archived-database.ts";
+import { callWorker } from "../../../backup/writer/worker-writer.ts";
+import type { Clock } from "../../../io/clock.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
+import { PeerRequests } from "../../../net/peer/peer-requests.ts";
+import { BootstrapError } from "../../../storage/bootstrap-error.ts";
+import { dataDir } from "../../../storage/data-dir.ts";
+import type { ServerTls } from "../../../tls/server-tls.ts";
+import type { MemberConfig } from "../../config/member-config.ts";
+import type { Outside } from "../../member/member-environment.ts";
+import type { ActivityPorts } from "../activity-ports.ts";
+import { nodeSourceDialer } from "../follow/node-dialer.ts";
+import { grpcClusterAdmin } from "../join/grpc-cluster-admin.ts";
+import { httpJoinPeers } from "../join/http-join-peers.ts";
+import { workerArchive, workerSnapshot } from "../join/worker-archive.ts";
+import { peerDialer } from "../peers.ts";
+import { untilClosed, withPeerDatabase } from "./peer-database.ts";
+import type { RepairArchive, RepairEnvironment } from "./repair-environment.ts";
+
+/** A hash reads the peer's whole database. */
+const HASH_TIMEOUT_MS = 60_000;
+/** An unreachable store must not hold up a start. */
+const ARCHIVE_END_TIMEOUT_MS = 10_000;
+
+/** `closed`: aborts the transfers and waits of a repair when the server is closed. */
+export function nodeRepairEnvironment(
+  config: MemberConfig,
+  outside: Outside,
+  { tls, activityPorts }: { readonly tls: ServerTls; readonly activityPorts: ActivityPorts },
+  closed: AbortSignal,
+): RepairEnvironment {
+  const { clock } = outside;
+  const peers = httpJoinPeers(config, outside, tls, activityPorts);
+  return {
+    ...outside,
+    config,
+    dirs: dataDir(config.dataDir, config.walDir),
+    admin: grpcClusterAdmin(config, clock, outside.secondOpinions),
+    peers: {
+      ...peers,
+      probe: (url, sender) =>
+        closed.aborted ? Promise.reject(new BootstrapError("the server is closed")) : peers.probe(url, sender),
+    },
+    archive: config.backupUrl === "" ? undefined : workerArchive(config, outside),
+    snapshot: config.initialClusterFromSnapshot === "" ? undefined : workerSnapshot(config, outside),
+    removeTree: (path) => rm(path, { recursive: true, force: true }),
+    closed,
+    sourceDialer: nodeSourceDialer(config, outside),
+    backup: config.backupUrl === "" ? undefined : workerRepairArchive(config, clock, closed),
+    async hashKv(peerUrls, clusterId, revision) {
+      const dialer = peerDialer(config, { ...outside, logger: SILENT_LOGGER }, tls.dialPeers);
+      const requests = new PeerRequests({ dialer, clock, logger: SILENT_LOGGER, timeoutMs: HASH_TIMEOUT_MS });
+      return await untilClosed(
+        closed,
+        () => dialer.close(),
+        () => requests.hashKv(peerUrls, clusterId, revision),
+      );
+    },
+    withPeerDatabase: (source, owner, use) => withPeerDatabase({ config, outside, tls, closed }, source, owner, use),
+  };
+}
+
+function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSignal): RepairArchive {
+  const request = async <T>(message: RepairRequest, timeoutMs?: number): Promise<T> => {
+    const call = new AbortController();
+    const abort = (): void => call.abort();
+    const timer = timeoutMs === undefined ? undefined : clock.setTimer(timeoutMs, abort);
+    const run = (): Promise<T> => callWorker<T>(config.backupUrl, "repair", message, call.signal);
+    return await untilClosed(closed, abort, run).finally(() => timer?.cancel());
+  };
+  const identityFiles = config.backupIdentityFile === "" ? [] : [config.backupIdentityFile];
+  return {
+    build: (query, path) => request({ kind: "build", query, path, identityFiles }),
+    endOf: (history) => request({ kind: "end", history }, ARCHIVE_END_TIMEOUT_MS),
+    restoreLoss: (dirs, point) => request({ kind: "loss", dirs, point }),
+  };
+}

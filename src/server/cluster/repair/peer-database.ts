@@ -1,0 +1,137 @@
+/**
+ * Downloads the database of another member. Our members give it on the peer port, without a quorum or a login. etcd and
+ * earlier releases have only the Snapshot call on the client port, which needs both.
+ */
+
+import { GrpcCode } from "../../../base/errors/grpc-code.ts";
+import { type Settlement, settlement } from "../../../base/settlement.ts";
+import type { Owner } from "../../../core/start/facts.ts";
+import type { Clock } from "../../../io/clock.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
+import { DATABASE_STALL_MS } from "../../../net/peer/database-copies.ts";
+import { requestDatabase } from "../../../net/peer/database-request.ts";
+import type { GrpcChannel } from "../../../net/transport/client/grpc-channel.ts";
+import type { CallListener, CallStatus } from "../../../net/transport/client/grpc-client-call.ts";
+import { GrpcError } from "../../../net/transport/client/grpc-error.ts";
+import { onlyAttemptTimeoutMs } from "../../../net/transport/client/snapshot-limits.ts";
+import { MaintenanceService, SnapshotResponse, StatusResponse } from "../../../proto/generated/rpc.ts";
+import type { ServerTls } from "../../../tls/server-tls.ts";
+import { type MemberConfig, requestTimeoutMs } from "../../config/member-config.ts";
+import type { Outside } from "../../member/member-environment.ts";
+import { withJoinChannel } from "../join/grpc-cluster-admin.ts";
+import { peerDialer } from "../peers.ts";
+import { type DatabaseSource, type PeerDatabase, RepairRefusal } from "./repair-environment.ts";
+
+const QUEUED_BYTES_MAX = 8 << 20;
+const NO_BYTES = new Uint8Array(0);
+
+interface DownloadParts {
+  readonly config: MemberConfig;
+  readonly outside: Outside;
+  readonly tls: Pick<ServerTls, "dialPeers">;
+  /** Aborts the transfer. */
+  readonly closed: AbortSignal;
+}
+
+/** See `RepairEnvironment.withPeerDatabase`. A refusal on the peer port is final: it may be one of a damaged member. */
+export async function withPeerDatabase<T>(
+  parts: DownloadParts,
+  source: DatabaseSource,
+  owner: Owner,
+  use: (database: PeerDatabase) => Promise<T>,
+): Promise<T> {
+  const { config, outside, tls, closed } = parts;
+  const dialer = peerDialer(config, { ...outside, logger: SILENT_LOGGER }, tls.dialPeers);
+  const request = { dialer, clock: outside.clock, local: { ...owner, peerUrls: [] }, source };
+  const copied = await untilClosed(
+    closed,
+    () => dialer.close(),
+    async () => {
+      const database = await requestDatabase({ ...request, timeoutMs: requestTimeoutMs(config) });
+      return database && { result: await use(database) };
+    },
+  );
+  if (copied !== undefined) return copied.result;
+  let failure: unknown = new RepairRefusal("it has no client URL");
+  for (const endpoint of source.clientURLs) {
+    try {
+      return await withSnapshotCall(parts, endpoint, owner, use);
+    } catch (error) {
+      failure = error;
+    }
+  }
+  throw failure;
+}
+
+function withSnapshotCall<T>(
+  { config, outside, closed }: DownloadParts,
+  endpoint: string,
+  { clusterId }: Owner,
+  use: (database: PeerDatabase) => Promise<T>,
+): Promise<T> {
+  return withJoinChannel(endpoint, { ...outside, config }, (channel) =>
+    untilClosed(
+      closed,
+      () => channel.close(),
+      async () => {
+        const timeoutMs = requestTimeoutMs(config);
+        const status = await channel.unary(MaintenanceService.status.path, NO_BYTES, { timeoutMs });
+        const { header, dbSize } = StatusResponse.decode(status);
+        if (header?.clusterId !== clusterId) throw new RepairRefusal(`${endpoint} leads to another cluster`);
+        return await use({ sizeBytes: dbSize, chunks: () => snapshotChunks(channel, outside.clock, dbSize) });
+      },
+    ),
+  );
+}
+
+/** Calls `close` after `run`, or earlier to abort it. */
+export async function untilClosed<T>(closed: AbortSignal, close: () => void, run: () => Promise<T>): Promise<T> {
+  closed.addEventListener("abort", close);
+  try {
+    closed.throwIfAborted();
+    return await run();
+  } finally {
+    closed.removeEventListener("abort", close);
+    close();
+  }
+}
+
+async function* snapshotChunks(channel: GrpcChannel, clock: Clock, sizeBytes: number): AsyncGenerator<Uint8Array> {
+  const queue: Uint8Array[] = [];
+  let queuedBytes = 0;
+  let end: CallStatus | undefined;
+  let arrival: Settlement<void> | undefined;
+  const listener: CallListener = {
+    onMessage(message) {
+      const { blob } = SnapshotResponse.decode(message);
+      queue.push(blob);
+      queuedBytes += blob.length;
+      if (queuedBytes > QUEUED_BYTES_MAX) call.pauseReceiving();
+      arrival?.resolve();
+    },
+    onEnd(status) {
+      end = status;
+      arrival?.resolve();
+    },
+  };
+  const call = channel.open(MaintenanceService.snapshot.path, listener, { timeoutMs: onlyAttemptTimeoutMs(sizeBytes) });
+  call.sendLast(NO_BYTES);
+  while (queue.length > 0 || end === undefined) {
+    // Also while this member's disk hangs: the call pins the peer's database.
+    const timer = clock.setTimer(DATABASE_STALL_MS, () => call.cancel("the snapshot has stalled"));
+    try {
+      if (queue.length === 0) {
+        arrival = settlement();
+        await arrival.promise;
+        continue;
+      }
+      const chunk = Buffer.concat(queue.splice(0));
+      queuedBytes = 0;
+      if (end === undefined) call.resumeReceiving();
+      yield chunk;
+    } finally {
+      timer.cancel();
+    }
+  }
+  if (end.code !== GrpcCode.OK) throw new GrpcError(end);
+}

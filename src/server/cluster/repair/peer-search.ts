@@ -1,0 +1,77 @@
+/** Finds the running members of a cluster for a member whose own list may be unreadable. */
+import { idHex } from "../../../base/bytes.ts";
+import { urlTexts } from "../../../base/go/go-url.ts";
+import { settlement } from "../../../base/settlement.ts";
+import type { EmptyStatus, PeerState } from "../../../core/membership/bootstrap-step.ts";
+import type { Member } from "../../../core/membership/member.ts";
+import type { FetchedCluster } from "../../../net/peer/peer-requests.ts";
+import { type JoinEnvironment, otherPeerUrls } from "../join/join-environment.ts";
+
+/** How long a stopped member waits for its peers before it exits with advice. */
+export const PEER_PATIENCE_MS = 30_000;
+export const PEER_RETRY_MS = 500;
+const DIALERS_MAX = 32;
+
+/** What responds at each URL. One that takes longer than `patienceMs` counts as silent. */
+export async function probeAll(
+  { clock, peers }: Pick<JoinEnvironment, "clock" | "peers">,
+  urls: Iterable<string>,
+  patienceMs: number = Number.POSITIVE_INFINITY,
+): Promise<Map<string, PeerState>> {
+  const late = settlement<PeerState>();
+  const giveUp = (): void => late.resolve({ kind: "silent", reason: "request timed out" });
+  const timer = Number.isFinite(patienceMs) ? clock.setTimer(patienceMs, giveUp) : undefined;
+  const probes = [...urls].map(async (url) => [url, await Promise.race([peers.probe(url), late.promise])] as const);
+  return new Map(await Promise.all(probes).finally(() => timer?.cancel()));
+}
+
+/** The same for each of these members, by name. */
+export async function probeMembers(
+  environment: JoinEnvironment,
+  members: readonly Member[],
+  patienceMs?: number,
+): Promise<Map<string, PeerState>> {
+  const states = await probeAll(environment, otherPeerUrls(members, environment.config), patienceMs);
+  const stateOf = ({ peerURLs }: Member): PeerState => {
+    const all = peerURLs.flatMap((url) => states.get(url) ?? []);
+    return (
+      all.find(({ kind }) => kind !== "silent") ?? all[0] ?? { kind: "silent", reason: "it has this member's URL" }
+    );
+  };
+  return new Map(members.map((member) => [member.name || idHex(member.id), stateOf(member)]));
+}
+
+/** The member lists of all that respond, of any cluster. They may be stale. */
+export async function memberLists(environment: JoinEnvironment, peerUrls: Iterable<string>): Promise<FetchedCluster[]> {
+  const { config, admin } = environment;
+  const urls = new Set([...peerUrls, ...[...config.initialCluster.values()].flat()]);
+  for (const own of urlTexts(config.advertisePeerUrls)) urls.delete(own);
+  const [states, ...lists] = await Promise.all([
+    probeAll(environment, urls),
+    ...config.join.map((endpoint) => admin.list(endpoint).catch(() => undefined)),
+  ]);
+  const sightings = [...states.values()].filter((state) => state.kind === "member");
+  return [...sightings, ...lists.filter((list) => list !== undefined)];
+}
+
+/** Holds a stopped member's peer port while `use` runs. `peerUrls` grows by those of the members that dial it. */
+export async function whileListening<T>(
+  { config, peers, random }: JoinEnvironment,
+  use: (peerUrls: Set<string>, instance: string) => Promise<T>,
+  // An empty configuration: this member has data, and takes no part in a new cluster.
+  offer: Pick<EmptyStatus, "configuration" | "proposal"> = { configuration: "", proposal: undefined },
+): Promise<T> {
+  const peerUrls = new Set<string>();
+  const status = { name: config.name, instance: idHex(random.u64()), ...offer };
+  const stopListening = await peers.listen({
+    status: () => status,
+    onRaftTraffic(urls) {
+      for (const url of urls) if (peerUrls.size < DIALERS_MAX) peerUrls.add(url);
+    },
+  });
+  try {
+    return await use(peerUrls, status.instance);
+  } finally {
+    await stopListening();
+  }
+}

@@ -1,0 +1,43 @@
+/** What the log says of configured sizes: the quota, and what is taken although etcd advises against it (etcd server/etcdserver/server.go, storage/quota.go). */
+import { humanBytes } from "../../base/text/human-bytes.ts";
+import type { Logger } from "../../io/logger.ts";
+import type { ServerConfig } from "./config.ts";
+import { DEFAULT_QUOTA_BYTES } from "./member-config.ts";
+
+const RECOMMENDED_REQUEST_BYTES = 10 * 1024 * 1024;
+const RECOMMENDED_QUOTA_BYTES = 8 * 1024 * 1024 * 1024;
+
+/** What the database may grow to, 0 being the default. */
+export function logQuota(bytes: number, logger: Logger): void {
+  const size = bytes === 0 ? DEFAULT_QUOTA_BYTES : bytes;
+  const fields = { "quota-name": "v3-applier", "quota-size-bytes": size };
+  if (bytes < 0) logger.info("disabled backend quota", fields);
+  else
+    logger.info(`enabled backend quota${bytes === 0 ? " with default value" : ""}`, {
+      ...fields,
+      "quota-size": humanBytes(size),
+    });
+}
+
+export function warnOfSizes(
+  { maxRequestBytes, quotaBackendBytes }: Pick<ServerConfig, "maxRequestBytes" | "quotaBackendBytes">,
+  logger: Logger,
+): void {
+  if (maxRequestBytes > RECOMMENDED_REQUEST_BYTES) {
+    logger.warn("exceeded recommended request limit", {
+      "max-request-bytes": maxRequestBytes,
+      "max-request-size": humanBytes(maxRequestBytes),
+      "recommended-request-bytes": RECOMMENDED_REQUEST_BYTES,
+      "recommended-request-size": humanBytes(RECOMMENDED_REQUEST_BYTES),
+    });
+  }
+  if (quotaBackendBytes > RECOMMENDED_QUOTA_BYTES) {
+    logger.warn("quota exceeds the maximum value", {
+      "quota-name": "v3-applier",
+      "quota-size-bytes": quotaBackendBytes,
+      "quota-size": humanBytes(quotaBackendBytes),
+      "quota-maximum-size-bytes": RECOMMENDED_QUOTA_BYTES,
+      "quota-maximum-size": humanBytes(RECOMMENDED_QUOTA_BYTES),
+    });
+  }
+}

@@ -1,0 +1,74 @@
+/** What the parts of a member's backup share. */
+import type { ArchiveWriter } from "../../../backup/writer/archive-writer.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import type { Member } from "../../member/member.ts";
+import type { BackupTuning } from "./backup-tuning.ts";
+import type { LocalLog } from "./local-log.ts";
+
+export interface BackupParts {
+  readonly member: Member;
+  readonly log: LocalLog;
+  readonly writer: ArchiveWriter;
+  readonly writerId: string;
+  readonly tuning: BackupTuning;
+  readonly failures: FailureLog;
+}
+
+const REPEAT_MS = 60_000;
+
+type Task =
+  | "ship the log"
+  | "upload a base"
+  | "merge segments"
+  | "check the log"
+  | "compare the recipients"
+  | "remove expired objects"
+  | "compare the histories"
+  | "record the origin";
+
+/** Counts every failure, and logs that of each task once a minute. */
+export class FailureLog {
+  total = 0;
+  readonly #member: Member;
+  readonly #loggedMs: Map<Task, number> = new Map();
+  /** The first and the last failure of each task since its last success. */
+  readonly #streaks: Map<Task, { readonly firstMs: number; readonly lastMs: number }> = new Map();
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** For how long every attempt at this task has failed. A single failure counts as 0. */
+  failingMs(task: Task): number {
+    const streak = this.#streaks.get(task);
+    return streak === undefined ? 0 : streak.lastMs - streak.firstMs;
+  }
+
+  /** The task has succeeded, or is no longer needed. */
+  endStreak(task: Task): void {
+    this.#streaks.delete(task);
+  }
+
+  /** Resolves to whether the work succeeded. Never rejects: no failure of the backup may stop the member. */
+  async attempt(task: Task, work: () => Promise<void>): Promise<boolean> {
+    const { logger } = this.#member;
+    try {
+      await work();
+      this.endStreak(task);
+      if (this.#loggedMs.delete(task)) logger.info("backup resumed", { task });
+      return true;
+    } catch (error) {
+      this.report(task, reasonOf(error));
+      return false;
+    }
+  }
+
+  report(task: Task, error: string): void {
+    const nowMs = this.#member.clock.now();
+    this.total++;
+    this.#streaks.set(task, { firstMs: this.#streaks.get(task)?.firstMs ?? nowMs, lastMs: nowMs });
+    if (nowMs - (this.#loggedMs.get(task) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS) return;
+    this.#loggedMs.set(task, nowMs);
+    this.#member.logger.warn("backup failed", { task, error });
+  }
+}

@@ -1,0 +1,202 @@
+/**
+ * A member's part in the archive's lineage (ADR 0055). It records where a new history comes from, remembers the history
+ * in the data directory, and reports when a restore would not give this cluster's data.
+ */
+
+import { newHistoryId, type Point } from "../../../backup/archive/object-names.ts";
+import { lineageOf, withTwins } from "../../../backup/lineage/lineage.ts";
+import {
+  type Comparison,
+  duplicateNote,
+  inferredNote,
+  originNote,
+  sameLogNote,
+} from "../../../backup/lineage/new-notes.ts";
+import { type Note, newNoteName } from "../../../backup/lineage/note.ts";
+import { loadOrigin, type Origin, saveOrigin } from "../../../backup/lineage/origin.ts";
+import type { Outline } from "../../../backup/lineage/outline.ts";
+import { absoluteArchiveUrl } from "../../../backup/store/archive-url.ts";
+import { changing, reading } from "../../../base/text/printed-command.ts";
+import { shellCommand } from "../../../base/text/shell-quote.ts";
+import { loadConsistentIndex } from "../../../core/apply/consistent-index.ts";
+import type { FileSystem } from "../../../io/file-system.ts";
+import type { BackupParts } from "./backup-parts.ts";
+import type { HistoryTracker } from "./history-tracker.ts";
+
+/** While nothing changes, the pause between checks doubles up to this many surveys. */
+const CHECK_SURVEYS_MAX = 10;
+/** The same for a member that follows a shipper, which checks too. A check lists every history. */
+const FOLLOWER_CHECK_SURVEYS_MAX = 120;
+
+export class LineageKeeper {
+  /** The other heads, as last seen. While there is one, restores without --history refuse or give other data. */
+  rivals: readonly string[] = [];
+  readonly #parts: BackupParts;
+  readonly #tracker: HistoryTracker;
+  readonly #fileSystem: FileSystem;
+  /** What the database showed before the member started. */
+  readonly #start: "founder" | "joiner" | "restored" | "restarted";
+  #origin: { readonly value: Origin | undefined } | undefined;
+  /** A history whose note is stored, and whose first segment may not be. */
+  #begun: string | undefined;
+  /** That history, until {@link confirm} has looked for others. */
+  #unconfirmed: string | undefined;
+  #checked: { readonly history: string; readonly atMs: number; readonly surveys: number } | undefined;
+  #isChecking = false;
+
+  constructor(parts: BackupParts, tracker: HistoryTracker, fileSystem: FileSystem) {
+    const { state, config } = parts.member;
+    const { index, term } = loadConsistentIndex(state.backend);
+    this.#parts = parts;
+    this.#tracker = tracker;
+    this.#fileSystem = fileSystem;
+    if (index === 0) this.#start = config.initialClusterState === "new" ? "founder" : "joiner";
+    // No leader has term 1, so only a restore leaves keys there.
+    else this.#start = term === 1 && state.store.revision > 1 ? "restored" : "restarted";
+  }
+
+  /** Call it before the store is used: a cluster must know that it began empty even if the store is away for long. */
+  async origin(): Promise<Origin | undefined> {
+    if (this.#origin !== undefined) return this.#origin.value;
+    const hasData = this.#start === "restored" || this.#start === "restarted";
+    const value = hasData ? await loadOrigin(this.#fileSystem, this.#parts.member.config.dataDir) : undefined;
+    if (this.#parts.member.follower !== undefined && value === undefined) return await this.#remember({ kind: "copy" });
+    if (this.#start === "founder") return await this.#remember({ kind: "empty" });
+    if (this.#start === "restored" && value === undefined) return await this.#remember({ kind: "snapshot" });
+    this.#origin = { value };
+    return value;
+  }
+
+  /** A full disk must not stop the shipping. The origin then lasts as long as this process. */
+  async #remember(origin: Origin): Promise<Origin> {
+    const { member, failures } = this.#parts;
+    this.#origin = { value: origin };
+    await failures.attempt("record the origin", () => saveOrigin(this.#fileSystem, member.config.dataDir, origin));
+    return origin;
+  }
+
+  /** Stores the origin of a history that starts at this point, and returns its ID. */
+  async beginHistory(point: Point): Promise<string> {
+    const { member, writer } = this.#parts;
+    const outlines = await writer.outlines();
+    if (this.#begun !== undefined && this.#begun > (outlines.at(-1)?.id ?? "")) return this.#begun;
+    const history = newHistoryId(member.clusterId, "log", point.timeMs, member.random, outlines.at(-1)?.id);
+    const note = originNote(outlines, {
+      clusterId: member.clusterId.toString(16),
+      kind: "log",
+      point,
+      origin: await this.origin(),
+      isForced: member.config.forceNewCluster,
+      comparisons: await this.#compare(outlines),
+    });
+    if (note !== undefined) await this.#put(history, note);
+    const guessed = note?.claims.filter(({ isUncertain }) => isUncertain).map((claim) => claim.history) ?? [];
+    if (guessed.length > 0)
+      member.logger.warn("cannot prove that this cluster continues the earlier backup history; restores will warn", {
+        history,
+        "earlier-histories": guessed,
+      });
+    this.#begun = history;
+    this.#unconfirmed = history;
+    return history;
+  }
+
+  /**
+   * Call it between a new history's first segment and its base. Of two members that begin one at the same time, at least
+   * one sees the other's here, however slow the store is, and records that they are no rivals.
+   */
+  async confirm(history: string): Promise<void> {
+    if (this.#unconfirmed !== history) return;
+    const { writer, writerId } = this.#parts;
+    const outlines = await writer.outlines();
+    const others = outlines.filter(({ id }) => id !== history && !this.#tracker.isRejected(id));
+    const comparisons = await this.#compare(others);
+    const copies = others.flatMap(({ id, tip }) =>
+      comparisons.get(id) === "same" ? { history: id, writer: tip!.writer } : [],
+    );
+    if (copies.length > 0)
+      await this.#put(history, sameLogNote(lineageOf(outlines), [{ history, writer: writerId }, ...copies]));
+    this.#unconfirmed = undefined;
+  }
+
+  async #compare(outlines: readonly Outline[]): Promise<Map<string, Comparison>> {
+    const comparisons = new Map<string, Comparison>();
+    for (const { id, clusterId, tip } of outlines)
+      if (tip !== undefined && clusterId === this.#parts.member.clusterId.toString(16))
+        comparisons.set(id, await this.#tracker.compare(tip));
+    return comparisons;
+  }
+
+  #put(history: string, note: Note): Promise<void> {
+    return this.#parts.writer.putNote(history, newNoteName(note, this.#parts.member.random), note);
+  }
+
+  /** Call it when the archive may be another one than before, as after a late mount. */
+  checkSoon(): void {
+    this.#checked = undefined;
+  }
+
+  /** Starts a check if one is due, without waiting for it. A change of history is checked at once. */
+  async maintain(isFollowing: boolean): Promise<void> {
+    const { member, failures, tuning } = this.#parts;
+    const history = this.#tracker.tip?.history;
+    if (history === undefined) return;
+    const origin = await this.origin();
+    if (origin?.kind !== "history" || origin.history !== history) await this.#remember({ kind: "history", history });
+    const surveysMax = isFollowing ? FOLLOWER_CHECK_SURVEYS_MAX : CHECK_SURVEYS_MAX;
+    const { atMs = 0, surveys = 0 } = this.#checked ?? {};
+    const dueMs = atMs + Math.min(surveys, surveysMax) * tuning.surveyMs;
+    if (this.#isChecking || (this.#checked?.history === history && member.clock.now() < dueMs)) return;
+    this.#isChecking = true;
+    void failures
+      .attempt("compare the histories", () => this.#check(history))
+      .then(() => {
+        this.#isChecking = false;
+      });
+  }
+
+  async #check(history: string): Promise<void> {
+    const { member, writer } = this.#parts;
+    const surveys =
+      this.#checked?.history === history ? Math.min(2 * this.#checked.surveys, FOLLOWER_CHECK_SURVEYS_MAX) : 1;
+    this.#checked = { history, surveys: 1, atMs: member.clock.now() };
+    const outlines = await writer.outlines(history);
+    const lineage = lineageOf(outlines, [history]);
+    const inferred = inferredNote(lineage, history);
+    if (inferred !== undefined) await this.#put(history, inferred);
+    const own = withTwins(lineage, history);
+    const others = outlines.filter(({ id }) => lineage.heads.includes(id) && !own.includes(id));
+    const comparisons = await this.#compare(others);
+    // Members that began at the same time move to the newest of their histories, which then supersedes the others.
+    const duplicates = others.filter(({ id }) => comparisons.get(id) === "same");
+    const reachedIndex = outlines.find(({ id }) => id === history)?.end.index ?? 0;
+    const contained = duplicates.filter(({ id, end }) => id < history && end.index <= reachedIndex);
+    if (contained.length > 0 && own.some((id) => lineage.heads.includes(id)))
+      await this.#put(history, duplicateNote(lineage, contained));
+    this.#report(
+      history,
+      others.filter((each) => !duplicates.includes(each)),
+    );
+    if (others.length === 0) this.#checked = { history, surveys, atMs: member.clock.now() };
+  }
+
+  #report(history: string, rivals: readonly Outline[]): void {
+    const { logger, config } = this.#parts.member;
+    const before = this.rivals;
+    this.rivals = rivals.map(({ id }) => id);
+    if (this.rivals.join() === before.join()) return;
+    if (rivals.length === 0) {
+      logger.info("the backup's newest state is this cluster's again", { history });
+      return;
+    }
+    logger.error("this cluster does not continue the other data in its backup: it may have lost its own", {
+      history,
+      revision: this.#tracker.tip?.revision,
+      "other-histories": rivals.map(({ id, end }) => `${id} (until revision ${end.revision})`),
+      "to-compare": shellCommand(reading`etcdutl backup list ${absoluteArchiveUrl(config.backupUrl)}`),
+      "to-keep-this-data": shellCommand(
+        changing`etcdutl backup choose ${absoluteArchiveUrl(config.backupUrl)} --history=${history}`,
+      ),
+    });
+  }
+}

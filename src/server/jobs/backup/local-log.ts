@@ -1,0 +1,132 @@
+/** A member's applied entries as the shipper reads them: from a bounded queue, or else from the WAL. */
+import { anchorAfter, entryBytes, UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";
+import type { Mark } from "../../../backup/archive/envelope.ts";
+import { loadConsistentIndex } from "../../../core/apply/consistent-index.ts";
+import type { Entry } from "../../../core/raft/types.ts";
+import type { FileSystem } from "../../../io/file-system.ts";
+import { dataDir } from "../../../storage/data-dir.ts";
+import type { Member } from "../../member/member.ts";
+import type { MemberState } from "../../member/member-state.ts";
+import type { BackupTuning } from "./backup-tuning.ts";
+import { EntryQueue } from "./entry-queue.ts";
+import { TimeMarks } from "./time-marks.ts";
+import { readCommittedEntries } from "./wal-entries.ts";
+import { WallClock } from "./wall-clock.ts";
+
+/** How many empty entries an anchor may span. Each election adds one. */
+const ANCHOR_ENTRIES_MAX = 32;
+/** A follower counts as catching up for this long after it finds a leader, or with so many entries to apply. */
+const CATCH_UP_MS = 1000;
+const CATCH_UP_ENTRIES = 5000;
+
+export class LocalLog {
+  readonly marks: TimeMarks = new TimeMarks();
+  readonly wallClock: WallClock;
+  readonly #member: Member;
+  readonly #fileSystem: FileSystem;
+  readonly #tuning: BackupTuning;
+  readonly #queue: EntryQueue;
+  /** Read ahead, because each read of the WAL starts at the beginning of a file. */
+  #fromWal: Entry[] = [];
+  #state: MemberState | undefined;
+  #leaderChangeMs = 0;
+
+  constructor(member: Member, fileSystem: FileSystem, tuning: BackupTuning) {
+    this.wallClock = new WallClock(member);
+    this.#member = member;
+    this.#fileSystem = fileSystem;
+    this.#tuning = tuning;
+    this.#queue = new EntryQueue(tuning.queueBytes);
+    this.#noteDatabase();
+    member.onEntriesApplied = (entries) => this.#applied(entries);
+    member.onApplied.add(() => this.#noteDatabase());
+    member.onLeaderChange.add(() => {
+      this.#leaderChangeMs = member.clock.now();
+    });
+  }
+
+  /** The last index that can be shipped. */
+  get lastIndex(): number {
+    return this.marks.last!.index;
+  }
+
+  /** Unshipped entries may soon be only in the WAL, which does not keep them for the backup. */
+  get isQueueFilling(): boolean {
+    return this.#queue.isHalfFull;
+  }
+
+  /** A database from before the start, or from the leader, holds entries whose times are not known. */
+  #noteDatabase(): void {
+    const { state } = this.#member;
+    if (state === this.#state) return;
+    this.#state = state;
+    this.#mark(loadConsistentIndex(state.backend).index, true);
+  }
+
+  #applied(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#queue.add(entry);
+    const { index } = entries.at(-1)!;
+    if (index <= this.lastIndex) return;
+    const { isPublished, isLeader, committedIndex, clock, follower } = this.#member;
+    const hasNewLeader = !isLeader && clock.now() - this.#leaderChangeMs < CATCH_UP_MS;
+    const isBehind =
+      committedIndex - index > CATCH_UP_ENTRIES || follower?.isLateAfter(this.marks.last!.revision) === true;
+    this.#mark(index, !isPublished || hasNewLeader || isBehind);
+  }
+
+  #mark(index: number, isLate: boolean): void {
+    const reading = this.wallClock.read();
+    const { timeMs, isAfterJump } = reading;
+    const point = { index, timeMs, revision: this.#member.state.store.revision };
+    const mark: Mark = isLate ? { ...point, isLate } : point;
+    this.marks.add(isAfterJump ? { ...mark, isAfterJump } : mark);
+    this.wallClock.recorded(reading);
+  }
+
+  /** Consecutive entries from `firstIndex` on, until they exceed `bytesMax`. Empty if that entry is gone. */
+  async read(firstIndex: number, bytesMax: number): Promise<Entry[]> {
+    const queued = this.#take(this.#queue.from(firstIndex), bytesMax);
+    if (queued.length > 0) {
+      this.#fromWal = [];
+      return queued;
+    }
+    let start = this.#fromWal.findIndex(({ index }) => index === firstIndex);
+    if (start < 0) {
+      const { config } = this.#member;
+      const range = { firstIndex, bytesMax: Math.min(8 * bytesMax, this.#tuning.queueBytes) };
+      this.#fromWal = await readCommittedEntries(this.#fileSystem, dataDir(config.dataDir, config.walDir).wal, range);
+      start = 0;
+    }
+    return this.#take(this.#fromWal.slice(start), bytesMax);
+  }
+
+  #take(entries: Iterable<Entry>, bytesMax: number): Entry[] {
+    const { lastIndex } = this;
+    const taken: Entry[] = [];
+    let bytes = 0;
+    for (const entry of entries) {
+      if (entry.index > lastIndex || bytes >= bytesMax) break;
+      taken.push(entry);
+      bytes += entryBytes(entry);
+    }
+    return taken;
+  }
+
+  async anchorAt(index: number): Promise<string> {
+    const entries: Entry[] = [];
+    while (index <= this.lastIndex && entries.length < Math.min(index, ANCHOR_ENTRIES_MAX)) {
+      const [entry] = await this.read(index - entries.length, 1);
+      if (entry === undefined) break;
+      entries.unshift(entry);
+      if (entry.data.length > 0) break;
+    }
+    return anchorAfter(UNKNOWN_ANCHOR, entries);
+  }
+
+  /** Frees what the archive holds. */
+  archived(index: number): void {
+    this.#queue.dropBefore(Math.min(index, this.lastIndex) - ANCHOR_ENTRIES_MAX);
+    this.marks.dropBefore(index);
+    if ((this.#fromWal.at(-1)?.index ?? 0) <= index) this.#fromWal = [];
+  }
+}

@@ -1,0 +1,140 @@
+/** Writes segments: new entries, heartbeats, and the first segment of a history or after a gap. */
+import { anchorAfter, encodeEntries } from "../../../backup/archive/entries.ts";
+import type { Mark } from "../../../backup/archive/envelope.ts";
+import { isStepBack, nextTimeMs, pointOf } from "../../../backup/archive/object-names.ts";
+import { RequestField } from "../../../core/apply/raft-request.ts";
+import type { Entry } from "../../../core/raft/types.ts";
+import { AlarmAction, AlarmRequest } from "../../../proto/generated/rpc.ts";
+import { minLeaseTtlSeconds } from "../../config/member-config.ts";
+import type { BackupParts } from "./backup-parts.ts";
+import type { BaseKeeper } from "./base-keeper.ts";
+import type { HistoryTracker, Tip } from "./history-tracker.ts";
+import type { LineageKeeper } from "./lineage-keeper.ts";
+import type { RunningTime } from "./running-time.ts";
+
+/** A shorter one is not listed. A restore to such a time still warns. */
+const OUTAGE_MS_MIN = 5000;
+
+interface Neighbours {
+  readonly tracker: HistoryTracker;
+  readonly bases: BaseKeeper;
+  readonly lineage: LineageKeeper;
+  readonly runningTime: RunningTime;
+}
+
+export class SegmentShipper {
+  readonly #parts: BackupParts;
+  readonly #tracker: HistoryTracker;
+  readonly #bases: BaseKeeper;
+  readonly #lineage: LineageKeeper;
+  readonly #runningTime: RunningTime;
+  /** The revision of the last compaction whose hash was shipped. */
+  #hashedRevision = 0;
+
+  constructor(parts: BackupParts, { tracker, bases, lineage, runningTime }: Neighbours) {
+    this.#parts = parts;
+    this.#tracker = tracker;
+    this.#bases = bases;
+    this.#lineage = lineage;
+    this.#runningTime = runningTime;
+  }
+
+  /** Ships up to the entry that is the last one now. Resolves to false if the member lacks the next entry. */
+  async shipEntries(): Promise<boolean> {
+    const { log, tuning } = this.#parts;
+    const { lastIndex } = log;
+    for (let tip = this.#tracker.knownTip; tip.index < lastIndex; tip = this.#tracker.knownTip) {
+      const entries = await log.read(tip.index + 1, tuning.segmentBytes);
+      if (entries.length === 0) return false;
+      const all = log.marks.between(tip, entries.at(-1)!.index);
+      const resumesAt = (mark: Mark, i: number): boolean => this.#endsOutage(mark, all[i - 1] ?? tip);
+      if (resumesAt(all[0]!, 0)) await this.#put(tip, [], [{ ...pointOf(tip), timeMs: tip.timeMs + 1 }]);
+      const next = all.findIndex((mark, i) => i > 0 && resumesAt(mark, i));
+      const marks = next < 0 ? all : all.slice(0, next);
+      await this.#put(this.#tracker.knownTip, entries.slice(0, marks.at(-1)!.index - tip.index), marks);
+    }
+    return true;
+  }
+
+  /** Such a mark begins a segment, after a heartbeat that announces it (`announcesOutage`). */
+  #endsOutage(mark: Mark, previous: Mark): boolean {
+    const isStandby = this.#parts.member.follower !== undefined;
+    return isStandby && mark.isLate === true && mark.timeMs - previous.timeMs >= OUTAGE_MS_MIN;
+  }
+
+  /** Whether the archive's last time no longer fits the clock. A heartbeat is then due at once. */
+  get isClockOff(): boolean {
+    const { timeMs, isAfterJump } = this.#parts.log.wallClock.read();
+    return isAfterJump || isStepBack({ previousMs: this.#tracker.knownTip.timeMs, timeMs });
+  }
+
+  /** Records that nothing has changed. Only a quorum can tell an idle cluster from a member that is cut off. */
+  async heartbeat(): Promise<void> {
+    const { member, log } = this.#parts;
+    const tip = this.#tracker.knownTip;
+    const reading = log.wallClock.read();
+    if (isStepBack({ previousMs: tip.timeMs, timeMs: reading.timeMs })) {
+      // Names sort by index and then by time, so an earlier time needs a new entry. This one only lists the alarms.
+      await member.proposer.request(RequestField.Alarm, AlarmRequest.encode({ action: AlarmAction.GET }));
+      return;
+    }
+    await member.linearizableRead();
+    if (member.appliedIndex !== tip.index || log.lastIndex !== tip.index) return;
+    const mark = { ...pointOf(log.marks.last!), timeMs: Math.max(reading.timeMs, tip.timeMs + 1) };
+    await this.#put(tip, [], [reading.isAfterJump ? { ...mark, isAfterJump: true } : mark]);
+    if (log.lastIndex === tip.index) log.wallClock.recorded(reading);
+  }
+
+  /** Starts the log at the present state: after a gap in the current history, or in a new one. A base must follow. */
+  async startAnew(): Promise<void> {
+    const { member, log, writerId } = this.#parts;
+    await member.linearizableRead();
+    const before = this.#tracker.tip;
+    const { index, revision } = log.marks.last!;
+    const times = { previousMs: (before?.timeMs ?? 0) + 1, timeMs: log.wallClock.logTimeMs() };
+    const timeMs = index === before?.index ? Math.max(times.timeMs, times.previousMs) : nextTimeMs(times);
+    const point = { index, timeMs, revision };
+    if (before !== undefined) await this.#runningTime.follow(before);
+    const history = before?.history ?? (await this.#lineage.beginHistory(point));
+    const start = { ...point, history, afterIndex: index, startIndex: index, writer: writerId, isRestorable: false };
+    await this.#put({ ...start, anchor: await log.anchorAt(index) }, [], [point]);
+    if (before === undefined) member.logger.info("started a new backup history", { history });
+    else if (index > before.index)
+      member.logger.warn("the backup has a gap: this member no longer has the entries that were not shipped", {
+        history,
+        "after-revision": before.revision,
+        "until-revision": revision,
+      });
+  }
+
+  async #put(tip: Tip, entries: readonly Entry[], marks: readonly Mark[]): Promise<void> {
+    const { member, writer, writerId } = this.#parts;
+    await this.#runningTime.follow(tip);
+    const end = pointOf(marks.at(-1)!);
+    const name = {
+      ...tip,
+      ...end,
+      afterIndex: tip.index,
+      anchor: anchorAfter(tip.anchor, entries),
+      writer: writerId,
+      isRestorable: this.#bases.leadsTo(tip, end.index),
+    };
+    // Replay does not read heartbeats.
+    const known = entries.length === 0 ? [] : member.state.store.hashes.list();
+    const hashes = known.filter(({ revision, isAmbiguous }) => revision > this.#hashedRevision && isAmbiguous !== true);
+    const segment = {
+      name,
+      marks,
+      hashes,
+      previousAnchor: tip.anchor,
+      runMs: this.#runningTime.ms,
+      minLeaseTtlSeconds: minLeaseTtlSeconds(member.config),
+    };
+    const encoded = encodeEntries(entries);
+    const bytes = encoded.length;
+    await writer.putSegment(tip.history, segment, encoded);
+    this.#bases.logBytes += bytes;
+    this.#hashedRevision = hashes.at(-1)?.revision ?? this.#hashedRevision;
+    this.#tracker.advance(name);
+  }
+}

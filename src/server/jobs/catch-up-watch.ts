@@ -1,0 +1,81 @@
+/** Reports members that are catching up, in the log and the metrics. A leader watches its followers, a follower itself. */
+import { idHex } from "../../base/bytes.ts";
+import { CATCH_UP_PROBLEMS, catchUpText } from "../../base/catch-up.ts";
+import {
+  type CatchUpEvent,
+  type CatchUpSample,
+  CatchUpTracker,
+  SAMPLE_MS,
+} from "../../core/catch-up/catch-up-tracker.ts";
+import { NONE } from "../../core/raft/types.ts";
+import type { MemberHost } from "../member/member-host.ts";
+import { type Job, timerJob } from "../member/upkeep/job.ts";
+
+/** A follower that has ignored this many heartbeats, and at least as many samples, has stopped. */
+const SILENT_BEATS = 3;
+
+interface Watched {
+  readonly tracker: CatchUpTracker;
+  heardMs: number;
+}
+
+export function catchUpWatch(member: MemberHost): Job {
+  const { clock, config, metrics } = member;
+  const silenceMs = SILENT_BEATS * Math.max(SAMPLE_MS, config.heartbeatIntervalMs);
+  const watched = new Map<bigint, Watched>();
+  return timerJob(clock, { periodMs: SAMPLE_MS }, () => {
+    const { members, responders } = metrics.catchUp;
+    const samples = member.isLeader ? followerSamples(member) : new Map([[member.memberId, ownSample(member)]]);
+    for (const id of watched.keys()) if (!samples.has(id)) watched.delete(id);
+    members.clear();
+    for (const [id, sample] of samples) {
+      const state = watched.get(id) ?? { tracker: new CatchUpTracker(), heardMs: Number.NEGATIVE_INFINITY };
+      watched.set(id, state);
+      if (responders.has(id) || id === member.memberId) state.heardMs = sample.atMs;
+      const isConnected = sample.isConnected && sample.atMs - state.heardMs < silenceMs;
+      const event = state.tracker.step({ ...sample, isConnected });
+      if (state.tracker.current !== undefined) members.set(id, state.tracker.current);
+      if (event !== undefined) log(member, id, event);
+    }
+    responders.clear();
+  });
+}
+
+function followerSamples({ clock, memberId, metrics, node, peers }: MemberHost): Map<bigint, CatchUpSample> {
+  const [atMs, commitIndex] = [clock.now(), node.basicStatus().hardState.commit];
+  const samples = new Map<bigint, CatchUpSample>();
+  node.withProgress(({ id, match }) => {
+    if (id === memberId) return;
+    const transfer = metrics.catchUp.sending.get(id);
+    const isConnected = peers.activeSinceMs(id) !== undefined;
+    samples.set(id, { atMs, commitIndex, index: match === 0 ? undefined : match, isConnected, transfer });
+  });
+  return samples;
+}
+
+function ownSample({ appliedIndex, clock, leader, metrics, node, snapshotFiles }: MemberHost): CatchUpSample {
+  return {
+    atMs: clock.now(),
+    commitIndex: Math.max(metrics.catchUp.leaderCommitIndex, node.basicStatus().hardState.commit),
+    index: appliedIndex,
+    isConnected: leader !== NONE,
+    transfer: snapshotFiles.databases.transfer,
+    isInstalling: metrics.snapshotApplyInProgress > 0 || node.pendingSnapshotIndex > appliedIndex,
+  };
+}
+
+function log({ logger, memberId }: MemberHost, id: bigint, event: CatchUpEvent): void {
+  const subject = id === memberId ? "this member" : "a follower";
+  const named = { [id === memberId ? "local-member-id" : "remote-peer-id"]: idHex(id) };
+  if (event.kind === "level") {
+    // Appends that wait in a slow link carry an old commit index, so a follower cannot be sure.
+    logger.info(`${subject} has caught up${id === memberId ? " with the entries that it knows of" : ""}`, named);
+    return;
+  }
+  const fields = { ...named, progress: catchUpText(event.catchUp) };
+  if (event.kind === "progress") logger.info(`${subject} is catching up`, fields);
+  else {
+    const advice = { cause: event.problem, "next-step": CATCH_UP_PROBLEMS[event.problem] };
+    logger.warn(`${subject} is behind and not gaining`, { ...fields, ...advice });
+  }
+}

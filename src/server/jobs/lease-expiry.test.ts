@@ -1,0 +1,113 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { LeaseClock } from "../../core/lease/lease-clock.ts";
+import { StateType } from "../../core/raft/state-type.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
+import type { MemberHost } from "../member/member-host.ts";
+import type { PendingRequest } from "../member/raft/pending-requests.ts";
+import { LeaseExpiry } from "./lease-expiry.ts";
+
+interface Parts {
+  readonly expiry: LeaseExpiry;
+  /** What the lessor names next. */
+  expired: bigint[];
+  /** Granted again since they expired. */
+  readonly renewed: Set<bigint>;
+  readonly revoked: number[];
+  /** As raft and a majority have it. */
+  readonly role: { term: number; raftState: StateType; isConfirmed: boolean };
+  readonly pending: PendingRequest[];
+}
+
+function leader(): Parts {
+  const revoked: number[] = [];
+  const pending: PendingRequest[] = [];
+  const renewed = new Set<bigint>();
+  const lookup = (id: bigint): unknown => ({ expired: () => !renewed.has(id) });
+  const role: Parts["role"] = { term: 1, raftState: StateType.StateLeader, isConfirmed: true };
+  const member = {
+    isLeader: true,
+    clock: { now: () => 0 },
+    leaseClock: new LeaseClock(),
+    node: {
+      basicStatus: () => ({ hardState: role, softState: role }),
+      entriesAfter: () => [],
+    },
+    state: {
+      lessor: { tick: () => parts.expired, lookup, checkpoints: { due: () => [] } },
+      auth: { rootInfo: () => undefined },
+    },
+    leadership: { confirm: async () => role.isConfirmed },
+    memberId: 1n,
+    logger: SILENT_LOGGER,
+    metrics: { leasesExpired: 0 },
+    proposer: {
+      propose(_field: number, request: Uint8Array, _who: undefined, each: PendingRequest) {
+        revoked.push(Number(LeaseRevokeRequest.decode(request).id));
+        pending.push(each);
+      },
+    },
+  };
+  const parts = {
+    expiry: new LeaseExpiry(member as unknown as MemberHost),
+    expired: [],
+    renewed,
+    revoked,
+    role,
+    pending,
+  };
+  return parts;
+}
+
+test("leases that expire while many others are being revoked are revoked too, each tick 16 at a time", async () => {
+  const parts = leader();
+  const { expiry, revoked, pending } = parts;
+  parts.expired = Array.from({ length: 20 }, (_, i) => BigInt(i + 1));
+  expiry.tick();
+  await turn();
+  assert.equal(revoked.length, 16);
+  parts.expired = [100n];
+  expiry.tick();
+  await turn();
+  assert.deepEqual(revoked.slice(16), [100]);
+  for (const each of pending.splice(0)) each.settle(undefined as never, undefined);
+  assert.equal(new Set(revoked).size, 21);
+});
+
+test("a lease that was revoked and granted again while others were before it stays", async () => {
+  const parts = leader();
+  parts.expired = Array.from({ length: 20 }, (_, i) => BigInt(i + 1));
+  parts.expiry.tick();
+  await turn();
+  for (const id of [1n, 3n]) parts.renewed.add(id);
+  for (const each of parts.pending.splice(0)) each.settle(undefined as never, undefined);
+  assert.deepEqual(parts.revoked.slice(16), [4, 2]);
+});
+
+test("nothing is revoked by a leader that has stepped down, is not confirmed by a majority, or has come to another term meanwhile", async () => {
+  for (const [before, meanwhile] of [
+    [{ raftState: StateType.StateFollower }, {}],
+    [{ isConfirmed: false }, {}],
+    [{}, { term: 3 }],
+  ]) {
+    const parts = leader();
+    parts.expired = [1n];
+    Object.assign(parts.role, before);
+    parts.expiry.tick();
+    Object.assign(parts.role, meanwhile);
+    await turn();
+    assert.deepEqual(parts.revoked, [], JSON.stringify([before, meanwhile]));
+  }
+});
+
+test("a revocation that still waits at the end of its term is given up", async () => {
+  const parts = leader();
+  parts.expired = [1n];
+  parts.expiry.tick();
+  await turn();
+  assert.equal(parts.pending[0]!.abandoned, false);
+  parts.role.term++;
+  assert.equal(parts.pending[0]!.abandoned, true);
+});

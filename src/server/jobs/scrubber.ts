@@ -1,0 +1,147 @@
+/**
+ * Reads the database and the needed WAL from the disk every `--scrub-interval`, so that damage is found while the other
+ * members are intact, and not at the next start. A start verifies both, so the first pass need not come at once,
+ * unless the start had a saved index (ADR 0064).
+ */
+import { DamageError } from "../../base/errors/damage-error.ts";
+import { sleep } from "../../io/clock.ts";
+import { FileError } from "../../io/file-system.ts";
+import { scrubDatabase } from "../../storage/bolt/scrub.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
+import { scrubLog } from "../../storage/wal/wal-check.ts";
+import { WalDamagedError, type WalProblem } from "../../storage/wal/wal-problem.ts";
+import type { MemberHost } from "../member/member-host.ts";
+import { type Job, periodicJob } from "../member/upkeep/job.ts";
+
+/** 1 GB takes a minute, and up to seven while the WAL syncs slowly. */
+const BYTES_PER_MS = 16 * 1024;
+/** Pages that a pinned transaction holds are not reused, so a long pin would make the file grow. */
+const PIN_MS_MAX = 5000;
+const CHECK_MS_MAX = 10_000;
+
+type Parts = Pick<
+  MemberHost,
+  "clock" | "logger" | "config" | "metrics" | "memberId" | "state" | "damage" | "isStopping"
+>;
+type ScrubbedLog = Pick<Wal, "durableSegments">;
+
+/** Undefined if scrubbing is switched off. */
+export function scrubberJob(member: Parts, wal: ScrubbedLog): Job | undefined {
+  const { scrubIntervalMs } = member.config;
+  if (scrubIntervalMs === 0) return undefined;
+  const scrubber = new Scrubber(member, wal);
+  const options = { periodMs: Math.min(scrubIntervalMs, CHECK_MS_MAX), failureMessage: "failed to scrub the disk" };
+  return periodicJob(member, options, () => scrubber.runIfDue());
+}
+
+class Scrubber {
+  readonly #member: Parts;
+  readonly #wal: ScrubbedLog;
+  readonly #startedMs: number;
+  #lastPassMs: number | undefined;
+  /** The failed reads that cut the last pass short. */
+  #failedReads: readonly DamageError[];
+
+  constructor(member: Parts, wal: ScrubbedLog) {
+    this.#member = member;
+    this.#wal = wal;
+    this.#startedMs = member.clock.now();
+    this.#lastPassMs = undefined;
+    this.#failedReads = [];
+  }
+
+  async runIfDue(): Promise<void> {
+    const { clock, damage, logger, metrics } = this.#member;
+    if (damage.wal !== undefined && !this.#isNeeded(damage.wal.path)) damage.wal = undefined;
+    const startMs = clock.now();
+    const mayGoOn = this.#failedReads.some((each) => each !== damage.database && each !== damage.wal);
+    if (startMs < this.#dueMs() && !mayGoOn) return;
+    this.#lastPassMs = startMs;
+    const bytesBefore = metrics.disk.scrubbedBytes;
+    this.#failedReads = [];
+    if (damage.database === undefined && !(await this.#scrubDatabase())) {
+      // The new file is scrubbed at the next check.
+      this.#lastPassMs = Number.NEGATIVE_INFINITY;
+      return;
+    }
+    this.#noteFailedRead(damage.database);
+    if (damage.wal === undefined) await this.#scrubLog();
+    this.#noteFailedRead(damage.wal);
+    metrics.disk.scrubs++;
+    logger.info("scrubbed the disk", {
+      "read-bytes": metrics.disk.scrubbedBytes - bytesBefore,
+      "database-has-checksums": this.#member.state.backend.hasChecksums,
+      damaged: damage.current !== undefined,
+      took: `${((clock.now() - startMs) / 1000).toFixed(3)}s`,
+    });
+  }
+
+  #noteFailedRead(damage: DamageError | undefined): void {
+    if (damage?.failedRead !== undefined) this.#failedReads = [...this.#failedReads, damage];
+  }
+
+  /** Members that start together spread their first passes over the interval. */
+  #dueMs(): number {
+    const { config, memberId, state } = this.#member;
+    if (this.#lastPassMs !== undefined) return this.#lastPassMs + config.scrubIntervalMs;
+    // Both read the whole file, and clients wait for the prefetch.
+    if (state.backend.file.isPrefetching) return Number.POSITIVE_INFINITY;
+    if (state.backend.file.wasMapped) return this.#startedMs;
+    const ids = state.cluster.memberIds();
+    const share = ids.filter((id) => id <= memberId).length / Math.max(1, ids.length);
+    return this.#startedMs + share * config.scrubIntervalMs;
+  }
+
+  /** False if another file has taken its place meanwhile. */
+  async #scrubDatabase(): Promise<boolean> {
+    const member = this.#member;
+    const { backend } = member.state;
+    const { file } = backend;
+    const isReplaced = (): boolean => member.state.backend.file !== file;
+    for (let from: number | undefined = 0; from !== undefined; ) {
+      if (isReplaced()) return false;
+      const reader = backend.pinCommitted();
+      const endMs = member.clock.now() + PIN_MS_MAX;
+      const isOver = (): boolean => member.clock.now() >= endMs || isReplaced();
+      try {
+        from = await scrubDatabase(reader, { from, isOver, pause: (bytes) => this.#pause(bytes) });
+      } catch (error) {
+        if (!(error instanceof DamageError)) throw error;
+        break;
+      } finally {
+        reader.release();
+      }
+    }
+    return !isReplaced();
+  }
+
+  async #scrubLog(): Promise<void> {
+    // Only what is wrong at two reads counts.
+    const problem = (await this.#readLog()) && (await this.#readLog());
+    if (problem !== undefined && this.#isNeeded(problem.path)) this.#member.damage.wal = new WalDamagedError(problem);
+  }
+
+  async #readLog(): Promise<WalProblem | undefined> {
+    for (;;) {
+      const segments = this.#wal.durableSegments;
+      try {
+        return await scrubLog(segments, (bytes) => this.#pause(bytes));
+      } catch (error) {
+        // A snapshot has released, and so closed, the oldest segments.
+        if (!(error instanceof FileError) || this.#isNeeded(segments[0]!.path)) throw error;
+      }
+    }
+  }
+
+  #isNeeded(segmentPath: string): boolean {
+    return this.#wal.durableSegments.some(({ path }) => path === segmentPath);
+  }
+
+  async #pause(bytes: number): Promise<void> {
+    const member = this.#member;
+    member.metrics.disk.scrubbedBytes += bytes;
+    const slowdown = Math.max(1, member.metrics.pace.restRatio(member.clock.now()));
+    await sleep(member.clock, (slowdown * bytes) / BYTES_PER_MS);
+    if (member.isStopping) throw new Error("the member stops");
+  }
+}

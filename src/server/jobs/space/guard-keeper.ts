@@ -1,0 +1,138 @@
+/** Tells the quota guard what it cannot see itself (time, the disk, other members), and logs and saves its decisions. */
+
+import { humanBytes } from "../../../base/text/human-bytes.ts";
+import { GUARD_OFF } from "../../../base/text/quota-guard-off.ts";
+import type { GuardConditions, QuotaGuard } from "../../../core/space/quota-guard.ts";
+import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
+import type { Member } from "../../member/member.ts";
+import type { PeerRequests } from "../../member/peer-transport.ts";
+import type { BlameFile } from "./blame-file.ts";
+import { MemberKinds } from "./member-kinds.ts";
+
+/** The reserve leaves the disk space for so many more WAL segments. */
+const SPARE_WAL_SEGMENTS = 2;
+
+type Parts = Pick<Member, "clock" | "logger" | "config" | "memberId" | "state" | "follower">;
+
+export class GuardKeeper {
+  readonly #member: Parts;
+  readonly #kinds: MemberKinds;
+  readonly #freeDiskBytes: () => Promise<number>;
+  #conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
+  readonly #blameFile: BlameFile;
+  #informed: QuotaGuard | undefined = undefined;
+  #hasProbed = false;
+  readonly #reviewed = new WeakSet<QuotaGuard>();
+  /** The culprits that were logged last; undefined outside a restriction. */
+  #logged: readonly string[] | undefined = undefined;
+
+  constructor(member: Parts, requests: PeerRequests, freeDiskBytes: () => Promise<number>, blameFile: BlameFile) {
+    this.#blameFile = blameFile;
+    this.#member = member;
+    this.#kinds = new MemberKinds(member, requests);
+    this.#freeDiskBytes = freeDiskBytes;
+  }
+
+  /** Call whenever entries were applied: a snapshot of the leader brings a new guard. */
+  inform(): void {
+    const guard = this.#member.state.admission?.guard;
+    if (guard === undefined) return;
+    guard.conditions = this.#conditions;
+    const { blame } = this.#blameFile;
+    if (guard !== this.#informed && blame !== undefined) guard.resume(blame, this.#member.clock.now());
+    this.#informed = guard;
+    this.#blameFile.save(guard.blame);
+    if (!this.#hasProbed && guard.applies) this.#probeMembers();
+  }
+
+  /**
+   * Call before each span of a compaction, which may take the file past the quota between two reviews. One that came
+   * with a snapshot meets a new guard, which has not limited the spans yet.
+   */
+  prepareSpan(): void {
+    const { clock, state } = this.#member;
+    const guard = state.admission?.guard;
+    if (guard === undefined) return;
+    if (this.#reviewed.has(guard)) guard.prepare(0, clock.now());
+    else this.review();
+  }
+
+  review(): void {
+    const { clock, state } = this.#member;
+    state.trend.sample(clock.now());
+    const guard = state.admission?.guard;
+    if (guard === undefined) return;
+    this.inform();
+    if (guard.applies) this.#probeMembers();
+    guard.review(clock.now());
+    this.#blameFile.save(guard.blame);
+    this.#reviewed.add(guard);
+    this.#logRestriction(guard);
+  }
+
+  async measureDisk(): Promise<void> {
+    const { config, logger, state } = this.#member;
+    const { backend, quota, admission } = state;
+    // The copy of a defragmentation takes space only for a while.
+    if (admission?.guard?.applies !== true || backend.defragmentsInFlight > 0) return;
+    const freeBytes = await this.#freeDiskBytes();
+    if (backend.defragmentsInFlight > 0) return;
+    const spareBytes = SPARE_WAL_SEGMENTS * (config.walSegmentBytes ?? SEGMENT_BYTES);
+    const diskBytes = freeBytes - spareBytes + backend.sizeBytes - quota.bytesMax;
+    if (diskBytes <= 0 && this.#conditions.diskBytes > 0)
+      logger.warn("the quota guard is off: the disk has no space for a reserve above the quota", {
+        reason: GUARD_OFF.disk,
+        "free-disk-size": humanBytes(freeBytes),
+        "quota-size": humanBytes(quota.bytesMax),
+      });
+    this.#conditions = { ...this.#conditions, diskBytes };
+    this.inform();
+  }
+
+  #probeMembers(): void {
+    this.#hasProbed = true;
+    this.#kinds.probe(() => this.#judgeMembers());
+    this.#judgeMembers();
+  }
+
+  #judgeMembers(): void {
+    const guard = this.#member.state.admission!.guard!;
+    // Only evidence ends a restriction: the file is in the reserve already.
+    const members = this.#kinds.foreignNames(!guard.isRestricting);
+    const hasForeignMember = members.length > 0;
+    if (hasForeignMember === this.#conditions.hasForeignMember) return;
+    this.#conditions = { ...this.#conditions, hasForeignMember };
+    guard.conditions = this.#conditions;
+    const { logger } = this.#member;
+    if (hasForeignMember)
+      logger.info("the quota guard is off: these members are etcd or have not answered", {
+        members,
+        reason: GUARD_OFF["etcd-member"],
+      });
+    else logger.info("the quota guard is on: all members are etcd-ts");
+  }
+
+  #logRestriction(guard: QuotaGuard): void {
+    const { logger, state } = this.#member;
+    const logged = this.#logged;
+    const sizes = { "db-size": humanBytes(state.backend.sizeBytes), "quota-size": humanBytes(state.quota.bytesMax) };
+    if (!guard.isRestricting) {
+      if (logged !== undefined && guard.reserveBytes > 0)
+        logger.info("the database has room again; all resources are admitted", sizes);
+      this.#logged = undefined;
+      return;
+    }
+    const { culprits } = guard;
+    if (logged !== undefined && culprits.every(({ name }) => logged.includes(name))) return;
+    this.#logged = culprits.map(({ name }) => name);
+    const message =
+      this.#member.follower === undefined
+        ? "the quota is reached; refusing events and the resources that filled it"
+        : "the quota is reached, and copying pauses at the end of the reserve; raise --quota-backend-bytes";
+    logger.warn(message, {
+      resources: culprits.map((resource) => guard.describe(resource)),
+      ...sizes,
+      "reserve-size": humanBytes(guard.reserveBytes),
+    });
+  }
+}

@@ -1,0 +1,34 @@
+/**
+ * Keeps old WAL segments deletable on a disk that is filling up. They are the space in which a member compacts and
+ * defragments on a full disk (`SnapshotFiles.makeRoom`), but only once a snapshot has released them, and a full disk
+ * takes no snapshot. So while space is short, each new segment brings one.
+ */
+
+import { passFileError } from "../../../io/discard.ts";
+import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
+import type { MemberHost } from "../../member/member-host.ts";
+import type { Job } from "../../member/upkeep/job.ts";
+
+/** The writes of one segment take another one, and up to twice as much in the database. */
+const SHORT_SEGMENTS = 3;
+
+export interface WalReserveParts {
+  readonly wal: { readonly tailFile: unknown };
+  readonly snapshots: { force(): void };
+  freeDiskBytes(): Promise<number | undefined>;
+}
+
+export function walReserveJob({ config, onApplied }: MemberHost, parts: WalReserveParts): Job | undefined {
+  if (!config.autoMaintenance) return undefined;
+  const shortBytes = SHORT_SEGMENTS * (config.walSegmentBytes ?? SEGMENT_BYTES);
+  let tail = parts.wal.tailFile;
+  const measure = async (): Promise<void> => {
+    if (((await parts.freeDiskBytes()) ?? shortBytes) < shortBytes) parts.snapshots.force();
+  };
+  const listener = (): void => {
+    if (parts.wal.tailFile === tail) return;
+    tail = parts.wal.tailFile;
+    measure().catch(passFileError);
+  };
+  return { start: () => void onApplied.add(listener), stop: () => void onApplied.delete(listener) };
+}

@@ -1,0 +1,171 @@
+/**
+ * What follows from applied entries outside of the replicated state: watchers hear of changes, raft of its configuration, reads are released,
+ * compactions begin, and metrics and the log tell of requests.
+ */
+import type { Sequence } from "../../../base/collections/sequence.ts";
+import { type Version, versionsEqual } from "../../../base/text/semver.ts";
+import type { ApplyResult } from "../../../core/apply/applier.ts";
+import { type RaftRequestReader, RequestField } from "../../../core/apply/raft-request.ts";
+import type { MembershipChange } from "../../../core/membership/cluster.ts";
+import type { CompactionJob } from "../../../core/mvcc/compaction.ts";
+import type { WatchEvent } from "../../../core/mvcc/watch-event.ts";
+import type { ConfState } from "../../../core/raft/types.ts";
+import type { ConfChange } from "../../../proto/generated/raft.ts";
+import type { MemberHost } from "../member-host.ts";
+import { AuthChanges } from "../metrics/auth-changes.ts";
+import { REQUEST_TYPE_NAMES } from "../metrics/request-types.ts";
+import type { MemberLog } from "../raft/member-log.ts";
+import type { PendingSlot } from "../raft/pending-requests.ts";
+import type { RaftDriver } from "../raft/raft-driver.ts";
+import type { SnapshotKeeper } from "../snapshot/snapshot-keeper.ts";
+import type { VersionKeeper } from "../upkeep/version-keeper.ts";
+import type { ApplyEffects } from "./apply-loop.ts";
+import { followMembership } from "./membership-effects.ts";
+import { raiseNoSpace } from "./no-space-alarm.ts";
+
+/** Leases that a promotion handles in one turn, for each key that a write handles in one: a lease costs a tenth as much. */
+const LEASES_PER_KEY = 10;
+
+export class MemberEffects implements ApplyEffects {
+  readonly #member: MemberHost;
+  readonly #driver: RaftDriver;
+  readonly #log: MemberLog;
+  readonly #snapshots: SnapshotKeeper;
+  readonly #versions: VersionKeeper;
+  readonly #authChanges: AuthChanges;
+  /** All as they were when listeners last heard of them. */
+  #authWithdrawals: number;
+  #clusterVersion: Version | undefined;
+
+  constructor(
+    member: MemberHost,
+    parts: { driver: RaftDriver; log: MemberLog; snapshots: SnapshotKeeper; versions: VersionKeeper },
+  ) {
+    this.#member = member;
+    this.#driver = parts.driver;
+    this.#log = parts.log;
+    this.#snapshots = parts.snapshots;
+    this.#versions = parts.versions;
+    this.#authChanges = new AuthChanges(member.logger, member.state.auth);
+    this.#authWithdrawals = member.state.auth.withdrawals;
+    this.#clusterVersion = member.state.cluster.version;
+  }
+
+  prepare(events: Sequence<WatchEvent>): void {
+    this.#member.hub.prepare(events);
+  }
+
+  notify(events: Sequence<WatchEvent>, revision: number): void {
+    // An earlier entry of this slice may have taken a watcher's permission.
+    this.#tellAuthChange();
+    this.#member.hub.notify(events, revision);
+  }
+
+  applyConfChange(change: ConfChange, index: number): ConfState | undefined {
+    // A snapshot that raft holds already knows the configuration of every entry up to its index.
+    return index > this.#driver.node.pendingSnapshotIndex ? this.#driver.applyConfChange(change) : undefined;
+  }
+
+  membershipChanged(change: MembershipChange): void {
+    // Its commit index would go to the disk with the next entry. Who is left of two members, and was killed before that, would ask for the vote of the one
+    // that was removed. (etcd commits its database at once. A log that fails says so to who writes next.)
+    this.#log.sync().catch(() => undefined);
+    followMembership(this.#member, change);
+  }
+
+  compactionAccepted(job: CompactionJob): void {
+    const { compactions, logger, state } = this.#member;
+    compactions.run(job, state.backend).catch((error: unknown) => {
+      if (state !== this.#member.state)
+        logger.warn("compaction stopped", { revision: job.revision, error: String(error) });
+      // Later ones wait for it: the database would grow without end. Whoever failed to write it has said so.
+      else if (state.backend.fatalError === undefined) this.#member.fail(error);
+    });
+  }
+
+  firstCommitInTerm(term: number): void {
+    const { clock, isLeader, node, reads } = this.#member;
+    // DIVERGES: etcd takes the first entry of an earlier leader for its own, and renews leases whose expiry is further on in the log.
+    if (isLeader && term === node.basicStatus().hardState.term) this.promoteLessor();
+    reads.firstCommitInTerm();
+    clock.nextTurn(() => this.#versions.monitor());
+  }
+
+  promoteLessor(): void {
+    const { clock, config, state } = this.#member;
+    const { lessor } = state;
+    const nowMs = this.#member.leaseClock.at(clock.now());
+    lessor.promote(config.electionTicks * config.heartbeatIntervalMs, nowMs, config.keysPerStep * LEASES_PER_KEY);
+    const order = (): void => {
+      if (!lessor.orderSome()) clock.nextTurn(order);
+    };
+    order();
+  }
+
+  raiseNoSpace(then: () => void): void {
+    raiseNoSpace(this.#member, then);
+  }
+
+  failed(error: Error): void {
+    this.#member.fail(error);
+  }
+
+  snapshotForced(): void {
+    this.#snapshots.force();
+  }
+
+  advanced(index: number): void {
+    const { clock, onApplied, reads, state } = this.#member;
+    reads.applied(index);
+    this.#tellAuthChange();
+    const { version } = state.cluster;
+    if (version !== this.#clusterVersion) {
+      const before = this.#clusterVersion;
+      // After a snapshot of the leader it is another object, maybe of the same version.
+      if (version !== undefined && (before === undefined || !versionsEqual(version, before)))
+        this.#versions.logClusterVersion(before, version);
+      this.#clusterVersion = version;
+      clock.nextTurn(() => this.#versions.updateStorageVersion());
+    }
+    for (const listener of onApplied) listener(index);
+  }
+
+  #tellAuthChange(): void {
+    // Not for each change: every running watch is checked again, and users and roles may be set up by the thousand.
+    const { withdrawals } = this.#member.state.auth;
+    if (withdrawals === this.#authWithdrawals) return;
+    this.#authWithdrawals = withdrawals;
+    for (const listener of this.#member.onAuthChange) listener();
+  }
+
+  applied(request: RaftRequestReader, payload: Uint8Array, tookMs: number, result: ApplyResult): void {
+    const { metrics, slowRequests } = this.#member;
+    const { error } = result;
+    const success = error === undefined || error.kind === "Compacted";
+    metrics.applySeconds.observe(request.field, success, tookMs / 1000);
+    if (tookMs > slowRequests.limits.applyMs) slowRequests.applied(payload, tookMs, result.response, error);
+    if (!success) slowRequests.failed(payload, tookMs, error);
+    else if (request.field >= RequestField.AuthEnable)
+      this.#authChanges.applied(request, payload, this.#member.state.auth);
+  }
+
+  answered(
+    slot: PendingSlot,
+    request: RaftRequestReader,
+    payload: Uint8Array,
+    nowMs: number,
+    result: ApplyResult,
+  ): void {
+    const { metrics, slowRequests } = this.#member;
+    const { field, start, end } = request;
+    const tookMs = nowMs - slot.startMs;
+    const type = REQUEST_TYPE_NAMES.get(field) ?? "Unknown";
+    // A success even if the request was refused when it was applied: clients' mistakes are no failure of the member.
+    metrics.requestSeconds.observe(type, true, tookMs / 1000);
+    if (tookMs <= slowRequests.limits.unaryMs) return;
+    const { remoteAddress } = slot.request;
+    if (remoteAddress === undefined) return;
+    const answer = { response: result.response, tookMs, remoteAddress };
+    slowRequests.unary(`/etcdserverpb.KV/${type}`, payload.subarray(start, end), answer);
+  }
+}

@@ -1,0 +1,363 @@
+/**
+ * Applies committed entries in order, in slices that do not hold the loop (etcd server/etcdserver/server.go: applyAll, apply).
+ *
+ * Invariants:
+ * - Entries at or below the consistent index were applied before the restart, or by the sender of the database: only raft's bookkeeping sees them.
+ * - Entries that the log held at the start are replayed: they change the state, but issue no token, raise no alarm and answer nobody.
+ * - A slice ends with the consistent index in the same batch of the backend as the effects of its entries.
+ * - Whoever waits for a configuration change hears of it after raft knows that it is applied, else the next one would be refused.
+ * - While the database is behind, nothing is applied until it has caught up: writers wait, and memory stays bounded.
+ */
+
+import { assert } from "../../../base/assert.ts";
+import type { Sequence } from "../../../base/collections/sequence.ts";
+import { etcdError } from "../../../base/errors/etcd-error.ts";
+import type { ApplyResult, EntryContext } from "../../../core/apply/applier.ts";
+import { loadConsistentIndex, saveConsistentIndex } from "../../../core/apply/consistent-index.ts";
+import { RaftRequestReader, RequestField } from "../../../core/apply/raft-request.ts";
+import { translateV2Request } from "../../../core/apply/v2-request.ts";
+import { dropResponse } from "../../../core/kv/encoded-pieces.ts";
+import type { LeaseClock } from "../../../core/lease/lease-clock.ts";
+import { countV2Keys } from "../../../core/membership/v2-keys.ts";
+import type { CompactionJob } from "../../../core/mvcc/compaction.ts";
+import type { WatchEvent } from "../../../core/mvcc/watch-event.ts";
+import { type ConfState, type Entry, EntryType } from "../../../core/raft/types.ts";
+import type { Clock, Timer } from "../../../io/clock.ts";
+import type { Logger } from "../../../io/logger.ts";
+import { ConfChange } from "../../../proto/generated/raft.ts";
+import { AlarmType } from "../../../proto/generated/rpc.ts";
+import type { MemberState } from "../member-state.ts";
+import type { PendingRequests, PendingSlot } from "../raft/pending-requests.ts";
+import type { ClaimedEntries } from "./claimed-entries.ts";
+import { type ConfChangeEffects, ConfChanges } from "./conf-changes.ts";
+
+/** Longest slice, milliseconds. */
+const SLICE_MS = 4;
+/** How often to look whether the database has caught up. */
+const CATCH_UP_MS = 10;
+
+/** What applying touches outside of the replicated state. */
+export interface ApplyEffects extends ConfChangeEffects {
+  /** These changes will be among the next ones to {@link notify} of, in this order. */
+  prepare(events: Sequence<WatchEvent>): void;
+  notify(events: Sequence<WatchEvent>, revision: number): void;
+  compactionAccepted(job: CompactionJob): void;
+  /** The first entry of a leader: everything of earlier terms is applied. */
+  firstCommitInTerm(term: number): void;
+  /** A write was beyond the quota: raises the alarm, then calls back. */
+  raiseNoSpace(then: () => void): void;
+  snapshotForced(): void;
+  /** Nothing more is applied. */
+  failed(error: Error): void;
+  /** A slice ended; everything up to `index` is applied. */
+  advanced(index: number): void;
+  /** A request was applied, whoever proposed it; `payload` is the entry's. */
+  applied(request: RaftRequestReader, payload: Uint8Array, tookMs: number, result: ApplyResult): void;
+  /** The same request was proposed here, and its caller is about to be answered. */
+  answered(
+    slot: PendingSlot,
+    request: RaftRequestReader,
+    payload: Uint8Array,
+    nowMs: number,
+    result: ApplyResult,
+  ): void;
+}
+
+/** Up to where raft's log is applied, and the configuration there. */
+export interface AppliedPosition {
+  readonly index: number;
+  readonly term: number;
+  readonly confState: ConfState;
+}
+
+type LogPosition = Pick<Entry, "index" | "term">;
+
+interface Job {
+  readonly entries: readonly Entry[];
+  readonly done: () => void;
+  next: number;
+  /** Answers to give once `done` was called. */
+  readonly afterwards: (() => void)[];
+}
+
+export class ApplyLoop {
+  readonly #clock: Clock;
+  readonly #leaseClock: LeaseClock;
+  readonly #logger: Logger;
+  readonly #effects: ApplyEffects;
+  readonly #pending: PendingRequests;
+  readonly #requestPrefix: number;
+  readonly #writeStepsMs: number;
+  readonly #reader: RaftRequestReader;
+  readonly #context: EntryContext;
+  readonly #jobs: Job[];
+  readonly #ownLogEnd: LogPosition;
+  #state: MemberState;
+  #confChanges: ConfChanges;
+  #appliedIndex: number;
+  #appliedTerm: number;
+  #consistentIndex: number;
+  /** Undefined for a database of the leader, which may hold what was proposed here. */
+  #claimed: ClaimedEntries | undefined;
+  /** The log holds requests of etcd 2, at which etcd 3.7 panics: a snapshot is to pass them. */
+  #sawV2: boolean;
+  #hasWarnedOfV2: boolean;
+  /** When the last request was done. */
+  #appliedMs: number;
+  /** When the first turn began of an entry that takes several. */
+  #begunMs: number | undefined;
+  /** Until the next look at a database that is behind. */
+  #pause: Timer | undefined;
+  #busy: boolean;
+  #stopped: boolean;
+
+  constructor(options: {
+    clock: Clock;
+    leaseClock: LeaseClock;
+    logger: Logger;
+    effects: ApplyEffects;
+    pending: PendingRequests;
+    state: MemberState;
+    applied: AppliedPosition;
+    consistentIndex: number;
+    claimed?: ClaimedEntries;
+    /** The last entry of the WAL at the start. Its commit index would not do: that is written only with the next entry. */
+    ownLogEnd?: LogPosition;
+    /** See `MemberConfig`. */
+    writeStepsMs: number;
+  }) {
+    this.#clock = options.clock;
+    this.#leaseClock = options.leaseClock;
+    this.#logger = options.logger;
+    this.#effects = options.effects;
+    this.#pending = options.pending;
+    this.#requestPrefix = Number(options.state.memberId & 0xffffn);
+    this.#writeStepsMs = options.writeStepsMs;
+    this.#reader = new RaftRequestReader();
+    this.#context = { index: 0, nowMs: 0 };
+    this.#jobs = [];
+    this.#ownLogEnd = options.ownLogEnd ?? { index: 0, term: 0 };
+    this.#state = options.state;
+    this.#confChanges = new ConfChanges(options.state, options.applied.confState, options.effects);
+    this.#appliedIndex = options.applied.index;
+    this.#appliedTerm = options.applied.term;
+    this.#consistentIndex = options.consistentIndex;
+    this.#claimed = options.claimed;
+    this.#sawV2 = false;
+    this.#hasWarnedOfV2 = false;
+    this.#appliedMs = 0;
+    this.#begunMs = undefined;
+    this.#pause = undefined;
+    this.#busy = false;
+    this.#stopped = false;
+  }
+
+  get appliedIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  /** The state may still be older than one that this member has served before. */
+  get isReplaying(): boolean {
+    return this.#isReplayed(this.#appliedIndex + 1, this.#appliedTerm);
+  }
+
+  /** An entry of a later term has replaced the one that the log held. */
+  #isReplayed(index: number, term: number): boolean {
+    return index <= this.#ownLogEnd.index && term <= this.#ownLogEnd.term;
+  }
+
+  get consistentIndex(): number {
+    return this.#consistentIndex;
+  }
+
+  get confState(): ConfState {
+    return this.#confChanges.confState;
+  }
+
+  /** Applies behind what is queued; `done` when everything of it is applied. */
+  apply(entries: readonly Entry[], done: () => void): void {
+    this.#jobs.push({ entries, done, next: 0, afterwards: [] });
+    if (!this.#busy) this.#run();
+  }
+
+  /**
+   * A snapshot took the place of everything up to its index. Its database may hold more: an etcd that was killed sends it with the commit index of its
+   * log, which may be older.
+   */
+  restored(state: MemberState, { index, term, confState }: AppliedPosition): void {
+    assert(this.#jobs.length === 0, "a snapshot is installed between applied entries");
+    this.#state = state;
+    this.#confChanges = new ConfChanges(state, confState, this.#effects);
+    this.#appliedIndex = index;
+    this.#appliedTerm = term;
+    this.#consistentIndex = Math.max(index, loadConsistentIndex(state.backend).index);
+    this.#claimed = undefined;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#pause?.cancel();
+    this.#jobs.length = 0;
+  }
+
+  readonly #run = (): void => {
+    this.#busy = true;
+    let job = this.#jobs[0];
+    while (job !== undefined && !this.#stopped) {
+      // A snapshot asks for its turn without entries, maybe while an earlier one is being installed: it must not stay queued.
+      if (job.entries.length > 0 && this.#state.backend.isBehind) {
+        this.#pause = this.#clock.setTimer(CATCH_UP_MS, this.#run);
+        return;
+      }
+      if (!this.#applySlice(job)) {
+        this.#clock.nextTurn(this.#run);
+        return;
+      }
+      this.#jobs.shift();
+      job.done();
+      for (const answer of job.afterwards) answer();
+      job = this.#jobs[0];
+    }
+    this.#busy = false;
+  };
+
+  /** True when the job is done. */
+  #applySlice(job: Job): boolean {
+    const startMs = this.#clock.now();
+    let applied = 0;
+    while (job.next < job.entries.length && !this.#stopped) {
+      if (!this.#applyEntry(job.entries[job.next]!, job)) {
+        if (this.#clock.now() - startMs < this.#writeStepsMs) continue;
+        break;
+      }
+      job.next++;
+      // One entry may take long: a put with a lease asks whether its user may write all keys of that lease.
+      const nowMs = (++applied & 31) === 0 ? this.#clock.now() : this.#appliedMs;
+      if (nowMs - startMs > SLICE_MS) break;
+    }
+    if (this.#appliedIndex > this.#consistentIndex) {
+      this.#consistentIndex = this.#appliedIndex;
+      saveConsistentIndex(this.#state.backend, this.#appliedIndex, this.#appliedTerm);
+      if (this.#sawV2) this.#effects.snapshotForced();
+      this.#sawV2 = false;
+    }
+    this.#state.backend.endBatch();
+    this.#effects.advanced(this.#appliedIndex);
+    return job.next >= job.entries.length;
+  }
+
+  /** False: it has taken one step, and is to be applied again. */
+  #applyEntry(entry: Entry, job: Job): boolean {
+    const { index, term } = entry;
+    if (index <= this.#appliedIndex) return true;
+    assert(index === this.#appliedIndex + 1, "committed entries follow each other");
+    const isNew = index > this.#consistentIndex;
+    if (!isNew && !this.#mayPassOver(entry)) return false;
+    if (term !== this.#state.header.raftTerm) this.#state.header.raftTerm = term;
+    if (entry.type === EntryType.EntryConfChange) {
+      if (isNew) this.#applyConfChange(entry, job);
+      else this.#confChanges.follow(ConfChange.decode(entry.data), index);
+    } else {
+      assert(entry.type === EntryType.EntryNormal, "entries are normal ones or conf changes");
+      if (entry.data.length > 0) {
+        this.#reader.read(entry.data);
+        if (this.#reader.isV2) this.#sawV2 = true;
+        if (isNew && !this.#applyRequest(entry)) return false;
+      } else if (term !== this.#appliedTerm) {
+        // DIVERGES: later empty entries of a term are changes of the configuration that raft passed over. etcd prolongs all leases for each of them, also
+        // those whose revocation is in the log.
+        this.#effects.firstCommitInTerm(term);
+      }
+    }
+    this.#appliedIndex = index;
+    this.#appliedTerm = term;
+    return true;
+  }
+
+  /** Otherwise the loop has stopped. */
+  #mayPassOver(entry: Entry): boolean {
+    const refusal = this.#claimed?.refusal(entry, () => this.#isAwaited(entry));
+    if (refusal === undefined) return true;
+    this.stop();
+    this.#effects.failed(new Error(refusal));
+    return false;
+  }
+
+  #isAwaited({ type, data }: Entry): boolean {
+    if (type !== EntryType.EntryNormal || data.length === 0) return false;
+    this.#reader.read(data);
+    return this.#reader.idPrefix === this.#requestPrefix && this.#pending.has(this.#reader.idSuffix);
+  }
+
+  #warnOfV2Write(entry: Entry): void {
+    if (this.#hasWarnedOfV2 || countV2Keys(undefined, [entry]) === 0) return;
+    this.#hasWarnedOfV2 = true;
+    this.#logger.warn("the log has writes to keys of the v2 API, which this member ignores", { index: entry.index });
+  }
+
+  /** The reader has read the entry. False: there is more to do for it. */
+  #applyRequest(entry: Entry): boolean {
+    const request = this.#reader;
+    let payload = entry.data;
+    if (request.isV2) {
+      const translated = translateV2Request(request, payload);
+      if (translated === undefined) {
+        this.#warnOfV2Write(entry);
+        return true;
+      }
+      payload = translated;
+      request.read(payload);
+    }
+    const isReplayed = this.#isReplayed(entry.index, entry.term);
+    // A login changes no state. DIVERGES: etcd issues its token again, however old (docs/reference/compat/security.md).
+    if (isReplayed && request.field === RequestField.Authenticate) return true;
+    const suffix = !isReplayed && request.idPrefix === this.#requestPrefix ? request.idSuffix : -1;
+    const wanted = suffix >= 0 && this.#pending.isWanted(suffix);
+    const beginMs = this.#clock.now();
+    this.#context.index = entry.index;
+    this.#context.nowMs = this.#leaseClock.at(beginMs);
+    const result = this.#state.applier.apply(request, payload, wanted, this.#context);
+    if (result.goesOn) {
+      if (result.events.length > 0) this.#effects.prepare(result.events);
+      this.#begunMs ??= beginMs;
+      return false;
+    }
+    const startMs = this.#begunMs ?? beginMs;
+    this.#begunMs = undefined;
+    const nowMs = this.#clock.now();
+    this.#appliedMs = nowMs;
+    this.#effects.applied(request, payload, nowMs - startMs, result);
+    if (result.events.length > 0) this.#effects.notify(result.events, result.revision);
+    if (result.compaction !== undefined) this.#effects.compactionAccepted(result.compaction);
+    if (result.forceSnapshot) this.#effects.snapshotForced();
+    const slot = suffix >= 0 ? this.#pending.take(suffix) : undefined;
+    if (slot !== undefined) {
+      slot.request.span?.event("Receive raft result");
+      this.#effects.answered(slot, request, payload, nowMs, result);
+    }
+    const { response, error, compaction } = result;
+    if (slot === undefined || error !== undefined) dropResponse(response);
+    if (error?.kind === "NoSpace" && !isReplayed && !this.#state.alarms.isRaised(AlarmType.NOSPACE)) {
+      this.#effects.raiseNoSpace(() => slot?.request.settle(undefined, error));
+      return true;
+    }
+    if (slot === undefined) return true;
+    if (error !== undefined) slot.request.settle(undefined, error);
+    else if (response !== undefined)
+      slot.request.settle(response, undefined, compaction === undefined ? undefined : { compaction });
+    // The caller went away between proposal and apply, so no response was made.
+    else slot.request.settle(undefined, etcdError("Canceled"));
+    return true;
+  }
+
+  #applyConfChange(entry: Entry, job: Job): void {
+    const change = ConfChange.decode(entry.data);
+    const error = this.#confChanges.apply(change, entry.index);
+    if (error !== undefined) this.#logger.error("Validation on configuration change failed", { error: error.message });
+    const id = change.id;
+    if (id >> 48n !== BigInt(this.#requestPrefix)) return;
+    const slot = this.#pending.take(Number(id & 0xffffffffffffn));
+    if (slot !== undefined)
+      job.afterwards.push(() => slot.request.settle(error === undefined ? new Uint8Array(0) : undefined, error));
+  }
+}

@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryBackend } from "../../../../test/support/memory-backend.ts";
+import { utf8 } from "../../../base/bytes.ts";
+import { encodeConfStateJson } from "../../../core/membership/conf-state-json.ts";
+import { Bucket } from "../../../core/mvcc/backend.ts";
+import { emptyConfState } from "../../../core/raft/types.ts";
+import { ConfChange, ConfChangeType } from "../../../proto/generated/raft.ts";
+import type { MemberState } from "../member-state.ts";
+import { ConfChanges } from "./conf-changes.ts";
+
+const AFTER = { ...emptyConfState(), voters: [1n, 2n] };
+
+/** Raft has the voter 3, which the database has not. `told`: the indexes of the entries that raft hears of. */
+function setUp(): { changes: ConfChanges; backend: MemoryBackend; told: number[] } {
+  const backend = new MemoryBackend();
+  const told: number[] = [];
+  const state = { backend, cluster: { refuse() {}, apply() {} } } as unknown as MemberState;
+  const changes = new ConfChanges(
+    state,
+    { ...emptyConfState(), voters: [1n, 2n, 3n] },
+    {
+      applyConfChange(_change, index) {
+        told.push(index);
+        return AFTER;
+      },
+      membershipChanged() {},
+    },
+  );
+  return { changes, backend, told };
+}
+
+const removal = ConfChange.create({ type: ConfChangeType.ConfChangeRemoveNode, nodeId: 3n });
+
+test("raft's configuration after a change is in the database, where etcd's tools look for it", () => {
+  const { changes, backend } = setUp();
+  changes.apply(removal, 1);
+  assert.deepEqual(backend.get(Bucket.Meta, utf8("confState")), encodeConfStateJson(AFTER));
+});
+
+test("of the changes that the database has, raft hears only the one that it lacks", () => {
+  const { changes, told } = setUp();
+  changes.follow({ ...removal, type: ConfChangeType.ConfChangeAddLearnerNode }, 1);
+  changes.follow(removal, 2);
+  changes.follow(removal, 3);
+  assert.deepEqual(told, [2]);
+});

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryBackend } from "../../../../test/support/memory-backend.ts";
+import { AlarmStore } from "../../../core/alarm/alarm-store.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
+import { AlarmType } from "../../../proto/generated/rpc.ts";
+import type { MemberHost } from "../member-host.ts";
+import { noSpaceRefusal, toldAlarms } from "./no-space-alarm.ts";
+
+test("a member whose disk is full tells of that once, and not to who asks for corruption", () => {
+  const alarms = new AlarmStore(new MemoryBackend());
+  const member = { memberId: 1n, outOfSpace: true, state: { alarms } } as unknown as MemberHost;
+  const alarmed = (type: AlarmType): bigint[] => toldAlarms(member, type).map(({ memberID }) => memberID);
+  assert.deepEqual(alarmed(AlarmType.CORRUPT), []);
+  alarms.activate(2n, AlarmType.NOSPACE);
+  assert.deepEqual(alarmed(AlarmType.NONE), [2n, 1n]);
+  alarms.activate(1n, AlarmType.NOSPACE);
+  assert.deepEqual(alarmed(AlarmType.NONE), [1n, 2n]);
+});
+
+test("a write that a full disk refuses proposes no alarm: that would outlive the shortage", async (t) => {
+  const propose = t.mock.fn();
+  const state = { alarms: new AlarmStore(new MemoryBackend()), quota: {} };
+  const member = { memberId: 1n, outOfSpace: true, state, logger: SILENT_LOGGER, proposer: { propose } };
+  const refusal = noSpaceRefusal(member as unknown as MemberHost);
+  assert.equal(propose.mock.callCount(), 0);
+  assert.equal((await refusal).kind, "NoSpace");
+});

@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import { NoLeases } from "../../../../test/support/map-leases.ts";
+import { MemoryBackend } from "../../../../test/support/memory-backend.ts";
+import { steppedClock } from "../../../../test/support/stepped-clock.ts";
+import { utf8 } from "../../../base/bytes.ts";
+import { crc32c } from "../../../codec/crc32c.ts";
+import { Store } from "../../../core/mvcc/store.ts";
+import { StoreEvents } from "./store-events.ts";
+
+for (const [changeMs, changesPerTurn] of [
+  [2, 3],
+  [100, 1],
+] as const)
+  test(`a turn of a watcher that catches up ends after a few milliseconds, when a change takes ${changeMs}`, () => {
+    const store = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
+    for (let i = 0; i < 30; i++) {
+      store.beginWrite();
+      store.put("key", utf8("key"), utf8(`${i}`), 0n);
+      store.endWrite();
+    }
+    const { clock, pass } = steppedClock();
+    const events = new StoreEvents(store, clock);
+    const turns: number[] = [];
+    for (const position = { revision: 2, subRevision: 0 }; position.revision <= store.revision; ) {
+      const beganMs = clock.now();
+      events.scanEvents(position, store.revision, 1000, { wants: () => true, visit: () => pass(changeMs) });
+      turns.push((clock.now() - beganMs) / changeMs);
+    }
+    assert.deepEqual(
+      turns,
+      Array.from({ length: 30 / changesPerTurn }, () => changesPerTurn),
+    );
+  });

@@ -1,0 +1,309 @@
+/**
+ * From a data directory to a raft node that can run (etcd server/etcdserver/bootstrap.go).
+ *
+ * - No log yet: the member of a new cluster starts from --initial-cluster; one that joins learns members and cluster ID from its peers.
+ * - A log: its metadata says who we are; the survey says from where to read; the members come from the database.
+ */
+
+import { idHex, utf8 } from "../../../base/bytes.ts";
+import { urlTexts } from "../../../base/go/go-url.ts";
+import type { WalSnapshot } from "../../../codec/wal/record-data.ts";
+import { learnersRefusal, staticMembers } from "../../../core/membership/bootstrap-members.ts";
+import { confStateOf } from "../../../core/membership/conf-state-json.ts";
+import type { Member } from "../../../core/membership/member.ts";
+import { memberText } from "../../../core/membership/member.ts";
+import { loadMembers, loadRemovedIds } from "../../../core/membership/membership-store.ts";
+import type { DoubtOptions } from "../../../core/raft/doubt.ts";
+import { MemoryStorage } from "../../../core/raft/memory-storage.ts";
+import { type Entry, type HardState, NONE, type Peer } from "../../../core/raft/types.ts";
+import type { LogPosition } from "../../../core/start/facts.ts";
+import { loggedTerm } from "../../../core/start/log-outline.ts";
+import type { WalMark } from "../../../core/start/markers.ts";
+import { closeAfterFailure, withClosing } from "../../../io/closing.ts";
+import { Metadata } from "../../../proto/generated/etcdserver.ts";
+import { BootstrapError } from "../../../storage/bootstrap-error.ts";
+import type { AppliedEntry } from "../../../storage/wal/opened-log.ts";
+import { readEntries, type WalOutline } from "../../../storage/wal/outlined-entries.ts";
+import { repairWal } from "../../../storage/wal/repair.ts";
+import { Wal } from "../../../storage/wal/wal.ts";
+import type { IntactLog } from "../../../storage/wal/wal-check.ts";
+import type { WalOptions } from "../../../storage/wal/wal-options.ts";
+import { problemText, WalDamagedError } from "../../../storage/wal/wal-problem.ts";
+import type { WalContents } from "../../../storage/wal/wal-reader.ts";
+import type { MemberConfig } from "../../config/member-config.ts";
+import type { MemberEnvironment } from "../member-environment.ts";
+import type { OpenDatabase } from "../member-state.ts";
+import { correctMembers } from "./correct-members.ts";
+import { forcedChanges, forceRefusal } from "./force-new-cluster.ts";
+import { memoryStart } from "./long-log.ts";
+
+/** What a member goes on from. A first start has none. */
+export interface StoredData {
+  readonly log: Pick<IntactLog, "start" | "tail" | "contents">;
+  /** The last entry that the database had applied when it was surveyed. */
+  readonly applied: LogPosition;
+  /** The database that came with the log's snapshot, if it has yet to replace the present one. */
+  readonly receivedPath: string | undefined;
+  /** The log held this entry when it was surveyed, and the database has it. */
+  readonly requiredIndex: number;
+  readonly mark: WalMark;
+  /** Restricts its elections until it has caught up. */
+  readonly doubt?: DoubtOptions | undefined;
+}
+
+type RestartData = Pick<StoredData, "requiredIndex" | "mark"> & { readonly log: Pick<IntactLog, "start" | "tail"> };
+
+export interface BootstrappedRaft {
+  readonly wal: Wal;
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+  readonly storage: MemoryStorage;
+  /** `storage` begins after the newest snapshot on disk. */
+  readonly hasSkippedEntries: boolean;
+  readonly hardState: HardState;
+  /** Members to start the log with; empty on a restart and for a member that joins. */
+  readonly peers: readonly Peer[];
+  /** Members known before the log tells of them; undefined on a restart, when the database has them. */
+  readonly seed: readonly Member[] | undefined;
+}
+
+/** The cluster that a member without data begins or joins. */
+export interface InitialCluster {
+  readonly clusterId: bigint;
+  readonly members: readonly Member[];
+  readonly localId: bigint;
+}
+
+/** When the next log segment is prepared: late enough not to slow the start down, long before the first one is full. */
+const NEXT_SEGMENT_AFTER_MS = 300;
+const NO_HARD_STATE: HardState = { term: 0, vote: 0n, commit: 0 };
+
+function walOptions(environment: MemberEnvironment): WalOptions {
+  const { fileSystem, clock, logger, dirs, config, metrics } = environment;
+  return {
+    fileSystem,
+    clock,
+    log: logger,
+    directory: dirs.wal,
+    nextSegmentAfterMs: NEXT_SEGMENT_AFTER_MS,
+    noSync: config.unsafeNoFsync,
+    observeSync(seconds) {
+      metrics.walSyncSeconds.observe(seconds);
+      metrics.waits.synced(seconds * 1000);
+      metrics.pace.synced(seconds * 1000, clock.now());
+    },
+    ...(config.walSegmentBytes === undefined ? {} : { segmentBytes: config.walSegmentBytes }),
+  };
+}
+
+export async function bootstrapNew(
+  environment: MemberEnvironment,
+  network: { joinExisting(config: MemberConfig): Promise<InitialCluster> },
+): Promise<BootstrappedRaft> {
+  const { config, logger } = environment;
+  const isNewCluster = config.initialClusterState === "new";
+  const cluster = isNewCluster ? plannedCluster(config) : await network.joinExisting(config);
+  const { localId, clusterId } = cluster;
+  logger.info("starting local member", { "local-member-id": idHex(localId), "cluster-id": idHex(clusterId) });
+  const metadata = Metadata.encode({ nodeID: localId, clusterID: clusterId });
+  return firstStart(await Wal.create(walOptions(environment), metadata), cluster, isNewCluster);
+}
+
+/** With a log that is still empty: raft puts the members of a new cluster into it, and those of another come with its entries. */
+function firstStart(
+  wal: Wal,
+  { members, clusterId, localId }: InitialCluster,
+  isNewCluster: boolean,
+): BootstrappedRaft {
+  return {
+    wal,
+    memberId: localId,
+    clusterId,
+    storage: new MemoryStorage(),
+    hasSkippedEntries: false,
+    hardState: NO_HARD_STATE,
+    peers: isNewCluster ? members.map((member) => ({ id: member.id, context: utf8(memberText(member)) })) : [],
+    seed: members,
+  };
+}
+
+function plannedCluster(config: MemberConfig): InitialCluster {
+  const planned = staticMembers(config.initialCluster, config.initialClusterToken);
+  if (!planned.ok) throw new BootstrapError(planned.reason);
+  const local = planned.members.find((member) => member.name === config.name);
+  if (local === undefined)
+    throw new BootstrapError(`couldn't find local name "${config.name}" in the initial cluster configuration`);
+  return { members: planned.members, clusterId: planned.clusterId, localId: local.id };
+}
+
+export async function bootstrapRestart(
+  environment: MemberEnvironment,
+  stored: RestartData,
+  database: OpenDatabase,
+): Promise<BootstrappedRaft> {
+  // The survey read the log before it was locked.
+  const applied = { index: stored.requiredIndex, isRequired: () => true };
+  const log = await openWal(walOptions(environment), stored.log, applied);
+  try {
+    return await restartFromLog(environment, stored, log, database);
+  } catch (error) {
+    await closeAfterFailure(log.wal);
+    throw error;
+  }
+}
+
+async function restartFromLog(
+  environment: MemberEnvironment,
+  { log: { start }, mark }: RestartData,
+  { wal, contents }: OpenLog,
+  database: OpenDatabase,
+): Promise<BootstrappedRaft> {
+  const { config, fileSystem, logger } = environment;
+  const { log } = contents;
+  const { nodeID: memberId, clusterID: clusterId } = Metadata.decode(contents.metadata);
+  let hardState: HardState = knownCommitted(contents.hardState, log.changes);
+  const stored = { members: loadMembers(database.backend), removedIds: loadRemovedIds(database.backend) };
+  const refusal = config.forceNewCluster
+    ? forceRefusal({ ...stored, memberId, entries: committedEntries(log.changes, hardState, database) })
+    : undefined;
+  if (refusal !== undefined) throw new BootstrapError(refusal);
+  correctMembers(database, { snapshot: start, log, commit: hardState.commit }, memberId);
+  const tooMany = learnersRefusal([...loadMembers(database.backend).values()], config.maxLearners);
+  if (tooMany !== undefined) throw new BootstrapError(tooMany);
+  // etcd applies the first entry of a new cluster while it writes it, so a crash may leave the log empty.
+  const isFirstMember = database.consistent.index === 1 && stored.members.has(memberId);
+  const hasApplied = database.consistent.index > 0 && !isFirstMember;
+  const hasBegun = contents.hardState !== undefined || hasApplied || start.index > 0;
+  if (!hasBegun && config.initialClusterState === "new" && !config.forceNewCluster) {
+    // The first start ended before the log had its first entries and the hard state behind them: it starts again. (etcd then never elects a leader.)
+    if (config.initialCluster.size === 0)
+      throw new BootstrapError(
+        `the first start was cut short, and the members that discovery had found are not known: remove ${environment.dirs.root} and start again`,
+      );
+    const planned = plannedCluster(config);
+    if (planned.localId === memberId && planned.clusterId === clusterId) return firstStart(wal, planned, true);
+  }
+  if (!hasBegun && isFirstMember && log.lastIndex === start.index)
+    throw new BootstrapError("the first start was cut short, and the other members are not known: repeat its flags");
+  const first = memoryStart({ start, log }, Math.min(database.consistent.index, hardState.commit), config);
+  let entries = await readEntries(fileSystem, log, { afterIndex: first.index });
+  if (config.forceNewCluster) {
+    const forced = await forceNewCluster(environment, wal, { hardState, log, memberId, database });
+    hardState = forced.hardState;
+    entries = [...entries.filter(({ index }) => index <= forced.keptIndex), ...forced.entries];
+  }
+  // A snapshot of these entries counts at the next start only with this commit index before it.
+  if (hardState.commit > (contents.hardState?.commit ?? 0)) await wal.save(hardState, []);
+  logger.info(config.forceNewCluster ? "forcing restart member" : "restarting local member", {
+    "cluster-id": idHex(clusterId),
+    "local-member-id": idHex(memberId),
+    "commit-index": hardState.commit,
+  });
+  // It may have voted in the last term that it is known to have seen, and must not do so a second time.
+  if (mark.doubtIndex > 0 && (hardState.vote === NONE || database.consistent.term > hardState.term))
+    hardState = { ...hardState, term: Math.max(hardState.term, database.consistent.term), vote: memberId };
+  const storage = new MemoryStorage();
+  // The configuration of raft is that of the database: entries it has seen are not applied to raft again.
+  const confState = confStateOf([...loadMembers(database.backend).values()]);
+  storage.applySnapshot({ data: new Uint8Array(0), metadata: { confState, index: first.index, term: first.term } });
+  storage.setHardState(hardState);
+  if (entries.length > 0) storage.append(entries);
+  const hasSkippedEntries = first.index > start.index;
+  return { wal, memberId, clusterId, storage, hasSkippedEntries, hardState, peers: [], seed: undefined };
+}
+
+/** Makes the log begin after `snapshot`, which is ahead of it, as when a leader has sent that. */
+export async function skipLogTo(
+  options: WalOptions,
+  { start, tail }: StoredData["log"],
+  snapshot: WalSnapshot,
+): Promise<void> {
+  const { wal, contents } = await openWal(options, { start, tail }, undefined);
+  const { term, vote } = contents.hardState ?? NO_HARD_STATE;
+  await withClosing(wal, async () => {
+    await wal.saveSnapshot(snapshot);
+    const commit = snapshot.index;
+    await wal.save(snapshot.term > term ? { term: snapshot.term, vote: NONE, commit } : { term, vote, commit }, []);
+    await wal.sync();
+  });
+}
+
+/** Makes what can be read of the log durable, as every start does before it promises anything. */
+export async function syncLog(environment: MemberEnvironment, log: StoredData["log"]): Promise<void> {
+  const { wal } = await openWal(walOptions(environment), log, undefined);
+  await wal.close();
+}
+
+interface OpenLog {
+  readonly wal: Wal;
+  readonly contents: WalContents;
+}
+
+async function openWal(
+  options: WalOptions,
+  { start, tail }: Pick<IntactLog, "start" | "tail">,
+  applied: AppliedEntry | undefined,
+): Promise<OpenLog> {
+  let opened = await Wal.open(options, start, applied, tail);
+  if (!opened.ok && opened.problem.kind === "torn") {
+    const repaired = await repairWal(options.fileSystem, options.directory, options.log);
+    if (!repaired.ok) throw new BootstrapError(`failed to repair the WAL: ${problemText(repaired.problem)}`);
+    options.log.info("repaired WAL", { path: repaired.path, "truncated-at": repaired.truncatedAt });
+    opened = await Wal.open(options, start, applied);
+  }
+  if (opened.ok) return { wal: opened.wal, contents: opened.contents };
+  const cause = opened.problem.kind === "locked" ? undefined : new WalDamagedError(opened.problem);
+  throw new BootstrapError(problemText(opened.problem), { cause });
+}
+
+/**
+ * A leader takes a change of the configuration when it has applied the last one: all but the newest are committed, also where a torn write has left the entries
+ * and not the state behind them. DIVERGES: in etcd such a member may lead with a majority of the old configuration, beside one of the newest.
+ */
+function knownCommitted(hardState: HardState | undefined, changes: readonly Entry[]): HardState {
+  if (hardState === undefined) return NO_HARD_STATE;
+  const last = changes.at(-2);
+  return { ...hardState, commit: Math.max(hardState.commit, last?.index ?? 0) };
+}
+
+/** Those that the database has not seen. */
+function committedEntries(entries: readonly Entry[], { commit }: HardState, { consistent }: OpenDatabase): Entry[] {
+  return entries.filter((entry) => entry.index > consistent.index && entry.index <= commit);
+}
+
+/**
+ * --force-new-cluster: entries that remove every other member (and add this one, should it be missing) are committed on top of the log.
+ *
+ * DIVERGES: etcd drops what the log does not say is committed, with the last writes that clients were told of: a commit index reaches the disk with the next
+ * write. Here they stay, as when this member is elected; but for a change of the members, and what follows it.
+ */
+async function forceNewCluster(
+  environment: MemberEnvironment,
+  wal: Wal,
+  input: { hardState: HardState; log: WalOutline; memberId: bigint; database: OpenDatabase },
+): Promise<{ hardState: HardState; keptIndex: number; entries: readonly Entry[] }> {
+  const { log } = input;
+  // A commit index alone is not synced, so the database may know of more.
+  const known = Math.max(input.hardState.commit, input.database.consistent.index);
+  const keptIndex = (log.changes.find(({ index }) => index > known)?.index ?? log.lastIndex + 1) - 1;
+  const commit = Math.max(known, keptIndex);
+  if (keptIndex < log.lastIndex) {
+    environment.logger.info("discarding uncommitted WAL entries", {
+      "commit-index-from-wal": commit,
+      "number-of-discarded-entries": log.lastIndex - keptIndex,
+    });
+  }
+  // A torn write may have left the first entries of a term without its hard state. Terms must not fall within a log.
+  const term = Math.max(input.hardState.term, loggedTerm(log, log.lastIndex) ?? 0);
+  const vote = term === input.hardState.term ? input.hardState.vote : NONE;
+  const forced = forcedChanges({
+    members: loadMembers(input.database.backend),
+    entries: log.changes.filter(({ index }) => index > input.database.consistent.index && index <= keptIndex),
+    memberId: input.memberId,
+    term,
+    commit,
+    peerUrls: urlTexts(environment.config.advertisePeerUrls),
+  });
+  await wal.save(undefined, forced);
+  return { hardState: { term, vote, commit: forced.at(-1)?.index ?? commit }, keptIndex, entries: forced };
+}

@@ -1,0 +1,93 @@
+/**
+ * Keeps a start from holding a long WAL in memory (ADR 0045).
+ *
+ *   snapshot                              consistent index                      commit      last
+ *      | applied: stays on disk | recent  |  committed: if long, replayed first |  the rest |
+ *                               ^ Raft's log in memory begins here
+ */
+
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { loadConsistentIndex } from "../../../core/apply/consistent-index.ts";
+import type { Backend } from "../../../core/mvcc/backend.ts";
+import type { LogPosition } from "../../../core/start/facts.ts";
+import { loggedTerm } from "../../../core/start/log-outline.ts";
+import { ReplayedDatabase } from "../../../offline/replay/replayed-database.ts";
+import { Metadata } from "../../../proto/generated/etcdserver.ts";
+import type { Span } from "../../../storage/wal/log-index.ts";
+import { entryBatches, spansOf, type WalOutline } from "../../../storage/wal/outlined-entries.ts";
+import type { IntactLog } from "../../../storage/wal/wal-check.ts";
+import { type MemberConfig, minLeaseTtlSeconds } from "../../config/member-config.ts";
+import { ENTRY_OVERHEAD_BYTES } from "../../config/memory-budget.ts";
+import type { MemberEnvironment } from "../member-environment.ts";
+import { correctMembers } from "./correct-members.ts";
+
+/** Of applied entries that a start reads, for followers that are a moment behind. */
+const RECENT_BYTES_MAX = 4 << 20;
+
+function memoryBytes({ offset, end, firstIndex, lastIndex }: Span): number {
+  return end - offset + (lastIndex - firstIndex + 1) * ENTRY_OVERHEAD_BYTES;
+}
+
+/**
+ * The entry after which Raft's log in memory begins. `appliedIndex` is both committed and in the database. That entry
+ * itself stays in memory, so that its term is compared with the database's (`ClaimedEntries`).
+ */
+export function memoryStart(
+  { start, log }: { readonly start: LogPosition; readonly log: WalOutline },
+  appliedIndex: number,
+  config: Pick<MemberConfig, "catchupBytes">,
+): LogPosition {
+  let bytesLeft = Math.min(config.catchupBytes, RECENT_BYTES_MAX);
+  for (const span of spansOf(log, { lastIndex: appliedIndex }).reverse()) {
+    if (bytesLeft <= 0) return { index: span.lastIndex, term: span.term };
+    bytesLeft -= memoryBytes(span);
+  }
+  return start;
+}
+
+/** Whether the log continues the database with more committed entries than a start may hold. */
+export function isFarBehind(
+  { start, contents: { log, hardState } }: Pick<IntactLog, "start" | "contents">,
+  applied: LogPosition,
+  config: Pick<MemberConfig, "startReplayBytes">,
+): boolean {
+  const term = applied.index === start.index ? start.term : loggedTerm(log, applied.index);
+  // etcd 3.4 stores no term.
+  if (term === undefined || (applied.term !== 0 && applied.term !== term)) return false;
+  const spans = spansOf(log, { afterIndex: applied.index, lastIndex: hardState?.commit ?? 0 });
+  // The first and the last span may hold mostly other entries.
+  return spans.slice(1, -1).reduce((sum, span) => sum + memoryBytes(span), 0) > config.startReplayBytes;
+}
+
+/**
+ * Applies the committed entries to the member's database in place, as a repair does to its copy. The log must be
+ * durable. Each commit leaves a valid database, so after a failure the start goes on, and meets its cause again.
+ */
+export async function replayAhead(
+  environment: MemberEnvironment,
+  read: Pick<IntactLog, "start" | "contents">,
+): Promise<void> {
+  const { config, dirs, fileSystem, logger } = environment;
+  const { log, hardState, metadata } = read.contents;
+  const commit = hardState?.commit ?? 0;
+  const prepare = (backend: Backend): void => {
+    const consistent = loadConsistentIndex(backend);
+    // The survey read the database before it was locked.
+    if (!isFarBehind(read, consistent, config)) throw new Error("the database has changed");
+    correctMembers({ backend, consistent }, { snapshot: read.start, log, commit }, Metadata.decode(metadata).nodeID);
+    logger.info("the database is far behind the WAL; replaying it before the start", {
+      "consistent-index": consistent.index,
+      "commit-index": commit,
+    });
+  };
+  try {
+    const options = { learnersMax: config.maxLearners, cacheBytes: config.backendCacheBytes, prepare };
+    await ReplayedDatabase.with(environment, dirs.db, options, async (database) => {
+      database.setMinLeaseTtl(minLeaseTtlSeconds(config));
+      const range = { afterIndex: database.index, lastIndex: commit };
+      for await (const entries of entryBatches(fileSystem, log, range)) await database.apply(entries);
+    });
+  } catch (error) {
+    logger.warn("failed to replay the WAL before the start; reading it into memory", { error: reasonOf(error) });
+  }
+}

@@ -1,0 +1,97 @@
+/**
+ * The one place where a running member knows that its disk is damaged, and where (ADR 0057). The gate of calls, the
+ * health pages, the metrics and the leader's hand-over all ask here.
+ *
+ * Damage lasts as long as its file is in use: it ends when the database is replaced, or the segment is released.
+ * Damage that is only a failed read also ends when the disk reads that place again (`failed-read-job.ts`).
+ */
+import { DamageError } from "../../../base/errors/damage-error.ts";
+import type { Repair } from "../../../core/repair/repair-plan.ts";
+import type { Clock } from "../../../io/clock.ts";
+import type { Logger } from "../../../io/logger.ts";
+
+interface DamagedMember {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Replaced when a snapshot of the leader is installed. */
+  readonly state: { readonly backend: { readonly path: string; readonly damage: DamageError | undefined } };
+}
+
+export class MemberDamage {
+  /** Called a turn after damage was found, and when it has ended. */
+  readonly onChange: Set<(damage: DamageError | undefined) => void>;
+  /** Of this data directory, also by earlier processes. */
+  repairs: readonly Repair[];
+  readonly #member: DamagedMember;
+  /** By database. */
+  readonly #outvoted: WeakMap<object, DamageError>;
+  #wal: DamageError | undefined;
+  #announced: readonly DamageError[];
+
+  constructor(member: DamagedMember) {
+    this.onChange = new Set();
+    this.repairs = [];
+    this.#member = member;
+    this.#outvoted = new WeakMap();
+    this.#wal = undefined;
+    this.#announced = [];
+  }
+
+  get database(): DamageError | undefined {
+    const { backend } = this.#member.state;
+    const outvoted = this.#outvoted.get(backend);
+    return backend.damage?.failedRead === undefined ? (backend.damage ?? outvoted) : (outvoted ?? backend.damage);
+  }
+
+  /** No checksum tells which of its keys are wrong. */
+  get isOutvoted(): boolean {
+    return this.#outvoted.has(this.#member.state.backend);
+  }
+
+  /** The database holds wrong data under valid checksums. */
+  outvote(revision: number): void {
+    const { backend } = this.#member.state;
+    if (this.#outvoted.has(backend)) return;
+    const { path } = backend;
+    const reason = `its hash at revision ${revision} differs from that of a majority of the voters`;
+    this.#outvoted.set(backend, new DamageError(`${path}: ${reason}`, { part: "database", path, offset: -1, reason }));
+    this.refresh();
+  }
+
+  get wal(): DamageError | undefined {
+    return this.#wal;
+  }
+
+  set wal(damage: DamageError | undefined) {
+    this.#wal = damage;
+    this.refresh();
+  }
+
+  /** Undefined on a healthy member. */
+  get current(): DamageError | undefined {
+    return this.database ?? this.#wal;
+  }
+
+  /** Announces what has changed since the last call. May be called in the middle of a read. */
+  refresh(): void {
+    const { clock, logger } = this.#member;
+    const present = [this.database, this.#wal].filter((damage) => damage !== undefined);
+    const found = present.filter((damage) => !this.#announced.includes(damage));
+    const ended = this.#announced.filter((damage) => !present.includes(damage));
+    if (found.length === 0 && ended.length === 0) return;
+    this.#announced = present;
+    for (const { part, path, failedRead } of ended) {
+      if (failedRead === undefined) logger.info("the damaged file is no longer in use", { part, path });
+      else if (!present.some((damage) => damage.part === part))
+        logger.warn("the read error has ended; check the disk", { part, path });
+    }
+    for (const { part, path, message } of found)
+      logger.error(`the ${part === "wal" ? "WAL" : "database"} is damaged; \`etcdctl doctor\` prints the next step`, {
+        path,
+        error: message,
+      });
+    clock.nextTurn(() => {
+      for (const listener of this.onChange) listener(this.current);
+    });
+  }
+}

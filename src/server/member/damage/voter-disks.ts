@@ -1,0 +1,116 @@
+/**
+ * What a damaged member knows about the disks of the other voters. Refusing clients, and handing over the leadership,
+ * only help if an intact voter is up. A member whose files have vanished asks too. A healthy member asks nothing.
+ */
+import type { Member } from "../../../core/membership/member.ts";
+import type { Timer } from "../../../io/clock.ts";
+import type { DiskState } from "../../../net/peer/peer-server.ts";
+import type { MemberHost } from "../member-host.ts";
+import type { PeerRequests } from "../peer-transport.ts";
+import type { Job } from "../upkeep/job.ts";
+
+const ASK_MS = 500;
+
+type Parts = Pick<MemberHost, "clock" | "logger" | "memberId" | "clusterId" | "state" | "damage" | "misplacement"> & {
+  readonly peers: Pick<MemberHost["peers"], "activeSinceMs">;
+};
+
+export class VoterDisks implements Job {
+  /** Called with each response, and when a request has failed. */
+  onResponse: (() => void) | undefined;
+  readonly #member: Parts;
+  readonly #requests: Pick<PeerRequests, "diskState">;
+  /** The last responses since this member is damaged. `unknown`: etcd, an earlier release, or a failed request. */
+  readonly #states: Map<bigint, DiskState | "unknown">;
+  readonly #asking: Set<bigint>;
+  #timer: Timer | undefined;
+  #wasLastResort: boolean;
+
+  constructor(member: Parts, requests: Pick<PeerRequests, "diskState">) {
+    this.onResponse = undefined;
+    this.#member = member;
+    this.#requests = requests;
+    this.#states = new Map();
+    this.#asking = new Set();
+    this.#timer = undefined;
+    this.#wasLastResort = false;
+  }
+
+  start(): void {
+    this.#timer = this.#member.clock.setRepeating(ASK_MS, this.#askAll);
+    this.#member.damage.onChange.add(this.#askAll);
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#member.damage.onChange.delete(this.#askAll);
+  }
+
+  /** Another voter is connected, and has not said that it is damaged. */
+  get hasAlternative(): boolean {
+    return this.#connected().some(({ id }) => !this.#isDamaged(id));
+  }
+
+  /** A connected voter has yet to respond for the first time. */
+  get isAwaitingResponse(): boolean {
+    return this.#connected().some(({ id }) => !this.#states.has(id));
+  }
+
+  /** The voters that would lead no better than this damaged member, or have yet to say. */
+  unfitSuccessors(): bigint[] {
+    const isUnfit = (id: bigint): boolean =>
+      this.#member.damage.isOutvoted
+        ? this.#states.get(id) === "outvoted" || this.#isMisplaced(id)
+        : this.#isDamaged(id);
+    return this.#connected().flatMap(({ id }) => (!this.#states.has(id) || isUnfit(id) ? [id] : []));
+  }
+
+  /** The voter has responded, and has not said that its files are gone. One with damaged files still votes. */
+  keepsFiles(id: bigint): boolean {
+    return this.#states.has(id) && !this.#isMisplaced(id);
+  }
+
+  #isMisplaced(id: bigint): boolean {
+    return this.#states.get(id) === "misplaced";
+  }
+
+  #isDamaged(id: bigint): boolean {
+    const state = this.#states.get(id);
+    return state === "damaged" || state === "outvoted" || state === "misplaced";
+  }
+
+  #connected(): Member[] {
+    const { memberId, peers, state } = this.#member;
+    return state.cluster.votingMembers().filter(({ id }) => id !== memberId && peers.activeSinceMs(id) !== undefined);
+  }
+
+  readonly #askAll = (): void => {
+    const { damage, logger, misplacement, peers } = this.#member;
+    if (damage.current === undefined && misplacement === undefined) {
+      this.#states.clear();
+      this.#wasLastResort = false;
+      return;
+    }
+    // It may come back as a server that does not respond to this request.
+    for (const id of this.#states.keys())
+      if (this.#isMisplaced(id) && peers.activeSinceMs(id) === undefined) this.#states.delete(id);
+    const isLastResort = damage.current !== undefined && !damage.isOutvoted && !this.hasAlternative;
+    if (isLastResort !== this.#wasLastResort && damage.current !== undefined)
+      logger.warn(
+        isLastResort
+          ? "no intact voter is up; this member keeps serving what is intact"
+          : "this member refuses its clients again",
+      );
+    this.#wasLastResort = isLastResort;
+    for (const voter of this.#connected()) if (!this.#asking.has(voter.id)) void this.#ask(voter);
+  };
+
+  async #ask({ id, peerURLs }: Member): Promise<void> {
+    this.#asking.add(id);
+    const state = await this.#requests.diskState(peerURLs, { clusterId: this.#member.clusterId, memberId: id });
+    this.#asking.delete(id);
+    // A failed request does not show that the files are back.
+    if (state !== undefined || !this.#isMisplaced(id)) this.#states.set(id, state ?? "unknown");
+    this.onResponse?.();
+  }
+}

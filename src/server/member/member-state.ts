@@ -1,0 +1,237 @@
+/**
+ * Everything replicated that a member holds, over one database file: store, leases, users, alarms, members, and the applier over them.
+ * Opened at start, and again when a snapshot of the leader replaces the database.
+ */
+
+import { versionText } from "../../base/text/semver.ts";
+import type { Crc32c } from "../../codec/crc32c.ts";
+import { AlarmStore } from "../../core/alarm/alarm-store.ts";
+import { Applier } from "../../core/apply/applier.ts";
+import { type ConsistentIndex, loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { BackendQuota } from "../../core/apply/quota-cost.ts";
+import { AuthStore, type TokenKeeper } from "../../core/auth/auth-store.ts";
+import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
+import { Lessor } from "../../core/lease/lessor.ts";
+import { RaftCluster } from "../../core/membership/cluster.ts";
+import type { Member } from "../../core/membership/member.ts";
+import type { Backend } from "../../core/mvcc/backend.ts";
+import type { CompactionJob } from "../../core/mvcc/compaction.ts";
+import type { LeaseHooks } from "../../core/mvcc/lease-hooks.ts";
+import type { Store, StoreParts } from "../../core/mvcc/store.ts";
+import { type RestoredStore, StoreRestore } from "../../core/mvcc/store-restore.ts";
+import type { Admission } from "../../core/space/admission.ts";
+import { discoverAllRoots } from "../../core/space/root-discovery.ts";
+import { UsageTrend } from "../../core/space/usage-trend.ts";
+import { detectStorageVersion } from "../../core/version/storage-version.ts";
+import { inTurns } from "../../io/clock.ts";
+import { closeAfterFailure } from "../../io/closing.ts";
+import type { ClientMemory } from "../../net/transport/socket/client-memory.ts";
+import type { ResponseHeader } from "../../proto/generated/rpc.ts";
+import { BoltBackend } from "../../storage/bolt/backend.ts";
+import type { BackendOptions } from "../../storage/bolt/backend-options.ts";
+import { crc32c } from "../../storage/crc32c.ts";
+import { type MemberConfig, minLeaseTtlSeconds } from "../config/member-config.ts";
+import { createAdmission, prefixLimits } from "./admission-setup.ts";
+import { entryCheck } from "./entry-check.ts";
+import type { MemberEnvironment } from "./member-environment.ts";
+import { MemoryGauge } from "./memory-gauge.ts";
+import { IndexLoader } from "./saved-index/load-index.ts";
+
+/** The database with its key index, before it is known which member of which cluster holds it. */
+export interface OpenDatabase {
+  readonly backend: BoltBackend;
+  readonly store: Store;
+  readonly lessor: Lessor;
+  readonly resumedCompaction: CompactionJob | undefined;
+  readonly consistent: ConsistentIndex;
+  /** Some keys had a lease that does not exist. */
+  readonly hasOrphans: boolean;
+}
+
+/** Parts that exist only after the pass over the file that needs them. */
+class LateParts implements StoreParts {
+  backend!: Backend;
+  leases!: LeaseHooks;
+  readonly crc32c: Crc32c = crc32c;
+  readonly watchedPrefixes: readonly string[];
+
+  constructor(config: MemberConfig) {
+    this.watchedPrefixes = prefixLimits(config).map(({ prefix }) => prefix);
+  }
+}
+
+const KEYS_PER_SLICE = 2000;
+const LEASES_PER_SLICE = 2000;
+
+/**
+ * Opens the file and rebuilds the key index in the same pass, in slices, unless a start finds it saved. Rejects with the
+ * storage's typed errors.
+ */
+export async function openDatabase(environment: MemberEnvironment, isStart: boolean): Promise<OpenDatabase> {
+  const { config, clock, fileSystem, logger, metrics } = environment;
+  const path = environment.dirs.db;
+  const startMs = clock.now();
+  const parts = new LateParts(config);
+  // A batch holds the loop, which a member that installs a snapshot cannot afford.
+  const restore = new StoreRestore(parts, isStart ? config.bulkRestoreKeysMin : undefined);
+  const loader = isStart ? new IndexLoader(environment, parts.watchedPrefixes) : undefined;
+  const options: BackendOptions = {
+    fileSystem,
+    clock,
+    logger,
+    path,
+    isStart,
+    batchIntervalMs: config.backendBatchIntervalMs,
+    batchIntervalMaxMs: config.backendBatchIntervalMaxMs,
+    batchLimit: config.backendBatchLimit,
+    batchBytes: config.backendBatchBytes,
+    waitingWritesMax: config.backendWaitingWrites,
+    unsafeNoFsync: config.unsafeNoFsync,
+    cacheBytes: config.backendCacheBytes,
+    onFatal: environment.onFatal,
+    onDamage: () => environment.onDamage?.(),
+    onOutOfSpace: (outOfSpace) => {
+      if (outOfSpace) logger.warn("the disk is full: writes are refused until there is space again", { path });
+      else logger.info("the disk has space again: writes are accepted", { path });
+    },
+    observer: {
+      commit: (seconds) => metrics.backendCommitSeconds.observe(seconds),
+      spill: (seconds) => metrics.backendSpillSeconds.observe(seconds),
+      write: (seconds) => metrics.backendWriteSeconds.observe(seconds),
+      defragment: (seconds) => metrics.backendDefragSeconds.observe(seconds),
+      snapshot: (seconds) => metrics.backendSnapshotSeconds.observe(seconds),
+    },
+  };
+  const backend = await BoltBackend.open(options, entryCheck(path, restore), loader);
+  logger.info("opened backend db", { path, took: `${(clock.now() - startMs).toFixed(3)}ms` });
+  if (!backend.hasChecksums)
+    logger.info("the database is not covered by checksums yet; its next defragmentation adds them", { path });
+  try {
+    const finishing = loader?.store?.finish(parts, KEYS_PER_SLICE) ?? restore.finish(KEYS_PER_SLICE);
+    return await loadDatabase(environment, backend, finishing, parts);
+  } catch (error) {
+    await closeAfterFailure(backend);
+    throw error;
+  }
+}
+
+/** What follows the pass over the keys: the leases, and the store. */
+async function loadDatabase(
+  { config, clock, logger }: MemberEnvironment,
+  backend: BoltBackend,
+  finishing: Generator<void, RestoredStore, void>,
+  parts: LateParts,
+): Promise<OpenDatabase> {
+  const lessor = new Lessor({
+    backend,
+    minTtlSeconds: minLeaseTtlSeconds(config),
+    checkpointIntervalMs: config.features.LeaseCheckpoint ? config.leaseCheckpointMs : Number.POSITIVE_INFINITY,
+  });
+  await inTurns(clock, lessor.load(LEASES_PER_SLICE));
+  parts.backend = backend;
+  parts.leases = lessor;
+  const { store, resumed, orphans } = await inTurns(clock, finishing);
+  await inTurns(clock, discoverAllRoots(store));
+  for (const { lease } of orphans.slice(0, 100))
+    logger.error("failed to attach a lease", {
+      "lease-id": lease.toString(16).padStart(16, "0"),
+      error: "requested lease not found",
+    });
+  backend.endBatch();
+  logger.info("kvstore restored", { "current-rev": store.revision });
+  const consistent = loadConsistentIndex(backend);
+  return { backend, store, lessor, resumedCompaction: resumed, consistent, hasOrphans: orphans.length > 0 };
+}
+
+export class MemberState {
+  readonly backend: BoltBackend;
+  readonly store: Store;
+  readonly lessor: Lessor;
+  readonly auth: AuthStore;
+  readonly alarms: AlarmStore;
+  readonly cluster: RaftCluster;
+  readonly quota: BackendQuota;
+  readonly trend: UsageTrend;
+  readonly admission: Admission | undefined;
+  readonly header: ResponseHeaderEncoder;
+  readonly memory: MemoryGauge;
+  readonly applier: Applier;
+  readonly resumedCompaction: CompactionJob | undefined;
+  readonly hasOrphans: boolean;
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+
+  constructor(
+    database: OpenDatabase,
+    options: {
+      config: MemberConfig;
+      memberId: bigint;
+      clusterId: bigint;
+      tokens: TokenKeeper;
+      /** Members known before the log tells of them; undefined: the database has them. */
+      seed: readonly Member[] | undefined;
+      header: ResponseHeaderEncoder;
+      auth: AuthStore | undefined;
+      clientMemory: ClientMemory;
+    },
+  ) {
+    const { config, memberId, clusterId } = options;
+    this.memberId = memberId;
+    this.clusterId = clusterId;
+    this.backend = database.backend;
+    this.store = database.store;
+    this.lessor = database.lessor;
+    this.resumedCompaction = database.resumedCompaction;
+    this.hasOrphans = database.hasOrphans;
+    if (options.auth === undefined) this.auth = new AuthStore(this.backend, options.tokens);
+    else {
+      this.auth = options.auth;
+      this.auth.recover(this.backend);
+    }
+    this.alarms = new AlarmStore(this.backend);
+    this.cluster = new RaftCluster({
+      localId: memberId,
+      clusterId,
+      backend: this.backend,
+      learnersMax: config.maxLearners,
+    });
+    if (options.seed === undefined) this.cluster.recover();
+    else this.cluster.seed(options.seed);
+    this.trend = new UsageTrend(this.store.usage);
+    this.admission = createAdmission(config, this.store, this.trend);
+    this.quota = new BackendQuota(config.quotaBackendBytes, this.admission?.guard);
+    this.header = options.header;
+    this.memory = new MemoryGauge(config, database, options.clientMemory);
+    this.applier = new Applier({
+      store: this.store,
+      lessor: this.lessor,
+      auth: this.auth,
+      alarms: this.alarms,
+      cluster: this.cluster,
+      quota: this.quota,
+      keysPerStep: config.keysPerStep,
+      header: this.header,
+      memory: this.memory,
+    });
+    this.backend.endBatch();
+  }
+
+  /** Frees the index and the leases of a member that has stopped, whoever still refers to it. */
+  release(): void {
+    this.store.index.release();
+    this.lessor.release();
+  }
+
+  versions(): { readonly cluster: string | undefined; readonly storage: string | undefined } {
+    const storage = detectStorageVersion(this.backend);
+    const { version } = this.cluster;
+    return {
+      cluster: version === undefined ? undefined : versionText(version),
+      storage: storage === undefined ? undefined : versionText(storage),
+    };
+  }
+
+  headerOf(revision: number): ResponseHeader {
+    return { clusterId: this.clusterId, memberId: this.memberId, revision, raftTerm: this.header.raftTerm };
+  }
+}

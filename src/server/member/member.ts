@@ -1,0 +1,455 @@
+/**
+ * One running member, composed of its parts (etcd server/etcdserver/server.go): the replicated state, raft with its log, the loop that applies
+ * what raft commits, and what a member does on its own as time passes. Services are built on it (`running-member.ts`), listeners in front (`etcd-server.ts`).
+ *
+ * What decides or remembers is in those parts; here is who they are, in which order they begin and end, and where raft's output goes.
+ */
+
+import { idHex } from "../../base/bytes.ts";
+import { TransientSet } from "../../base/collections/transient-set.ts";
+import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
+import { type Settlement, settlement } from "../../base/settlement.ts";
+import { minorVersionText } from "../../base/text/semver.ts";
+import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
+import type { AuthStore } from "../../core/auth/auth-store.ts";
+import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
+import { LeaseClock } from "../../core/lease/lease-clock.ts";
+import type { RawNode } from "../../core/raft/raw-node.ts";
+import { type ConfState, type Entry, NONE, type Snapshot } from "../../core/raft/types.ts";
+import { outlineOf } from "../../core/start/log-outline.ts";
+import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
+import { WatchHub } from "../../core/watch/watch-hub.ts";
+import type { Clock } from "../../io/clock.ts";
+import { allTried, closeAfterFailure } from "../../io/closing.ts";
+import type { Logger } from "../../io/logger.ts";
+import type { Random } from "../../io/random.ts";
+import { MemberRemovedError } from "../../net/peer/peer-error.ts";
+import type { Tracer } from "../../net/tracing/tracer.ts";
+import { ClientMemory, UNLIMITED } from "../../net/transport/socket/client-memory.ts";
+import { BackendOutOfSpaceError } from "../../storage/bolt/errors.ts";
+import type { MemberConfig } from "../config/member-config.ts";
+import { failedReadJob } from "../jobs/failed-read-job.ts";
+import { memberJobs } from "../jobs/member-jobs.ts";
+import { scrubberJob } from "../jobs/scrubber.ts";
+import { pinLimitJob } from "../jobs/space/pin-limit.ts";
+import { walReserveJob } from "../jobs/space/wal-reserve.ts";
+import { MemberEffects } from "./apply/apply-effects.ts";
+import { ApplyLoop } from "./apply/apply-loop.ts";
+import { ClaimedEntries } from "./apply/claimed-entries.ts";
+import { StoreEvents } from "./apply/store-events.ts";
+import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
+import { correctMembers } from "./bootstrap/correct-members.ts";
+import { installReceivedDatabase } from "./bootstrap/open-data-dir.ts";
+import { MemberDamage } from "./damage/member-damage.ts";
+import { VoterDisks } from "./damage/voter-disks.ts";
+import type { Following } from "./following.ts";
+import type { MemberHost } from "./member-host.ts";
+import type { MemberParts } from "./member-parts.ts";
+import { MemberState, type OpenDatabase, openDatabase } from "./member-state.ts";
+import type { MemberMetrics } from "./metrics/member-metrics.ts";
+import { SlowRequests } from "./metrics/slow-requests.ts";
+import { SlownessLog } from "./metrics/slowness-log.ts";
+import type { PeerTransport } from "./peer-transport.ts";
+import { publish } from "./publication.ts";
+import type { Leadership } from "./raft/leadership.ts";
+import type { LinearizableReads } from "./raft/linearizable-reads.ts";
+import { MemberRaft } from "./raft/member-raft.ts";
+import type { AskingCall } from "./raft/pending-requests.ts";
+import type { Proposer } from "./raft/proposer.ts";
+import { saveIndex } from "./saved-index/save-index.ts";
+import type { SnapshotFiles } from "./snapshot/snapshot-files.ts";
+import { SnapshotInstaller } from "./snapshot/snapshot-installation.ts";
+import { SnapshotKeeper } from "./snapshot/snapshot-keeper.ts";
+import { SnapshotRestart } from "./snapshot/snapshot-restart.ts";
+import { CompactionRunner } from "./upkeep/compaction-runner.ts";
+import { Defragmentation } from "./upkeep/defragmentation.ts";
+import { Upkeep } from "./upkeep/upkeep.ts";
+import { VersionKeeper } from "./upkeep/version-keeper.ts";
+
+export class Member implements MemberHost {
+  readonly config: MemberConfig;
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+  readonly clock: Clock;
+  readonly leaseClock: LeaseClock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly metrics: MemberMetrics;
+  /** Undefined without distributed tracing. */
+  readonly tracer: Tracer | undefined;
+  readonly slowness: SlownessLog;
+  readonly slowRequests: SlowRequests;
+  readonly header: ResponseHeaderEncoder;
+  readonly hub: WatchHub;
+  readonly clientMemory: ClientMemory;
+  readonly raft: MemberRaft;
+  readonly snapshotFiles: SnapshotFiles;
+  readonly leadership: Leadership;
+  readonly reads: LinearizableReads;
+  readonly proposer: Proposer;
+  readonly compactions: CompactionRunner;
+  readonly defragmentation: Defragmentation;
+  readonly damage: MemberDamage;
+  readonly voterDisks: VoterDisks;
+  readonly upkeep: Upkeep;
+  readonly peers: PeerTransport;
+  /** Called for every change of the leader, and every slice of applied entries. */
+  readonly onLeaderChange: TransientSet<() => void>;
+  readonly onApplied: Set<(index: number) => void>;
+  /** Called after users, roles or permissions changed, or authentication was switched on or off. */
+  readonly onAuthChange: Set<() => void>;
+  /** Called after each batch is applied. After a restart that includes entries which the database already held. */
+  onEntriesApplied: ((entries: readonly Entry[]) => void) | undefined;
+  /** The cluster has removed it. The others may have said so before its own log did. */
+  isRemoved: boolean;
+  /** Its owner starts it again after a {@link SnapshotRestart}. */
+  mayRestart: boolean;
+  quotaAlarm: MemberHost["quotaAlarm"];
+  /** With --follow, from before the start until a promotion. */
+  follower: Following | undefined;
+  readonly #ready: Settlement<void>;
+  readonly #parts: MemberParts;
+  readonly #events: StoreEvents;
+  readonly #snapshots: SnapshotKeeper;
+  readonly #effects: MemberEffects;
+  readonly #loop: ApplyLoop;
+  readonly #installer: SnapshotInstaller;
+  #state: MemberState;
+  #published: boolean;
+  #stopping: boolean;
+  /** It has ended by itself, or failed while it stopped: what it holds in memory is in doubt. */
+  #hasEnded: boolean;
+
+  /** `database` is not among the parts, which are kept: its key index must go when a snapshot replaces it. */
+  constructor(parts: MemberParts, database: OpenDatabase) {
+    const { config, clock, random, logger, raft, network } = parts;
+    const { memberId, clusterId, storage } = raft;
+    this.#parts = parts;
+    this.config = config;
+    this.memberId = memberId;
+    this.clusterId = clusterId;
+    this.clock = clock;
+    this.leaseClock = new LeaseClock();
+    this.random = random;
+    this.logger = logger;
+    this.metrics = parts.metrics;
+    this.tracer = parts.tracer;
+    const roundTripMs = (): number => this.peers.roundTripMsMax?.() ?? 0;
+    this.slowness = new SlownessLog({ ...parts, waits: parts.metrics.waits, roundTripMs });
+    this.slowRequests = new SlowRequests({ ...parts, slowness: this.slowness });
+    this.header = new ResponseHeaderEncoder({ clusterId, memberId }, database.consistent.term);
+    this.onLeaderChange = new TransientSet();
+    this.onApplied = new Set();
+    this.onAuthChange = new Set();
+    this.onEntriesApplied = undefined;
+    this.damage = new MemberDamage(this);
+    this.voterDisks = new VoterDisks(this, network.requests);
+    this.isRemoved = false;
+    this.mayRestart = false;
+    this.quotaAlarm = undefined;
+    this.follower = undefined;
+    this.#ready = settlement();
+    this.#published = false;
+    this.#stopping = false;
+    this.#hasEnded = false;
+
+    // What is replicated, and who watches it.
+    this.clientMemory = new ClientMemory(UNLIMITED, this);
+    this.#state = this.#openState(database, raft.seed);
+    this.clientMemory.resize(this.#state.memory.clientLimits);
+    this.#events = new StoreEvents(this.#state.store, this.clock);
+    this.hub = new WatchHub(this.#events, {
+      secret: random.integer(2 ** 32),
+      queuedBytesMax: config.watchQueuedBytes,
+      totalBytesMax: config.watchTotalBytes,
+      totalEventsMax: config.watchTotalEvents,
+      looksMax: config.watchLooksMax,
+      revisionBytesMax: () => this.#state.memory.responseBytesMax,
+      onOversized: (reason) => logger.warn("cancelled a watch", { reason }),
+    });
+
+    this.raft = new MemberRaft(this, parts, {
+      applyEntries: (entries, done) => this.#applyEntries(entries, done),
+      applySnapshot: (snapshot, done) => this.#installer.install(snapshot, done),
+      sendSnapshot: (message) => this.#snapshots.send(message),
+    });
+    const { driver, log, pending } = this.raft;
+    this.snapshotFiles = this.raft.snapshotFiles;
+    this.leadership = this.raft.leadership;
+    this.reads = this.raft.reads;
+    this.proposer = this.raft.proposer;
+
+    // What is committed is applied, and what follows from that.
+    this.compactions = new CompactionRunner({
+      ...parts,
+      watchers: this.hub,
+      makeRoom: () => this.snapshotFiles.makeRoom(),
+    });
+    const snapshots = new SnapshotKeeper(this, storage);
+    // It shortens the next start, and passes entries that etcd may not read and that this start has left on disk.
+    if (raft.hasSkippedEntries) snapshots.force();
+    const versions = new VersionKeeper(this, network.requests, snapshots);
+    const effects = new MemberEffects(this, { driver, log, snapshots, versions });
+    const { index, term } = storage.snapshot().metadata!;
+    const loop = new ApplyLoop({
+      writeStepsMs: this.config.writeStepsMs,
+      clock,
+      leaseClock: this.leaseClock,
+      logger,
+      effects,
+      pending,
+      state: this.#state,
+      applied: { index, term, confState: storage.initialState().confState },
+      consistentIndex: database.consistent.index,
+      ownLogEnd: { index: storage.lastIndex(), term: Number(storage.term(storage.lastIndex())) },
+      claimed: new ClaimedEntries({
+        databasePath: parts.dirs.db,
+        consistent: database.consistent,
+        clusterVersion: this.#state.cluster.version,
+        lastLogIndex: storage.lastIndex(),
+      }),
+    });
+    this.#snapshots = snapshots;
+    this.#effects = effects;
+    this.#loop = loop;
+    this.#installer = new SnapshotInstaller(this, {
+      log,
+      loop,
+      effects,
+      snapshots,
+      events: this.#events,
+      reopen: (snapshot) => this.#reopen(snapshot),
+    });
+
+    this.defragmentation = new Defragmentation(this);
+    this.upkeep = new Upkeep(logger);
+    this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal, this.state.backend)));
+    this.upkeep.add(scrubberJob(this, raft.wal), failedReadJob(this, raft.wal), this.voterDisks, this.slowness);
+    const freeDiskBytes = async (): Promise<number | undefined> =>
+      await parts.fileSystem.availableBytes?.(parts.dirs.snap);
+    this.upkeep.add(walReserveJob(this, { wal: raft.wal, snapshots, freeDiskBytes }), pinLimitJob(this, freeDiskBytes));
+    this.peers = network.connect(this);
+  }
+
+  /** `seed`: see {@link BootstrappedRaft}. `auth`: of the state before. */
+  #openState(database: OpenDatabase, seed: BootstrappedRaft["seed"], auth?: AuthStore): MemberState {
+    const { config, memberId, clusterId, header } = this;
+    const { tokens } = this.#parts;
+    const { clientMemory } = this;
+    return new MemberState(database, { config, memberId, clusterId, tokens, seed, header, auth, clientMemory });
+  }
+
+  // --- What services read ------------------------------------------------------------------------------------------------------
+
+  /** Another object after a snapshot of the leader was installed. */
+  get state(): MemberState {
+    return this.#state;
+  }
+
+  get leader(): bigint {
+    return this.leadership.leader;
+  }
+
+  get isLeader(): boolean {
+    return this.leadership.leader === this.memberId;
+  }
+
+  get committedIndex(): number {
+    return this.raft.log.committedIndex;
+  }
+
+  get appliedIndex(): number {
+    return this.#loop.appliedIndex;
+  }
+
+  get isReplaying(): boolean {
+    return this.#loop.isReplaying;
+  }
+
+  /** The last entry that the database has. After a start it may be ahead of the applied index. */
+  get consistentIndex(): number {
+    return this.#loop.consistentIndex;
+  }
+
+  /** As of the applied index. */
+  get confState(): ConfState {
+    return this.#loop.confState;
+  }
+
+  /** The raft node, for its status. */
+  get node(): RawNode {
+    return this.raft.driver.node;
+  }
+
+  /** The WAL, and Raft's view of its durable entries. */
+  get stored(): Pick<BootstrappedRaft, "wal" | "storage"> {
+    return this.#parts.raft;
+  }
+
+  /** Saves a snapshot after the next applied entry. */
+  forceSnapshot(): void {
+    this.#snapshots.force();
+  }
+
+  get isStopping(): boolean {
+    return this.#stopping;
+  }
+
+  /** Resolves once the member has published itself: it serves clients from then on. */
+  get ready(): Promise<void> {
+    return this.#ready.promise;
+  }
+
+  get isPublished(): boolean {
+    return this.#published;
+  }
+
+  /** True when the WAL has no room for its next segment or the database for its next commit: writes are refused, reads go on. */
+  get outOfSpace(): boolean {
+    return this.raft.log.outOfSpace || this.#state.backend.outOfSpace;
+  }
+
+  get misplacement(): EtcdError | undefined {
+    return this.#parts.dataDirWatch.refusal;
+  }
+
+  linearizableRead(call?: AskingCall): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.reads.add((error) => {
+        if (error === undefined && !call?.cancelled) resolve();
+        else reject(error ?? etcdError("Canceled"));
+      }, call),
+    );
+  }
+
+  reportUnreachable(id: bigint): void {
+    this.raft.driver.reportUnreachable(id);
+  }
+
+  transferLeader(target: bigint): void {
+    this.raft.driver.transferLeader(target);
+  }
+
+  // --- What raft decides -------------------------------------------------------------------------------------------------------
+
+  #applyEntries(entries: readonly Entry[], done: () => void): void {
+    this.#loop.apply(entries, () => {
+      this.onEntriesApplied?.(entries);
+      done();
+      this.#snapshots.snapshotIfNeeded(entries);
+    });
+  }
+
+  /** The received database, in place of the present one. */
+  async #reopen(snapshot: Snapshot): Promise<MemberState> {
+    const { dirs, fileSystem } = this.#parts;
+    const metadata = snapshot.metadata!;
+    const path = `${dirs.snap}/${databaseFileName(metadata.index)}`;
+    const { memory } = this.#state;
+    if (this.mayRestart && !memory.hasSpaceBeside(Number.POSITIVE_INFINITY)) {
+      const received = await fileSystem.stat(path);
+      if (!memory.hasSpaceBeside(received?.size ?? 0)) throw new SnapshotRestart();
+    }
+    await installReceivedDatabase(fileSystem, dirs, path);
+    const database = await openDatabase(this.#parts, false);
+    try {
+      correctMembers(
+        database,
+        { snapshot: metadata, log: outlineOf(metadata.index, []), commit: metadata.index },
+        NONE,
+      );
+      this.#state = this.#openState(database, undefined, this.#state.auth);
+    } catch (error) {
+      await closeAfterFailure(database.backend);
+      throw error;
+    }
+    return this.#state;
+  }
+
+  // --- Life --------------------------------------------------------------------------------------------------------------------
+
+  /** Starts ticking. */
+  start(): void {
+    const { logger } = this;
+    const version = this.#state.cluster.version;
+    if (version !== undefined)
+      logger.info("set cluster version from store", { "cluster-version": minorVersionText(version) });
+    logger.info("starting etcd server", {
+      "local-member-id": idHex(this.memberId),
+      "local-server-version": SERVER_VERSION_TEXT,
+      ...(version === undefined ? {} : { "cluster-id": idHex(this.clusterId) }),
+      "cluster-version": version === undefined ? "to_be_decided" : minorVersionText(version),
+    });
+    const { resumedCompaction } = this.#state;
+    if (resumedCompaction !== undefined) this.#effects.compactionAccepted(resumedCompaction);
+    this.upkeep.start();
+    this.raft.start();
+    // Clients, the backup and maintenance all wait for the publication, and must not see a follower without its copy.
+    void (this.follower?.copied.then(() => publish(this)) ?? publish(this)).then((isPublished) => {
+      this.#published = isPublished;
+      if (isPublished) this.#ready.resolve();
+    });
+  }
+
+  /** A follower takes writes from now on, and its leases get their whole time. */
+  endFollowing(): void {
+    this.follower = undefined;
+    if (this.isLeader) this.#effects.promoteLessor();
+  }
+
+  /** Stops: nothing is acknowledged any more; what was is durable. */
+  async stop(): Promise<void> {
+    if (this.#stopping) return;
+    this.#stopping = true;
+    const jobsStopped = this.upkeep.stop();
+    this.raft.stop();
+    this.#loop.stop();
+    this.raft.refuseRequests();
+    // What is waited for below may itself wait for the log.
+    this.#parts.raft.wal.endWaits();
+    // It opens a database, connects to the members in it, and authentication may be on there.
+    await this.#installer.idle;
+    // Their sweep of old tokens would keep the process alive.
+    this.#parts.tokens.disable();
+    this.peers.stop();
+    await this.compactions.stop();
+    await this.#snapshots.idle;
+    await jobsStopped;
+    await allTried([() => this.raft.close(), () => this.#closeDatabase()]);
+  }
+
+  async #closeDatabase(): Promise<void> {
+    try {
+      await this.#state.backend.close();
+    } catch (error) {
+      // What a full disk keeps from the database comes from the log at the next start.
+      if (!(error instanceof BackendOutOfSpaceError)) throw error;
+      return;
+    }
+    const isSound = !this.#hasEnded && this.damage.current === undefined && this.misplacement === undefined;
+    if (isSound) await saveIndex(this.#parts, this.#state);
+  }
+
+  /** Something broke that must not be papered over: tells the owner once. */
+  fail(error: unknown): void {
+    this.#hasEnded = true;
+    if (this.#stopping) return;
+    if (error instanceof SnapshotRestart) this.logger.warn(error.message);
+    else
+      this.logger.error("the member cannot go on", {
+        error: String(error),
+        cause: error instanceof Error && error.cause instanceof Error ? error.cause.message : undefined,
+      });
+    this.raft.driver.stop();
+    // What is left to apply, or half applied, finds a database that takes no more writes.
+    this.#loop.stop();
+    this.end(error as Error);
+  }
+
+  /** Tells the owner that this member is to be stopped. */
+  end(reason: Error): void {
+    this.#hasEnded = true;
+    this.isRemoved ||= reason instanceof MemberRemovedError;
+    if (!this.#stopping) this.#parts.onEnd(reason);
+  }
+}

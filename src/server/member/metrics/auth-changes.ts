@@ -1,0 +1,101 @@
+/**
+ * The log's word on who may do what from now on: every member tells each change of users, roles and permissions when it applies it, in etcd's
+ * words (server/auth/store.go). The roles of a deleted user are gone by then and left out.
+ */
+import { utf8Text } from "../../../base/bytes.ts";
+import { type RaftRequestReader, RequestField } from "../../../core/apply/raft-request.ts";
+import type { AuthStore } from "../../../core/auth/auth-store.ts";
+import type { LogFields, Logger } from "../../../io/logger.ts";
+import { PermissionTypeInfo } from "../../../proto/generated/auth.ts";
+import {
+  AuthRoleAddRequest,
+  AuthRoleDeleteRequest,
+  AuthRoleGrantPermissionRequest,
+  AuthRoleRevokePermissionRequest,
+  AuthUserAddRequest,
+  AuthUserChangePasswordRequest,
+  AuthUserDeleteRequest,
+  AuthUserGrantRoleRequest,
+  AuthUserRevokeRoleRequest,
+} from "../../../proto/generated/rpc.ts";
+
+type Change = readonly [message: string, fields?: LogFields];
+
+const CHANGES: ReadonlyMap<number, (body: Uint8Array, auth: AuthStore) => Change> = new Map<
+  number,
+  (body: Uint8Array, auth: AuthStore) => Change
+>([
+  [RequestField.AuthEnable, () => ["enabled authentication"]],
+  [RequestField.AuthDisable, () => ["disabled authentication"]],
+  [RequestField.AuthUserAdd, (body) => ["added a user", { "user-name": AuthUserAddRequest.decode(body).name }]],
+  [RequestField.AuthUserDelete, (body) => ["deleted a user", { "user-name": AuthUserDeleteRequest.decode(body).name }]],
+  [
+    RequestField.AuthUserChangePassword,
+    (body, auth) => {
+      const { name } = AuthUserChangePasswordRequest.decode(body);
+      return ["changed a password of a user", { "user-name": name, "user-roles": auth.userRoles(name) }];
+    },
+  ],
+  [
+    RequestField.AuthUserGrantRole,
+    (body, auth) => {
+      const { user, role } = AuthUserGrantRoleRequest.decode(body);
+      const fields = { "user-name": user, "user-roles": auth.userRoles(user), "added-role-name": role };
+      return ["granted a role to a user", fields];
+    },
+  ],
+  [
+    RequestField.AuthUserRevokeRole,
+    (body, auth) => {
+      const { name, role } = AuthUserRevokeRoleRequest.decode(body);
+      const left = auth.userRoles(name) ?? [];
+      const roles = { "old-user-roles": [...left, role].sort(), "new-user-roles": left };
+      return ["revoked a role from a user", { "user-name": name, ...roles, "revoked-role-name": role }];
+    },
+  ],
+  [RequestField.AuthRoleAdd, (body) => ["created a role", { "role-name": AuthRoleAddRequest.decode(body).name }]],
+  [RequestField.AuthRoleDelete, (body) => ["deleted a role", { "role-name": AuthRoleDeleteRequest.decode(body).role }]],
+  [
+    RequestField.AuthRoleGrantPermission,
+    (body) => {
+      const { name, perm } = AuthRoleGrantPermissionRequest.decode(body);
+      const permission = PermissionTypeInfo.nameByValue.get(perm?.permType ?? 0);
+      // The role's name stands under "user-name" in etcd too.
+      const fields = { "user-name": name, "permission-name": permission, ...rangeFields(perm) };
+      return ["granted/updated a permission to a user", fields];
+    },
+  ],
+  [
+    RequestField.AuthRoleRevokePermission,
+    (body) => {
+      const request = AuthRoleRevokePermissionRequest.decode(body);
+      return ["revoked a permission on range", { "role-name": request.role, ...rangeFields(request) }];
+    },
+  ],
+]);
+
+function rangeFields(range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } | undefined): LogFields {
+  return range === undefined ? {} : { key: utf8Text(range.key), "range-end": utf8Text(range.rangeEnd) };
+}
+
+export class AuthChanges {
+  readonly #logger: Logger;
+  /** As the last request left them: one that leaves them so changed nothing. */
+  #revision: number;
+  #isEnabled: boolean;
+
+  constructor(logger: Logger, auth: AuthStore) {
+    this.#logger = logger;
+    this.#revision = auth.revision;
+    this.#isEnabled = auth.enabled;
+  }
+
+  /** A request was applied to `auth` and not refused; those of other services are passed over. */
+  applied(request: RaftRequestReader, payload: Uint8Array, auth: AuthStore): void {
+    const describe = CHANGES.get(request.field);
+    if (describe === undefined || (auth.revision === this.#revision && auth.enabled === this.#isEnabled)) return;
+    this.#revision = auth.revision;
+    this.#isEnabled = auth.enabled;
+    this.#logger.info(...describe(payload.subarray(request.start, request.end), auth));
+  }
+}

@@ -1,0 +1,50 @@
+/** What a member observes of catching up: the inputs of `upkeep/catch-up-watch.ts`, and its results. */
+import type { CatchUp } from "../../../base/catch-up.ts";
+import type { DatabaseTransfer } from "../../../core/catch-up/catch-up-tracker.ts";
+import { type Message, MessageType } from "../../../core/raft/types.ts";
+
+/** Counts the bytes of a database as they pass. */
+export class CountedTransfer implements DatabaseTransfer {
+  readonly startMs: number;
+  readonly totalBytes: number | undefined;
+  bytes: number;
+  isComplete: boolean;
+
+  constructor(startMs: number, totalBytes: number | undefined) {
+    this.startMs = startMs;
+    this.totalBytes = totalBytes;
+    this.bytes = 0;
+    this.isComplete = false;
+  }
+
+  async *count(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+    for await (const chunk of chunks) {
+      this.bytes += chunk.length;
+      yield chunk;
+    }
+    this.isComplete = true;
+  }
+}
+
+export class CatchUpMetrics {
+  /** The highest commit index that an append has carried. That of a heartbeat is cut to what this member has. */
+  leaderCommitIndex: number;
+  /** The followers that have responded to a heartbeat since the last sample. */
+  readonly responders: Set<bigint>;
+  /** The databases that this member sends, by follower. */
+  readonly sending: Map<bigint, DatabaseTransfer>;
+  /** The members that are catching up: on a leader its followers, on a follower itself. */
+  readonly members: Map<bigint, CatchUp>;
+
+  constructor() {
+    this.leaderCommitIndex = 0;
+    this.responders = new Set();
+    this.sending = new Map();
+    this.members = new Map();
+  }
+
+  received({ type, from, commit }: Message): void {
+    if (type === MessageType.MsgApp) this.leaderCommitIndex = Math.max(this.leaderCommitIndex, commit);
+    else if (type === MessageType.MsgHeartbeatResp) this.responders.add(from);
+  }
+}

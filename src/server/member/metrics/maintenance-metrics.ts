@@ -1,0 +1,117 @@
+/** Counts what a member does without being asked. etcd has none of these families. */
+import type { MetricFamilies } from "../../../api/http/metric-families.ts";
+import { FLAGS_FORM, type SettingsForm } from "../../../base/text/settings-form.ts";
+
+const ACTIONS = ["defragment", "disarm", "compact", "join", "replace", "promote", "bootstrap", "restore"] as const;
+
+export type MaintenanceAction = (typeof ACTIONS)[number];
+
+/** What would keep a member from rejoining after losing its data. */
+export type RejoinRisk = "initial-cluster" | "credentials" | "client-urls";
+
+/** How a member can get the root role. */
+export interface RootLogin {
+  /**
+   * `password`: root has one. `certificate`: root has none, and certificates name users. `certificate-alone`: the same,
+   * but --join-user is in the way. `other-user`: root can use neither.
+   */
+  readonly method: "password" | "certificate" | "certificate-alone" | "other-user";
+  /** The name in the member's certificate, if making it a user with the root role would do. Otherwise empty. */
+  readonly newUser: string;
+}
+
+export class MaintenanceMetrics {
+  readonly actions: Map<MaintenanceAction, number>;
+  failures: number;
+  hashChecks: number;
+  hasHashMismatch: boolean;
+  /** Those that were checked, and whether they are present. */
+  readonly rejoinRisks: Map<RejoinRisk, boolean>;
+  isAuthEnabled: () => boolean;
+  rootLogin: () => RootLogin | undefined;
+  admitsClientsAsPeers: () => boolean;
+  /** The member's configured peer URLs, while its cluster has the default one in their place. */
+  unregisteredPeerUrls: () => string | undefined;
+
+  constructor() {
+    this.actions = new Map(ACTIONS.map((action) => [action, 0]));
+    this.failures = 0;
+    this.hashChecks = 0;
+    this.hasHashMismatch = false;
+    this.rejoinRisks = new Map([["initial-cluster", false]]);
+    this.isAuthEnabled = () => false;
+    this.rootLogin = () => undefined;
+    this.admitsClientsAsPeers = () => false;
+    this.unregisteredPeerUrls = () => undefined;
+  }
+
+  count(action: MaintenanceAction): void {
+    this.actions.set(action, this.actions.get(action)! + 1);
+  }
+}
+
+export function maintenanceFamilies(families: MetricFamilies, metrics: MaintenanceMetrics): void {
+  families.counter("etcd_ts_maintenance_actions_total", "Automatic actions that this member has completed.", () =>
+    [...metrics.actions].map(([action, value]) => ({ labels: { action }, value })),
+  );
+  families.counter(
+    "etcd_ts_maintenance_failures_total",
+    "Automatic space maintenance that failed, or that lacked free disk space.",
+    () => metrics.failures,
+  );
+  families.counter(
+    "etcd_ts_maintenance_hash_checks_total",
+    "Comparisons of a compaction hash with the other members that reached a verdict.",
+    () => metrics.hashChecks,
+  );
+  families.gauge(
+    "etcd_ts_maintenance_hash_mismatch",
+    "1 if the members' compaction hashes differed when they were last compared.",
+    () => Number(metrics.hasHashMismatch),
+  );
+  families.gauge(
+    "etcd_ts_maintenance_rejoin_risk",
+    "1 if this member would start a second cluster, or fail to rejoin, after losing its data.",
+    () => [...metrics.rejoinRisks].map(([reason, isPresent]) => ({ labels: { reason }, value: Number(isPresent) })),
+  );
+  families.gauge(
+    "etcd_ts_maintenance_join_needs_root",
+    "1 if authentication is enabled, so that joining needs the root role.",
+    () => Number(metrics.isAuthEnabled()),
+  );
+  families.gauge(
+    "etcd_ts_maintenance_peer_urls_unregistered",
+    "1 if this member advertises these peer URLs, but is registered with the default one, as after a restore.",
+    () => {
+      const urls = metrics.unregisteredPeerUrls();
+      return [{ labels: { urls: urls ?? "" }, value: Number(urls !== undefined) }];
+    },
+  );
+}
+
+/** What `etcdctl doctor` needs to know of a member's settings. */
+export function adviceFamilies(
+  families: MetricFamilies,
+  metrics: MaintenanceMetrics,
+  { usual, path, exceptions }: SettingsForm = FLAGS_FORM,
+): void {
+  families.gauge(
+    "etcd_ts_maintenance_configured_by",
+    "Always 1. Whether the member is configured by flags, variables or a file, and which options have the other form.",
+    () => [{ labels: { form: usual, path, exceptions: exceptions.join(",") }, value: 1 }],
+  );
+  families.gauge(
+    "etcd_ts_maintenance_root_login",
+    "1 if authentication is enabled. The labels say how a joining member can get the root role.",
+    () => {
+      const login = metrics.rootLogin();
+      const labels = { method: login?.method ?? "", new_user: login?.newUser ?? "" };
+      return [{ labels, value: Number(login !== undefined) }];
+    },
+  );
+  families.gauge(
+    "etcd_ts_maintenance_clients_pass_as_peers",
+    "1 if authentication is enabled, and a client's certificate would pass at the peer port.",
+    () => Number(metrics.admitsClientsAsPeers()),
+  );
+}

@@ -1,0 +1,30 @@
+/** Histograms by what was asked for, those of what went well apart from those of failures. */
+import { Histogram } from "../../../base/histogram.ts";
+
+export class OutcomeHistograms<Kind> {
+  readonly #bounds: readonly number[];
+  readonly #succeeded: Map<Kind, Histogram>;
+  readonly #failed: Map<Kind, Histogram>;
+
+  constructor(bounds: readonly number[]) {
+    this.#bounds = bounds;
+    this.#succeeded = new Map();
+    this.#failed = new Map();
+  }
+
+  observe(kind: Kind, success: boolean, value: number): void {
+    const histograms = success ? this.#succeeded : this.#failed;
+    let histogram = histograms.get(kind);
+    if (histogram === undefined) {
+      histogram = new Histogram(this.#bounds);
+      histograms.set(kind, histogram);
+    }
+    histogram.observe(value);
+  }
+
+  /** Those with observations. */
+  *[Symbol.iterator](): Generator<{ kind: Kind; success: boolean; histogram: Histogram }> {
+    for (const [kind, histogram] of this.#succeeded) yield { kind, success: true, histogram };
+    for (const [kind, histogram] of this.#failed) yield { kind, success: false, histogram };
+  }
+}

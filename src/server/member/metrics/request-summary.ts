@@ -1,0 +1,105 @@
+/**
+ * Requests as one line of protobuf's text form for the log, without what is secret or large: values stand as their sizes, passwords and
+ * tokens not at all (etcd api/etcdserverpb/raft_internal_stringer.go).
+ *
+ *   header:<ID:3632562852862290438 > put:<key:"foo" value_size:3 >
+ */
+import { unreachable } from "../../../base/assert.ts";
+import { concatBytes, latin1 } from "../../../base/bytes.ts";
+import { shortened } from "../../../io/logger.ts";
+import { fieldEnd } from "../../../proto/field.ts";
+import { InternalRaftRequest } from "../../../proto/generated/raft-internal.ts";
+import type { FieldInfo, MessageCodec } from "../../../proto/message-codec.ts";
+import { ProtoError } from "../../../proto/proto-error.ts";
+import { firstFields } from "./first-fields.ts";
+
+/** Fields that are never printed. */
+const SECRET: ReadonlySet<string> = new Set(["password", "hashedPassword", "simple_token", "token", "hashed_password"]);
+
+/** DIVERGES: etcd logs requests whole. One of 60,000 operations is a line of megabytes, which holds every member for a fifth of a second. */
+const CHARACTERS_MAX = 64 * 1024;
+/** Enough to fill a summary, unless they are unknown or replace each other. */
+const FIELDS_MAX = 16 * 1024;
+
+/** The summary of any message. One that was cut off ends with three dots. */
+export function requestSummary<M extends object>(codec: MessageCodec<M>, message: M): string {
+  const text = fieldsText(codec as unknown as MessageCodec<object>, message, CHARACTERS_MAX);
+  return shortened(text, CHARACTERS_MAX);
+}
+
+/** The same of a message that is encoded in parts, of which no more is decoded than is shown. Throws ProtoError. */
+export function encodedSummary<M extends object>(codec: MessageCodec<M>, ...parts: Uint8Array[]): string {
+  const firsts = parts.map((part) => firstFields(codec.fields, part, FIELDS_MAX));
+  const summary = requestSummary(codec, codec.decode(concatBytes(parts.map((part, at) => firsts[at] ?? part))));
+  return summary.length <= CHARACTERS_MAX && firsts.some((first) => first !== undefined) ? `${summary}...` : summary;
+}
+
+/** The summary of an entry's payload. Does not throw: the entry was applied, and its request may be too deep only with this message around it. */
+export function raftRequestSummary(payload: Uint8Array): string {
+  try {
+    // The header, which names the user, comes behind the request.
+    const headerStart = fieldEnd(payload, 0, payload.length);
+    return encodedSummary(InternalRaftRequest, payload.subarray(0, headerStart), payload.subarray(headerStart));
+  } catch (error) {
+    if (error instanceof ProtoError) return `size:${payload.length} (${error.message})`;
+    throw error;
+  }
+}
+
+/** Stops after more than `room` characters. */
+function fieldsText(codec: MessageCodec<object>, message: object, room: number): string {
+  let out = "";
+  for (const field of codec.fields) {
+    const value = (message as Record<string, unknown>)[field.property];
+    if (value === undefined || SECRET.has(field.name) || (field.oneof === undefined && isZero(value))) continue;
+    for (const element of field.repeated ? (value as readonly unknown[]) : [value]) {
+      out += fieldText(field, element, room - out.length);
+      if (out.length > room) return out;
+    }
+  }
+  return out;
+}
+
+function isZero(value: unknown): boolean {
+  return value instanceof Uint8Array ? value.length === 0 : !value;
+}
+
+function fieldText(field: FieldInfo, value: unknown, room: number): string {
+  switch (field.kind) {
+    case "message":
+      return `${field.name}:<${fieldsText(field.message!(), value as object, room)}> `;
+    case "bytes":
+      if (field.name === "value") return `value_size:${(value as Uint8Array).length} `;
+      return `${field.name}:"${bytesText((value as Uint8Array).subarray(0, room))}" `;
+    case "string":
+      return `${field.name}:${JSON.stringify((value as string).slice(0, room))} `;
+    case "enum":
+      return `${field.name}:${field.enum!.nameByValue.get(value as number) ?? String(value)} `;
+    case "bool":
+    case "int32":
+    case "uint32":
+    case "int64":
+    case "uint64":
+      return `${field.name}:${String(value)} `;
+    default:
+      return unreachable(field.kind);
+  }
+}
+
+/** Printable ASCII as it is, the rest in octal, as protobuf's text form does. */
+function bytesText(bytes: Uint8Array): string {
+  const out = new Uint8Array(4 * bytes.length);
+  let at = 0;
+  for (const byte of bytes) {
+    if (byte >= 0x20 && byte < 0x7f) {
+      if (byte === 0x22 || byte === 0x5c) out[at++] = 0x5c;
+      out[at++] = byte;
+    } else {
+      out[at++] = 0x5c;
+      out[at++] = 0x30 + (byte >> 6);
+      out[at++] = 0x30 + ((byte >> 3) & 7);
+      out[at++] = 0x30 + (byte & 7);
+    }
+  }
+  return latin1(out.subarray(0, at));
+}

@@ -1,0 +1,239 @@
+/**
+ * The log's word on slow requests, and on entries refused when they were applied: `apply request took too long`
+ * (--warning-apply-duration; etcd server/etcdserver/txn/util.go) and `request stats` (--warning-unary-request-duration; etcd
+ * server/etcdserver/api/v3rpc/interceptor.go). Callers look at the time first and come here only with what was slow: nothing is
+ * summarised otherwise.
+ */
+
+import type { EtcdError } from "../../../base/errors/etcd-error.ts";
+import { goDurationTextMs } from "../../../base/go/go-duration.ts";
+import { EncodedPieces, type EncodedResponse } from "../../../core/kv/encoded-pieces.ts";
+import { FAILURE_TAG, SUCCESS_TAG } from "../../../core/kv/txn-size.ts";
+import type { Clock } from "../../../io/clock.ts";
+import type { LogFields, Logger } from "../../../io/logger.ts";
+import {
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  RangeResponse,
+  TxnRequest,
+  TxnResponse,
+} from "../../../proto/generated/rpc.ts";
+import { Reader } from "../../../proto/reader.ts";
+import type { MemberConfig } from "../../config/member-config.ts";
+import type { MemberMetrics } from "./member-metrics.ts";
+import { encodedSummary, raftRequestSummary, requestSummary } from "./request-summary.ts";
+import type { SlownessLog } from "./slowness-log.ts";
+
+/** A read that did not go through the log. Bytes are the encoded response; undefined after an error or for one that was streamed. */
+export interface FinishedRead {
+  readonly type: "Range" | "ReadonlyTxn";
+  readonly request: RangeRequest | TxnRequest;
+  readonly response: Uint8Array | undefined;
+  readonly error: EtcdError | undefined;
+  readonly tookMs: number;
+  readonly remoteAddress: string;
+}
+
+export class SlowRequests {
+  readonly limits: { readonly applyMs: number; readonly unaryMs: number };
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #metrics: MemberMetrics;
+  readonly #slowness: Pick<SlownessLog, "warn">;
+
+  constructor(options: {
+    clock: Clock;
+    logger: Logger;
+    metrics: MemberMetrics;
+    slowness: Pick<SlownessLog, "warn">;
+    config: Pick<MemberConfig, "warningApplyDurationMs" | "warningUnaryRequestDurationMs">;
+  }) {
+    const { warningApplyDurationMs: applyMs, warningUnaryRequestDurationMs: unaryMs } = options.config;
+    this.#clock = options.clock;
+    this.#logger = options.logger;
+    this.#metrics = options.metrics;
+    this.#slowness = options.slowness;
+    this.limits = { applyMs, unaryMs };
+  }
+
+  /** An entry took longer than `limits.applyMs` to apply. `payload` is the entry's. */
+  applied(
+    payload: Uint8Array,
+    tookMs: number,
+    response: EncodedResponse | undefined,
+    error: EtcdError | undefined,
+  ): void {
+    const summary = (): LogFields => ({
+      prefix: "",
+      request: raftRequestSummary(payload),
+      response: response === undefined ? "" : `size:${response.length}`,
+    });
+    this.#tookTooLong(summary, { tookMs, error, needsPeers: false });
+  }
+
+  /** An entry was refused when it was applied. */
+  failed(payload: Uint8Array, tookMs: number, error: EtcdError): void {
+    this.#logger.warn("failed to apply request", {
+      took: goDurationTextMs(tookMs),
+      request: raftRequestSummary(payload),
+      response: "",
+      error: error.message,
+    });
+  }
+
+  /** A read took longer than one of the limits. */
+  read(read: FinishedRead): void {
+    const { type, request, response, error, tookMs } = read;
+    const codec = type === "Range" ? RangeRequest : TxnRequest;
+    if (tookMs > this.limits.applyMs) {
+      const prefix = type === "Range" ? "read-only range " : "read-only txn ";
+      const summary = (): LogFields => ({
+        prefix,
+        request: requestSummary(codec, request),
+        response: responseSummary(type, response),
+      });
+      this.#tookTooLong(summary, { tookMs, error, needsPeers: true });
+    }
+    if (tookMs <= this.limits.unaryMs) return;
+    const path = type === "Range" ? "/etcdserverpb.KV/Range" : "/etcdserverpb.KV/Txn";
+    this.unary(
+      path,
+      type === "Range" ? RangeRequest.encode(request as RangeRequest) : TxnRequest.encode(request as TxnRequest),
+      {
+        response,
+        tookMs,
+        remoteAddress: read.remoteAddress,
+      },
+    );
+  }
+
+  /** A unary call took longer than `limits.unaryMs`. `path` is the method's. */
+  unary(
+    path: string,
+    request: Uint8Array,
+    answer: { readonly response: EncodedResponse | undefined; readonly tookMs: number; readonly remoteAddress: string },
+  ): void {
+    const { response, tookMs } = answer;
+    const fields = (): LogFields => {
+      const stats = statsOf(path, request, response);
+      return {
+        "start time": new Date(this.#clock.wallNow() - tookMs).toISOString(),
+        "time spent": goDurationTextMs(tookMs),
+        remote: answer.remoteAddress,
+        "response type": path,
+        "request count": stats.requestCount,
+        "request size": stats.requestBytes,
+        "response count": stats.responseCount,
+        "response size": stats.responseBytes,
+        "request content": stats.content,
+      };
+    };
+    this.#slowness.warn("request stats", { tookMs, needsPeers: true, fields });
+  }
+
+  #tookTooLong(
+    summary: () => LogFields,
+    outcome: { readonly tookMs: number; readonly error: EtcdError | undefined; readonly needsPeers: boolean },
+  ): void {
+    this.#metrics.slowApplies++;
+    const fields = (): LogFields => ({
+      took: goDurationTextMs(outcome.tookMs),
+      "expected-duration": goDurationTextMs(this.limits.applyMs),
+      ...summary(),
+      ...(outcome.error === undefined ? {} : { error: outcome.error.message }),
+    });
+    this.#slowness.warn("apply request took too long", { ...outcome, fields });
+  }
+}
+
+function responseSummary(type: "Range" | "ReadonlyTxn", response: Uint8Array | undefined): string {
+  if (response === undefined) return "";
+  if (type === "Range")
+    return `range_response_count:${RangeResponse.decode(response).kvs.length} size:${response.length}`;
+  const parts = TxnResponse.decode(response).responses.flatMap((each) =>
+    each.responseRange === undefined ? [] : [`range_response_count:${each.responseRange.kvs.length}`],
+  );
+  return `responses:<${parts.join(" ")}> size:${response.length}`;
+}
+
+/** Field numbers of the responses. */
+const RANGE_COUNT = 4;
+const DELETED = 2;
+const SUCCEEDED = 2;
+
+/** A number or truth of a response, 0 without one. The rest is passed over: to decode 150,000 old values took a tenth of a second. */
+function scalarOf(response: EncodedResponse | undefined, field: number): number {
+  if (response === undefined) return 0;
+  const head = response instanceof EncodedPieces ? (response.pieces[0] as Uint8Array) : response;
+  const reader = new Reader(head, 0, head.length);
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    if (tag === field << 3) return reader.int64();
+    reader.skip(tag);
+  }
+  return 0;
+}
+
+function countOf(message: Uint8Array, countedTag: number): number {
+  const reader = new Reader(message, 0, message.length);
+  let count = 0;
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    if (tag === countedTag) count++;
+    reader.skip(tag);
+  }
+  return count;
+}
+
+interface RequestStats {
+  readonly requestCount: number;
+  readonly requestBytes: number;
+  readonly responseCount: number;
+  readonly responseBytes: number;
+  readonly content: string;
+}
+
+/** Only the four methods of keys are summarised; for others etcd says -1. */
+function statsOf(path: string, request: Uint8Array, response: EncodedResponse | undefined): RequestStats {
+  const requestBytes = request.length;
+  const responseBytes = response?.length ?? 0;
+  switch (path) {
+    case "/etcdserverpb.KV/Range":
+      return {
+        requestCount: 0,
+        requestBytes,
+        responseCount: scalarOf(response, RANGE_COUNT),
+        responseBytes,
+        content: encodedSummary(RangeRequest, request),
+      };
+    case "/etcdserverpb.KV/Put":
+      return {
+        requestCount: 1,
+        requestBytes,
+        responseCount: 0,
+        responseBytes,
+        content: encodedSummary(PutRequest, request),
+      };
+    case "/etcdserverpb.KV/DeleteRange":
+      return {
+        requestCount: 0,
+        requestBytes,
+        responseCount: scalarOf(response, DELETED),
+        responseBytes,
+        content: encodedSummary(DeleteRangeRequest, request),
+      };
+    case "/etcdserverpb.KV/Txn": {
+      const isSuccess = scalarOf(response, SUCCEEDED) !== 0;
+      return {
+        requestCount: countOf(request, isSuccess ? SUCCESS_TAG : FAILURE_TAG),
+        requestBytes,
+        responseCount: 0,
+        responseBytes,
+        content: encodedSummary(TxnRequest, request),
+      };
+    }
+    default:
+      return { requestCount: -1, requestBytes: -1, responseCount: -1, responseBytes: -1, content: "" };
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Logs what was slow with its measured cause, and sums up lines that repeat.
+ *
+ * DIVERGES: etcd logs every slow request, which adds to the load, and blames the disk without measuring it.
+ */
+import type { MetricFamilies } from "../../../api/http/metric-families.ts";
+import { goDurationTextMs } from "../../../base/go/go-duration.ts";
+import { type RecentWaits, SAMPLE_MS, type SlowCause } from "../../../core/latency/recent-waits.ts";
+import type { Timer } from "../../../io/clock.ts";
+import type { LogFields } from "../../../io/logger.ts";
+import type { Outside } from "../member-environment.ts";
+import type { Job } from "../upkeep/job.ts";
+
+const PERIOD_MS = 60_000;
+/** Of each message in a period. */
+const LINES_MAX = 20;
+
+export interface SlowEvent {
+  readonly tookMs: number;
+  /** It has waited for other members. */
+  readonly needsPeers: boolean;
+  /** Called only for a line that is written, or that is the slowest of its period so far. */
+  fields(): LogFields;
+}
+
+interface Period {
+  readonly endMs: number;
+  lines: number;
+  readonly omitted: Partial<Record<SlowCause, number>>;
+  slowest: { readonly tookMs: number; readonly fields: LogFields } | undefined;
+}
+
+type Parts = Pick<Outside, "clock" | "logger" | "cpuWait"> & {
+  readonly waits: RecentWaits;
+  /** To the slowest peer. */
+  roundTripMs(): number;
+};
+
+export class SlownessLog implements Job {
+  readonly #parts: Parts;
+  readonly #periods: Map<string, Period> = new Map();
+  #last: { readonly queuedMs: number; readonly throttledMs: number } | undefined = undefined;
+  #cpuWaitMs = 0;
+  #timer: Timer | undefined = undefined;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  start(): void {
+    const { clock, waits } = this.#parts;
+    const tick = (): void => {
+      waits.sample(clock.now(), this.#readCpuWaitMs());
+      this.#endPeriods(clock.now());
+    };
+    tick();
+    this.#timer = clock.setRepeating(SAMPLE_MS, tick);
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#endPeriods(Number.POSITIVE_INFINITY);
+  }
+
+  /** `message` may depend on the cause. */
+  warn(message: string | ((cause: SlowCause) => string), { tookMs, needsPeers, fields }: SlowEvent): void {
+    const { clock, logger, waits } = this.#parts;
+    const roundTripMs = needsPeers ? this.#parts.roundTripMs() : 0;
+    const now = { atMs: clock.now(), cpuWaitMs: this.#readCpuWaitMs(), roundTripMs };
+    const { cause, cpuWaitMs, longestSyncMs } = waits.diagnose(tookMs, now);
+    const all = (): LogFields => ({
+      ...fields(),
+      cause,
+      "cpu-wait": cpuWaitMs === undefined ? undefined : durationText(cpuWaitMs),
+      "longest-wal-sync": durationText(longestSyncMs),
+      "peer-round-trip": roundTripMs === 0 ? undefined : durationText(roundTripMs),
+    });
+    const text = typeof message === "string" ? message : message(cause);
+    const period = this.#periods.get(text) ?? {
+      endMs: now.atMs + PERIOD_MS,
+      lines: 0,
+      omitted: {},
+      slowest: undefined,
+    };
+    this.#periods.set(text, period);
+    if (++period.lines <= LINES_MAX) {
+      logger.warn(text, all());
+      return;
+    }
+    period.omitted[cause] = (period.omitted[cause] ?? 0) + 1;
+    if (tookMs > (period.slowest?.tookMs ?? 0)) period.slowest = { tookMs, fields: all() };
+  }
+
+  families(f: MetricFamilies): void {
+    const known = (value: number | undefined) => (value === undefined ? [] : [{ labels: {}, value }]);
+    f.counter("etcd_ts_cpu_wait_seconds_total", "Time for which the member was ready to run and had no core.", () =>
+      known(this.#last && this.#cpuWaitMs / 1000),
+    );
+    f.counter(
+      "etcd_ts_cpu_throttled_seconds_total",
+      "Time for which the CPU limit of its control group or an ancestor has stopped the member, summed over cores.",
+      () => known(this.#last && this.#last.throttledMs / 1000),
+    );
+    f.gauge(
+      "etcd_ts_cpu_wait_ratio",
+      "Share of the last minute in which the member waited for a core. Absent in its first minute.",
+      () => known(this.#parts.waits.cpuWaitRatio),
+    );
+  }
+
+  /** The larger of the two counts in each interval, since one may include the other. */
+  #readCpuWaitMs(): number | undefined {
+    const now = this.#parts.cpuWait?.();
+    if (now === undefined) return undefined;
+    const last = this.#last ?? now;
+    this.#last = now;
+    this.#cpuWaitMs += Math.max(0, now.queuedMs - last.queuedMs, now.throttledMs - last.throttledMs);
+    return this.#cpuWaitMs;
+  }
+
+  #endPeriods(nowMs: number): void {
+    for (const [message, { endMs, lines, omitted, slowest }] of this.#periods) {
+      if (endMs > nowMs) continue;
+      this.#periods.delete(message);
+      if (lines <= LINES_MAX) continue;
+      const summary = { repeated: message, omitted: lines - LINES_MAX, causes: omitted, slowest: slowest?.fields };
+      this.#parts.logger.warn("left out repeats of a warning in the last minute", summary);
+    }
+  }
+}
+
+function durationText(ms: number): string {
+  return goDurationTextMs(Math.round(ms));
+}

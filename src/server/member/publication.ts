@@ -1,0 +1,87 @@
+/** A member tells the cluster its name and client URLs; only then it counts as started (etcd server/etcdserver/server.go, publishV3). */
+import { idHex } from "../../base/bytes.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
+import { RequestField } from "../../core/apply/raft-request.ts";
+import { sleep } from "../../io/clock.ts";
+import { ClusterMemberAttrSetRequest } from "../../proto/generated/membership.ts";
+import { requestTimeoutMs } from "../config/member-config.ts";
+import type { MemberHost } from "./member-host.ts";
+
+/**
+ * Between two attempts. A member that has much of its log yet to apply refuses requests at once, also this one; without a pause the attempts would
+ * leave it no turn to apply anything.
+ */
+const RETRY_MS = 50;
+const WAITING_STEP =
+  "it serves no client until it has caught up with a quorum. Start the other members. If they run, check the peer " +
+  "URLs, the firewall and the peer certificates: other warnings in this log name the failure";
+const TOO_LARGE_STEP =
+  "its name and client URLs exceed --max-request-bytes, so it serves no client. Restart it with a higher value, or " +
+  "without the flag";
+
+/** Tries until it is told; resolves to false when the member stopped before. `advertiseClientUrls`: others than the configured ones. */
+export async function publish(
+  member: MemberHost,
+  advertiseClientUrls: readonly string[] = urlTexts(member.config.advertiseClientUrls),
+): Promise<boolean> {
+  const { clock, config, memberId, clusterId, logger, proposer } = member;
+  const { name } = config;
+  const request = ClusterMemberAttrSetRequest.encode({
+    memberID: memberId,
+    memberAttributes: { name, clientUrls: [...advertiseClientUrls] },
+  });
+  const timeout = goDurationTextMs(requestTimeoutMs(config));
+  const told = {
+    "local-member-id": idHex(memberId),
+    "local-member-attributes": `{Name:${name} ClientURLs:[${advertiseClientUrls.join(" ")}]}`,
+  };
+  let quietUntilMs = Number.NEGATIVE_INFINITY;
+  while (!member.isStopping) {
+    const replaced = whenStateIsReplaced(member);
+    try {
+      const proposed = proposer.request(RequestField.ClusterMemberAttrSet, request).then(() => true);
+      if (await Promise.race([proposed, replaced.promise])) break;
+    } catch (error) {
+      if (member.isStopping) return false;
+      // While the member catches up, the reports on that say why it waits.
+      if (clock.now() >= quietUntilMs && !member.metrics.catchUp.members.has(memberId)) {
+        quietUntilMs = clock.now() + requestTimeoutMs(config);
+        logger.warn("failed to publish local member to cluster through raft", {
+          ...told,
+          "publish-timeout": timeout,
+          error: reasonOf(error),
+          "next-step": error instanceof EtcdError && error.kind === "RequestTooLarge" ? TOO_LARGE_STEP : WAITING_STEP,
+        });
+      }
+      await sleep(clock, RETRY_MS);
+    } finally {
+      replaced.forget();
+    }
+  }
+  if (member.isStopping) return false;
+  logger.info("published local member to cluster through raft", {
+    ...told,
+    "cluster-id": idHex(clusterId),
+    "publish-timeout": timeout,
+  });
+  return true;
+}
+
+/**
+ * Resolves to false once a snapshot of the leader has taken the place of the state. An entry that the snapshot covers is
+ * never applied here: its proposer would wait for the whole timeout.
+ */
+function whenStateIsReplaced(member: MemberHost): { readonly promise: Promise<false>; forget(): void } {
+  const { onApplied, state } = member;
+  let listener = (): void => undefined;
+  const promise = new Promise<false>((resolve) => {
+    listener = () => {
+      if (member.state !== state) resolve(false);
+    };
+  });
+  onApplied.add(listener);
+  return { promise, forget: () => void onApplied.delete(listener) };
+}

@@ -1,0 +1,75 @@
+/**
+ * Before a graceful stop: a leader of several voters asks another one to take over, and waits until it has
+ * (etcd TryTransferLeadershipOnShutdown). One that does not take over is left for the next; all together take at most the request timeout.
+ */
+import { idHex } from "../../../base/bytes.ts";
+import { NONE } from "../../../core/raft/types.ts";
+import { sleep } from "../../../io/clock.ts";
+import { requestTimeoutMs } from "../../config/member-config.ts";
+import type { MemberHost } from "../member-host.ts";
+
+const POLL_MS = 10;
+
+export async function handOverLeadership(member: MemberHost): Promise<void> {
+  const { clock, config } = member;
+  const endMs = clock.now() + requestTimeoutMs(config);
+  const tried = new Set<bigint>();
+  while (member.isLeader && !member.isStopping && clock.now() < endMs) {
+    const transferee = successorOf(member, tried);
+    if (transferee === NONE) return;
+    tried.add(transferee);
+    await transferTo(member, transferee, endMs);
+  }
+}
+
+/** The leader may be another member. Ends when it leads no more, when raft gave up, or when the transferee is gone: it may be stopping as well. */
+export async function transferTo(member: MemberHost, transferee: bigint, endMs: number): Promise<void> {
+  const { clock, leader } = member;
+  const logEnd = logTransfer(member, transferee);
+  const startMs = clock.now();
+  member.transferLeader(transferee);
+  // Until the next leader is known: what others proposed here meanwhile still goes on to it.
+  const untilMs = Math.min(endMs, startMs + 2 * member.config.electionTicks * member.config.heartbeatIntervalMs);
+  while ((member.leader === leader || member.leader === NONE) && !member.isStopping && clock.now() < untilMs) {
+    const isGone = member.peers.activeSinceMs(transferee) === undefined;
+    // As raft has it now. The member hears a turn later that it was asked for its vote, which the transferee may need.
+    const leads = member.node.leader === member.memberId;
+    if (leads && (isGone || member.node.basicStatus().leadTransferee !== transferee)) break;
+    await sleep(clock, POLL_MS);
+  }
+  logEnd();
+}
+
+/** Says that a transfer begins; what it returns says how it ended. */
+export function logTransfer(member: MemberHost, transferee: bigint): () => void {
+  const { clock, leader } = member;
+  const logger = member.logger.with({ "local-member-id": idHex(member.memberId) });
+  logger.info("leadership transfer starting", {
+    "current-leader-member-id": idHex(leader),
+    "transferee-member-id": idHex(transferee),
+  });
+  const startMs = clock.now();
+  return () => {
+    const isFailed = member.leader === leader && transferee !== leader;
+    logger.info(isFailed ? "leadership transfer failed" : "leadership transfer finished", {
+      "old-leader-member-id": idHex(leader),
+      "new-leader-member-id": idHex(member.leader),
+      took: `${(clock.now() - startMs).toFixed(3)}ms`,
+    });
+  };
+}
+
+/**
+ * Of the connected voters that were not left out, the one that lacks the fewest committed entries, and then the one connected longest; or NONE.
+ * DIVERGES: etcd goes by the connection alone, though no write is taken until the transferee has caught up (ADR 0032).
+ */
+export function successorOf(member: MemberHost, leftOut: ReadonlySet<bigint>): bigint {
+  const { commit } = member.node.basicStatus().hardState;
+  const lacking = new Map<bigint, number>();
+  member.node.withProgress(({ id, match }) => lacking.set(id, Math.max(0, commit - match)));
+  const candidates = member.state.cluster.votingMembers().flatMap(({ id }) => {
+    const sinceMs = id === member.memberId || leftOut.has(id) ? undefined : member.peers.activeSinceMs(id);
+    return sinceMs === undefined ? [] : [{ id, sinceMs, lacks: lacking.get(id) ?? commit }];
+  });
+  return candidates.sort((a, b) => a.lacks - b.lacks || a.sinceMs - b.sinceMs)[0]?.id ?? NONE;
+}

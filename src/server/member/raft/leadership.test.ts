@@ -1,0 +1,129 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { HandClock } from "../../../../test/support/fake-call.ts";
+import { etcdError } from "../../../base/errors/etcd-error.ts";
+import { NONE } from "../../../core/raft/types.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
+import type { MemberHost } from "../member-host.ts";
+import { Leadership } from "./leadership.ts";
+import type { RaftDriver } from "./raft-driver.ts";
+
+/** Member 1, which leads and has not ticked for a minute. `read` happens while it asks the others. */
+function stalledLeader(
+  read: (member: { isLeader: boolean; clock: HandClock }) => void,
+  raftLeader = 1n,
+): {
+  leadership: Leadership;
+  told: string[];
+} {
+  const told: string[] = [];
+  const member = {
+    memberId: 1n,
+    isLeader: true,
+    clock: new HandClock(),
+    config: { heartbeatIntervalMs: 100, electionTicks: 10 },
+    logger: SILENT_LOGGER,
+    metrics: {},
+    slowness: { warn() {} },
+    node: { leader: raftLeader, basicStatus: () => ({ hardState: { term: 1 } }) },
+    state: { lessor: { demote: () => told.push("lessor") } },
+    reads: { leaderChanged: () => told.push("reads") },
+    onLeaderChange: [],
+    linearizableRead: async (): Promise<void> => read(member),
+  };
+  const leadership = new Leadership(member as unknown as MemberHost, {} as RaftDriver);
+  leadership.changed({ leader: 1n, isLeader: true });
+  member.clock.advance(60_000);
+  told.length = 0;
+  return { leadership, told };
+}
+
+test("a leader that stood still is not confirmed by a read that failed, nor by one that its successor answered", async () => {
+  const unanswered = stalledLeader(() => {
+    throw etcdError("Timeout");
+  });
+  assert.equal(await unanswered.leadership.confirm(), false);
+  const deposed = stalledLeader((member) => void (member.isLeader = false));
+  assert.equal(await deposed.leadership.confirm(), false);
+});
+
+test("a leader that stood still waits for no read once Raft knows its successor", async () => {
+  let reads = 0;
+  const { leadership } = stalledLeader(() => void reads++, 2n);
+  assert.equal(await leadership.confirm(), false);
+  assert.equal(reads, 0);
+});
+
+test("a confirmation counts from when it was asked for: the leader may have stood still again before it heard the answer", async () => {
+  for (const tookMs of [10, 60_000]) {
+    const { leadership } = stalledLeader(({ clock }) => clock.advance(tookMs));
+    await leadership.confirm();
+    assert.equal(leadership.hasTickedInTime, tookMs === 10);
+  }
+});
+
+test("a leader that is followed by another gives up the leases, and asks that one for its reads", () => {
+  const { leadership, told } = stalledLeader(() => undefined);
+  leadership.changed({ leader: 2n, isLeader: false });
+  assert.deepEqual(told, ["lessor", "reads"]);
+});
+
+/** Member 1 of three, which has heard of this leader after ten seconds, and ticked then. */
+function oneOfThree(leader: bigint, connectedSinceMs: Readonly<Record<string, number>> = {}) {
+  const members = () => [1n, 2n, 3n].map((id) => ({ id }));
+  const member = {
+    memberId: 1n,
+    isLeader: leader === 1n,
+    clock: new HandClock(),
+    config: { heartbeatIntervalMs: 100, electionTicks: 10 },
+    logger: SILENT_LOGGER,
+    metrics: { heartbeatSendFailures: 0 },
+    slowness: { warn() {} },
+    node: { basicStatus: () => ({ hardState: { term: 1 } }) },
+    state: {
+      lessor: { demote: () => undefined },
+      cluster: { members, votingMembers: members, isRemoved: (id: bigint) => id === 4n },
+    },
+    peers: { activeSinceMs: (id: bigint) => connectedSinceMs[String(id)], isCutOff: () => false },
+    reads: { leaderChanged: () => undefined },
+    onLeaderChange: [],
+    linearizableRead: async () => undefined,
+  };
+  const driver = { lastTickMs: 10_000, node: {}, schedule: () => undefined };
+  const leadership = new Leadership(member as unknown as MemberHost, driver as unknown as RaftDriver);
+  member.clock.advance(10_000);
+  leadership.changed({ leader, isLeader: member.isLeader });
+  return { leadership, member };
+}
+
+test("a request that runs out of time is told whether an election or a lost connection may be why", () => {
+  for (const [leader, connectedSinceMs, startMs, kind] of [
+    [1n, { 2: 0 }, 9000, "TimeoutDueToLeaderFail"],
+    [1n, { 2: 0 }, 8000, "Timeout"],
+    [1n, { 2: 0 }, 11_000, "Timeout"],
+    [1n, { 2: 12_000 }, 11_000, "TimeoutDueToConnectionLost"],
+    [2n, { 2: 0 }, 9000, "Timeout"],
+    [2n, { 3: 0 }, 9000, "TimeoutDueToConnectionLost"],
+    [NONE, {}, 9000, "Timeout"],
+  ] as const)
+    assert.equal(oneOfThree(leader, connectedSinceMs).leadership.timeoutError(startMs).kind, kind);
+});
+
+test("a tick that is late by a heartbeat is counted in the metrics, and one that is later still is known to follow a pause", () => {
+  const { leadership, member } = oneOfThree(1n);
+  const tickAfter = (ms: number) => {
+    member.clock.advance(ms);
+    return `${leadership.tick()} ${member.metrics.heartbeatSendFailures}`;
+  };
+  assert.deepEqual([200, 1, 99].map(tickAfter), ["true 0", "true 1", "false 2"]);
+});
+
+test("a leader is in doubt when it was removed, and after a standstill until the others have answered", async () => {
+  assert.deepEqual([oneOfThree(2n).leadership.isInDoubt, oneOfThree(4n).leadership.isInDoubt], [false, true]);
+  const { leadership, member } = oneOfThree(1n);
+  member.clock.advance(900);
+  assert.equal(leadership.isInDoubt, true);
+  await turn();
+  assert.equal(leadership.isInDoubt, false);
+});

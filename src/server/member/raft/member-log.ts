@@ -1,0 +1,74 @@
+/**
+ * Raft's log as a member keeps it: on disk first, then in memory, from where raft reads it. How far it is committed is known here as soon as
+ * raft says so, before anything is applied.
+ */
+import type { MemoryStorage } from "../../../core/raft/memory-storage.ts";
+import type { Entry, HardState, Snapshot } from "../../../core/raft/types.ts";
+import type { Wal } from "../../../storage/wal/wal.ts";
+import type { SnapshotFiles } from "../snapshot/snapshot-files.ts";
+import type { RaftLogWriter } from "./log-writes.ts";
+
+export class MemberLog implements RaftLogWriter {
+  readonly #wal: Wal;
+  readonly #storage: MemoryStorage;
+  readonly #snapshots: SnapshotFiles;
+  #committedIndex: number;
+
+  constructor(options: {
+    wal: Wal;
+    storage: MemoryStorage;
+    snapshots: SnapshotFiles;
+    committedIndex: number;
+  }) {
+    this.#wal = options.wal;
+    this.#storage = options.storage;
+    this.#snapshots = options.snapshots;
+    this.#committedIndex = options.committedIndex;
+  }
+
+  get committedIndex(): number {
+    return this.#committedIndex;
+  }
+
+  /** True when there is no room for the next segment. */
+  get outOfSpace(): boolean {
+    return this.#wal.outOfSpace;
+  }
+
+  get bytesWritten(): number {
+    return this.#wal.bytesWritten;
+  }
+
+  append(hardState: HardState | undefined, entries: readonly Entry[], isAlone: boolean): Promise<void> | undefined {
+    return this.#wal.append(hardState, entries, isAlone);
+  }
+
+  /** Makes durable how far the log is committed, too. */
+  sync(): Promise<void> {
+    return this.#wal.sync();
+  }
+
+  saveSnapshot(snapshot: Snapshot, hardState: HardState | undefined, entries: readonly Entry[]): Promise<void> {
+    return this.#snapshots.saveReceived(snapshot, hardState, entries);
+  }
+
+  /** What was saved is durable: raft may read it. */
+  appended(entries: readonly Entry[], snapshot: Snapshot | undefined, hardState: HardState | undefined): void {
+    if (snapshot !== undefined) this.#storage.applySnapshot(snapshot);
+    if (entries.length > 0) this.#storage.append(entries as Entry[]);
+    if (hardState !== undefined) {
+      this.#storage.setHardState(hardState);
+      this.committed(hardState.commit);
+    }
+  }
+
+  /** Everything up to `index` is committed. */
+  committed(index: number): void {
+    if (index > this.#committedIndex) this.#committedIndex = index;
+  }
+
+  async close(): Promise<void> {
+    await this.#snapshots.close();
+    await this.#wal.close();
+  }
+}

@@ -1,0 +1,193 @@
+/**
+ * Raft as a member runs it: the driver over its log, who leads, and the two ways in, proposals and linearizable reads. What raft decides goes to
+ * {@link RaftDecisions}.
+ */
+import { etcdError } from "../../../base/errors/etcd-error.ts";
+import { type Entry, type Message, MessageType, type Snapshot } from "../../../core/raft/types.ts";
+import type { Timer } from "../../../io/clock.ts";
+import { requestTimeoutMs } from "../../config/member-config.ts";
+import type { MemberHost } from "../member-host.ts";
+import type { MemberParts } from "../member-parts.ts";
+import { SnapshotFiles } from "../snapshot/snapshot-files.ts";
+import { type ElectionTickAdvance, electionTicksOf } from "./election-ticks.ts";
+import { Leadership } from "./leadership.ts";
+import { LinearizableReads } from "./linearizable-reads.ts";
+import { MemberLog } from "./member-log.ts";
+import { PendingRequests } from "./pending-requests.ts";
+import { Proposer } from "./proposer.ts";
+import { RaftDriver } from "./raft-driver.ts";
+import { createRaftNode } from "./raft-node.ts";
+import { RequestIdGenerator } from "./request-id.ts";
+import { SnapshotRetries } from "./snapshot-retries.ts";
+import { SoleVoter } from "./sole-voter.ts";
+import { UnwritableLeader } from "./unwritable-leader.ts";
+import { WalCatchUp } from "./wal-catch-up.ts";
+
+export interface RaftDecisions {
+  /** Applies in order; calls `done` when everything is applied. */
+  applyEntries(entries: readonly Entry[], done: () => void): void;
+  /** Puts the state that came with it in the place of the present one. */
+  applySnapshot(snapshot: Snapshot, done: () => void): void;
+  /** Sends the database that the message stands for; resolves to whether it has arrived. */
+  sendSnapshot(message: Message): Promise<boolean>;
+}
+
+export class MemberRaft {
+  readonly ids: RequestIdGenerator;
+  /** A snapshot database received from the leader is stored by this. */
+  readonly snapshotFiles: SnapshotFiles;
+  readonly log: MemberLog;
+  readonly driver: RaftDriver;
+  readonly leadership: Leadership;
+  readonly reads: LinearizableReads;
+  readonly pending: PendingRequests;
+  readonly proposer: Proposer;
+  readonly #member: MemberHost;
+  readonly #catchUp: WalCatchUp;
+  readonly #decisions: RaftDecisions;
+  readonly #soleVoter: SoleVoter;
+  readonly #electionTicks: ElectionTickAdvance;
+  readonly #unwritable: UnwritableLeader;
+  readonly #snapshotRetries: SnapshotRetries;
+  #heartbeat: Timer | undefined;
+
+  constructor(member: MemberHost, parts: MemberParts, decisions: RaftDecisions) {
+    const { clock, config, logger, metrics, raft } = parts;
+    const { memberId, hardState, wal, storage } = raft;
+    const timeoutMs = requestTimeoutMs(config);
+    const appliedIndex = (): number => member.appliedIndex;
+    this.#member = member;
+    this.#decisions = decisions;
+    this.#heartbeat = undefined;
+    this.ids = new RequestIdGenerator(memberId, clock.wallNow());
+    this.#catchUp = new WalCatchUp(member, parts, () => this.driver.resumeReplication());
+    this.snapshotFiles = new SnapshotFiles({
+      ...parts,
+      wal,
+      segmentsToKeep: () => this.#catchUp.segmentsToKeep(),
+      commitIndex: () => this.driver.node.basicStatus().hardState.commit,
+    });
+    this.log = new MemberLog({ wal, storage, snapshots: this.snapshotFiles, committedIndex: hardState.commit });
+    this.driver = new RaftDriver({
+      id: memberId,
+      node: createRaftNode(raft, parts, this.#catchUp.entries),
+      clock,
+      hardState,
+      backlogBytes: config.catchupBytes,
+      log: this.log,
+      transport: { send: (messages) => this.#send(messages) },
+      consumer: {
+        turn: () => this.reads.ask(clock.now()),
+        isInDoubt: () => this.leadership.isInDoubt,
+        cancelIfUnwanted: (suffix) => this.proposer.cancelIfUnwanted(suffix),
+        dropped: (suffix) => this.proposer.dropped(suffix),
+        applyEntries: (entries, done) => this.#applyEntries(entries, done),
+        applySnapshot: (snapshot, done) => decisions.applySnapshot(snapshot, done),
+        readState: (context, index) => this.reads.confirmed(context, index),
+        softState: (state) => this.leadership.changed(state),
+        appended: (entries, snapshot, state) => this.log.appended(entries, snapshot, state),
+        fatal: (error) => member.fail(error),
+      },
+    });
+    const { driver, ids } = this;
+    this.leadership = new Leadership(member, driver);
+    this.reads = new LinearizableReads({ driver, logger, appliedIndex, timeoutMs, ids });
+    this.pending = new PendingRequests(timeoutMs, metrics.requestSeconds);
+    this.proposer = new Proposer({
+      driver,
+      pending: this.pending,
+      ids,
+      clock,
+      requestBytesMax: config.maxRequestBytes,
+      windowLimits: config,
+      priorityRequests: config.features.PriorityRequest,
+      applyLag: () => this.log.committedIndex - appliedIndex(),
+      refusal: (field) => member.follower?.refuse(field) ?? member.misplacement,
+    });
+    this.#soleVoter = new SoleVoter({ memberId, driver, logger });
+    this.#electionTicks = electionTicksOf(member, driver);
+    this.#unwritable = new UnwritableLeader(member);
+    this.#snapshotRetries = new SnapshotRetries();
+  }
+
+  start(): void {
+    const { clock, config } = this.#member;
+    this.#heartbeat = clock.setRepeating(config.heartbeatIntervalMs, () => this.#tick());
+    this.#electionTicks.start();
+    this.driver.schedule();
+    this.#soleVoter.campaignIfAlone();
+  }
+
+  /** Callers that wait for an answer go on waiting until {@link refuseRequests}. */
+  stop(): void {
+    this.#heartbeat?.cancel();
+    this.#electionTicks.stop();
+    this.driver.stop();
+  }
+
+  /** After {@link stop}, when nothing is applied any more. */
+  async close(): Promise<void> {
+    await this.#catchUp.entries.close();
+    await this.log.close();
+  }
+
+  /** A message of a peer. */
+  step(message: Message): void {
+    this.#member.metrics.catchUp.received(message);
+    this.driver.step(message);
+    if (message.from === this.driver.node.leader) this.#catchUp.needed.received(message);
+  }
+
+  /** Tells those who wait for raft, and those who still come, that the member stops: nothing that it proposes or asks will be confirmed. */
+  refuseRequests(): void {
+    this.reads.stop();
+    this.pending.close(etcdError("Stopped"));
+  }
+
+  /** A heartbeat: time passes for raft, and for everybody who waits for it. */
+  #tick(): void {
+    const isInTime = this.leadership.tick();
+    this.#catchUp.tick();
+    this.driver.tick();
+    // After a pause of the whole process what the disk ended meanwhile was not heard of yet.
+    if (isInTime) this.#unwritable.tick(this.driver.writeStallMs(), this.driver.isBacklogFull);
+    this.proposer.tick((startMs) => this.leadership.timeoutError(startMs));
+    const nowMs = this.#member.clock.now();
+    this.reads.tick(nowMs);
+    for (const to of this.#snapshotRetries.takeDue(nowMs)) this.driver.reportSnapshot(to, "failure");
+  }
+
+  #applyEntries(entries: readonly Entry[], done: () => void): void {
+    this.log.committed(entries.at(-1)!.index);
+    this.#decisions.applyEntries(entries, () => {
+      done();
+      this.proposer.applied();
+      this.#soleVoter.campaignIfAlone();
+    });
+  }
+
+  /** Members that were removed are told nothing; a snapshot goes its own way, with the database. */
+  #send(messages: readonly Message[]): void {
+    const { peers, state } = this.#member;
+    const out: Message[] = [];
+    for (const message of messages) {
+      if (state.cluster.isRemoved(message.to)) continue;
+      this.#catchUp.needed.sending(message);
+      if (message.type === MessageType.MsgSnap) void this.#sendSnapshot(message);
+      else out.push(message);
+    }
+    if (out.length > 0) peers.send(out);
+  }
+
+  async #sendSnapshot(message: Message): Promise<void> {
+    const { to } = message;
+    this.#snapshotRetries.began(to);
+    if (await this.#decisions.sendSnapshot(message)) {
+      this.#snapshotRetries.delivered(to);
+      this.driver.reportSnapshot(to, "finish");
+    } else {
+      this.#catchUp.needed.snapshotFailed(to);
+      this.#snapshotRetries.failed(to, this.#member.clock.now());
+    }
+  }
+}

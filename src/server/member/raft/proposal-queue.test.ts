@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { newConfChange } from "../../../core/raft/conf-change.ts";
+import type { RawNode } from "../../../core/raft/raw-node.ts";
+import { ConfChangeType, type Entry, MessageType, newMessage } from "../../../core/raft/types.ts";
+import { ProposalQueue } from "./proposal-queue.ts";
+
+test("a request that is cancelled may propose another: none is lost or submitted twice", () => {
+  const submitted: number[] = [];
+  const node = {
+    proposeEntries(entries: Entry[]): void {
+      submitted.push(...entries.map(({ data }) => data[0]!));
+    },
+  };
+  const unwanted = new Set([2]);
+  const queue = new ProposalQueue(
+    node as unknown as RawNode,
+    {
+      cancelIfUnwanted(suffix): boolean {
+        if (!unwanted.delete(suffix)) return false;
+        queue.add(Uint8Array.of(4), 4, true);
+        return true;
+      },
+      dropped: () => assert.fail("raft takes all"),
+    },
+    0,
+  );
+  for (const suffix of [1, 2, 3]) queue.add(Uint8Array.of(suffix), suffix, false);
+  queue.submit(0);
+  assert.deepEqual(submitted, [4, 1, 3]);
+});
+
+test("who waits for what raft drops hears so at once, and a change that nobody waits for is not proposed", () => {
+  const told: string[] = [];
+  const node = {
+    proposeEntries: () => "dropped",
+    proposeConfChange({ nodeId }: { nodeId: bigint }): string {
+      told.push(`proposed ${nodeId}`);
+      return "dropped";
+    },
+  };
+  const owner = {
+    cancelIfUnwanted: (suffix: number) => suffix === 1,
+    dropped: (suffix: number) => void told.push(`dropped ${suffix}`),
+  };
+  const queue = new ProposalQueue(node as unknown as RawNode, owner, 0);
+  for (const id of [1, 2])
+    queue.addConfChange(newConfChange(ConfChangeType.ConfChangeRemoveNode, BigInt(id), new Uint8Array(0)), id);
+  queue.add(Uint8Array.of(3), 3, false);
+  queue.submit(0);
+  assert.deepEqual(told, ["proposed 2", "dropped 2", "dropped 3"]);
+});
+
+test("proposals of others are let go as time passes, though no leader comes", () => {
+  const queue = new ProposalQueue({} as RawNode, { cancelIfUnwanted: () => false, dropped: () => undefined }, 1000);
+  queue.hold(newMessage(MessageType.MsgProp, 1n), 0);
+  assert.equal(queue.isEmpty, false);
+  queue.tick(6000);
+  assert.equal(queue.isEmpty, true);
+});

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { RawNode } from "../../../core/raft/raw-node.ts";
+import { MessageType, newMessage } from "../../../core/raft/types.ts";
+import { SplitVote } from "./split-vote.ts";
+
+test("a candidate that is refused stands again sooner, once in each time without a leader", (t) => {
+  const standAgainSoon = t.mock.fn(() => true);
+  const splitVote = new SplitVote({ standAgainSoon } as unknown as RawNode);
+  const timesAfter = (reject: boolean): number => {
+    splitVote.stepped({ ...newMessage(MessageType.MsgVoteResp, 1n), reject });
+    return standAgainSoon.mock.callCount();
+  };
+  assert.deepEqual([false, true, true].map(timesAfter), [0, 1, 1]);
+  splitVote.leaderKnown();
+  assert.equal(timesAfter(true), 2);
+});
+
+test("a candidate waits twice as long as its own log has taken, in this time without a leader", (t) => {
+  const standAgainSoon = t.mock.fn((_graceTicks: number) => true);
+  const splitVote = new SplitVote({ standAgainSoon } as unknown as RawNode);
+  for (const ticks of [3, 1]) {
+    for (let i = 0; i < ticks; i++) splitVote.waitedForDisk();
+    splitVote.stepped({ ...newMessage(MessageType.MsgVoteResp, 1n), reject: true });
+    assert.deepEqual(standAgainSoon.mock.calls.at(-1)!.arguments, [2 * ticks]);
+    splitVote.leaderKnown();
+  }
+});

@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ProgressState } from "../../../core/raft/tracker/progress.ts";
+import { NONE } from "../../../core/raft/types.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
+import type { MemberHost } from "../member-host.ts";
+import { UnwritableLeader } from "./unwritable-leader.ts";
+
+/** Member 1, whose log stands still at entry 5, and whom it has asked to take over. The others have written all up to `written`. */
+function leaderWhen(written: number) {
+  const members = [1n, 2n, 3n].map((id) => ({
+    id,
+    match: id === 1n ? 5 : written,
+    next: written + 1,
+    state: ProgressState.StateReplicate,
+  }));
+  const asked: bigint[] = [];
+  const member = {
+    memberId: 1n,
+    isLeader: true,
+    config: { heartbeatIntervalMs: 100, electionTicks: 10 },
+    logger: SILENT_LOGGER,
+    node: {
+      basicStatus: () => ({ hardState: { commit: written }, leadTransferee: asked.at(-1) ?? NONE }),
+      withProgress: members.forEach.bind(members),
+    },
+    state: { backend: { stallMs: () => 0 }, cluster: { votingMembers: () => members } },
+    damage: { current: undefined },
+    peers: { activeSinceMs: () => 0 },
+    transferLeader: (id: bigint) => void asked.push(id),
+  };
+  return { leader: new UnwritableLeader(member as unknown as MemberHost), members, asked };
+}
+
+function askedWhen(written: number): bigint[] {
+  const { leader, asked } = leaderWhen(written);
+  for (const stallMs of [1000, 1100, 1200]) leader.tick(stallMs, false);
+  return asked;
+}
+
+test("a leader whose log stands still asks one member at a time, and none that has written no more than itself", () => {
+  assert.deepEqual([askedWhen(6), askedWhen(5)], [[2n], []]);
+});
+
+test("a member that was slow itself is asked only when the leader's write has lasted for the request timeout", () => {
+  const { leader, members, asked } = leaderWhen(6);
+  const others = members.slice(1);
+  for (const other of others) other.match = 5;
+  for (let i = 0; i < 6; i++) leader.tick(0, false);
+  for (const other of others) other.match = 6;
+  leader.tick(6900, false);
+  assert.deepEqual(asked, []);
+  leader.tick(7000, false);
+  assert.deepEqual(asked, [2n]);
+});

@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { HandClock } from "../../../test/support/fake-call.ts";
+import { BackendFatalError } from "../../storage/bolt/errors.ts";
+import { readingTurns } from "./reading-turns.ts";
+
+test("a turn that writes to a database which has just failed ends the member, not its process; a bug is still thrown", () => {
+  const machine = new HandClock();
+  const failures: Error[] = [];
+  const clock = readingTurns(machine, (error) => void failures.push(error));
+  const fatal = new BackendFatalError("db", new Error("input/output error"));
+  for (const error of [fatal, new TypeError("a bug")])
+    clock.nextTurn(() => {
+      throw error;
+    });
+  assert.throws(() => machine.settle(), TypeError);
+  assert.deepEqual(failures, [fatal]);
+});

@@ -1,0 +1,88 @@
+/**
+ * The file `member/saved-index` as a sequence of verified chunks (docs/internals/saved-index.md).
+ *
+ *   offset 0  length    u32  of the data; 0 in the last chunk
+ *          4  inverse   u32  ~length, so that a damaged length allocates nothing
+ *          8  checksum  u32  CRC32C of the data, continued from the previous chunk's
+ *         12  data
+ *
+ * The file is never synced or renamed: whatever a crash leaves of it fails a checksum, or lacks the last chunk.
+ */
+import { utf8 } from "../../../base/bytes.ts";
+import { encodeMeta, type Meta, SEALED_META_BYTES } from "../../../codec/bolt/meta.ts";
+import { UnusableIndexError } from "../../../core/mvcc/saved-store.ts";
+import type { File } from "../../../io/file-system.ts";
+import { crc32c } from "../../../storage/crc32c.ts";
+import type { DataDir } from "../../../storage/data-dir.ts";
+
+/** The first chunk. Raise its number if the records change, or what a start derives from the database. */
+export const FORMAT: Uint8Array = utf8("etcd-ts saved index 1\n");
+const HEADER_BYTES = 12;
+
+export function savedIndexPath(dirs: DataDir): string {
+  return `${dirs.member}/saved-index`;
+}
+
+/** The second chunk: the meta page. Its seal has the root's checksum, which depends on every page in use. */
+export function bindingOf(meta: Meta): Uint8Array {
+  const bytes = new Uint8Array(SEALED_META_BYTES);
+  encodeMeta(meta, bytes);
+  return bytes;
+}
+
+export class ChunkWriter {
+  readonly #file: File;
+  #position = 0;
+  #checksum = 0;
+
+  constructor(file: File) {
+    this.#file = file;
+  }
+
+  get writtenBytes(): number {
+    return this.#position;
+  }
+
+  /** An empty chunk ends the file. Rejects with FileError. */
+  async write(data: Uint8Array): Promise<void> {
+    this.#checksum = crc32c(data, this.#checksum);
+    const header = new DataView(new ArrayBuffer(HEADER_BYTES));
+    header.setUint32(0, data.length, true);
+    header.setInt32(4, ~data.length, true);
+    header.setUint32(8, this.#checksum, true);
+    await this.#file.writev([new Uint8Array(header.buffer), data], this.#position);
+    this.#position += HEADER_BYTES + data.length;
+  }
+}
+
+export class ChunkReader {
+  readonly #file: File;
+  #memory: Uint8Array = new Uint8Array(0);
+  #position = 0;
+  #checksum = 0;
+
+  constructor(file: File) {
+    this.#file = file;
+  }
+
+  /** Valid until the next call; empty at the end. Rejects with UnusableIndexError or FileError. */
+  async read(): Promise<Uint8Array> {
+    const damaged = new UnusableIndexError(`it is damaged or incomplete at offset ${this.#position}`);
+    const header = new DataView(new ArrayBuffer(HEADER_BYTES));
+    if (!(await this.#fill(new Uint8Array(header.buffer)))) throw damaged;
+    const length = header.getUint32(0, true);
+    if (header.getInt32(4, true) !== ~length || this.#position + length > (await this.#file.size())) throw damaged;
+    if (length > this.#memory.length) this.#memory = new Uint8Array(length + (length >>> 3));
+    const data = this.#memory.subarray(0, length);
+    if (!(await this.#fill(data))) throw damaged;
+    this.#checksum = crc32c(data, this.#checksum);
+    if (this.#checksum !== header.getUint32(8, true)) throw damaged;
+    return data;
+  }
+
+  async #fill(into: Uint8Array): Promise<boolean> {
+    const got = into.length === 0 ? 0 : await this.#file.read(into, this.#position);
+    this.#position += got;
+    return got === into.length;
+  }
+}

@@ -1,0 +1,38 @@
+/** The database as another member gets it for its repair. It needs no leader: the receiver judges whether it fits. */
+import { createHash } from "node:crypto";
+import type { DatabaseCopy } from "../../../net/peer/peer-server.ts";
+import { AlarmType } from "../../../proto/generated/rpc.ts";
+import { entryCheck } from "../entry-check.ts";
+import type { MemberHost } from "../member-host.ts";
+
+/** Hashed and sent in one turn. */
+const CHUNK_BYTES = 128 * 1024;
+
+/** Rejects, as do the chunks before their checksum, once the member knows that its database is damaged or outvoted. */
+export async function openDatabaseCopy(member: MemberHost): Promise<DatabaseCopy> {
+  const requireIntact = (): void => {
+    if (member.damage.database !== undefined) throw member.damage.database;
+    if (member.state.alarms.get(AlarmType.CORRUPT).some(({ memberID }) => memberID === member.memberId))
+      throw new Error("a CORRUPT alarm names this member");
+  };
+  requireIntact();
+  const { backend } = member.state;
+  const snapshot = await backend.snapshot();
+  snapshot.pieceBytes = CHUNK_BYTES;
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    const hash = createHash("sha256");
+    let bytes = 0;
+    for await (const chunk of snapshot.pieces(entryCheck(backend.path))) {
+      requireIntact();
+      hash.update(chunk);
+      bytes += chunk.length;
+      yield chunk;
+    }
+    requireIntact();
+    // A closed snapshot ends early, or skips its last check.
+    if (bytes < snapshot.sizeBytes || member.state.backend !== backend || member.isStopping)
+      throw new Error("the database was closed");
+    yield hash.digest();
+  }
+  return { sizeBytes: snapshot.sizeBytes, chunks: chunks(), close: () => snapshot.close() };
+}

@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryStorage } from "../../../core/raft/memory-storage.ts";
+import { MessageType, newMessage } from "../../../core/raft/types.ts";
+import { FileError } from "../../../io/file-system.ts";
+import { SILENT_LOGGER } from "../../../io/logger.ts";
+import type { MemberHost } from "../member-host.ts";
+import { MemberMetrics } from "../metrics/member-metrics.ts";
+import { SentDatabases } from "./sent-databases.ts";
+
+/** Member 1 of four, which stays the leader whomever it asks, and cannot read its database to the end. It sends that to member 2. */
+function damagedLeader() {
+  const asked: bigint[] = [];
+  const transfer = { isDelivered: false, isExhausted: true, closings: 0 };
+  const pieces = (): never => {
+    throw new FileError("read", "db", "EIO");
+  };
+  const reader = { get: () => undefined, scan: () => true };
+  const close = (): void => void transfer.closings++;
+  const snapshot = async () => ({ reader, sizeBytes: 0, isExhausted: transfer.isExhausted, pieces, close });
+  const host = {
+    isLeader: true,
+    isStopping: false,
+    logger: SILENT_LOGGER,
+    memberId: 1n,
+    clock: { now: () => 0 },
+    metrics: new MemberMetrics(),
+    node: { basicStatus: () => ({ hardState: { commit: 0 } }), withProgress() {} },
+    peers: { sendSnapshot: async () => transfer.isDelivered, activeSinceMs: Number },
+    state: { cluster: { votingMembers: () => [1n, 2n, 3n, 4n].map((id) => ({ id })) }, backend: { snapshot } },
+    transferLeader: (id: bigint) => asked.push(id),
+  };
+  const databases = new SentDatabases(host as unknown as MemberHost, new MemoryStorage());
+  return { asked, transfer, send: () => databases.send(newMessage(MessageType.MsgSnap, 2n)) };
+}
+
+test("a leader with a damaged database asks those first that it has not asked, three times until one is delivered", async () => {
+  const { asked, transfer, send } = damagedLeader();
+  for (let i = 0; i < 5; i++) await send();
+  assert.deepEqual(asked.splice(0), [3n, 4n, 3n]);
+  transfer.isDelivered = true;
+  await send();
+  transfer.isDelivered = false;
+  await send();
+  assert.deepEqual(asked, [3n]);
+});
+
+test("a transfer that the follower broke off does not make the leader check its whole database", async () => {
+  const { asked, transfer, send } = damagedLeader();
+  transfer.isExhausted = false;
+  assert.deepEqual([await send(), asked], [false, []]);
+});
+
+test("a database is let go of though nothing of it was read: it would keep its pages from being used again", async () => {
+  const { transfer, send } = damagedLeader();
+  transfer.isExhausted = false;
+  await send();
+  assert.equal(transfer.closings, 1);
+});

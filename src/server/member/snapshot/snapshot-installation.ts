@@ -1,0 +1,110 @@
+/**
+ * A snapshot of the leader takes the place of everything that this member had replicated (etcd server/etcdserver/server.go, applySnapshot).
+ * Raft has saved it and its database was received before; nothing is applied meanwhile.
+ *
+ * The order matters: the old database writes no more before the new one is opened in its place, and every part that held the old state goes on
+ * with the new one before anybody hears of the new index.
+ */
+
+import { assert } from "../../../base/assert.ts";
+import { confStateOf } from "../../../core/membership/conf-state-json.ts";
+import { countV2Keys } from "../../../core/membership/v2-keys.ts";
+import type { Snapshot } from "../../../core/raft/types.ts";
+import type { ApplyEffects, ApplyLoop } from "../apply/apply-loop.ts";
+import { connectMembers } from "../apply/membership-effects.ts";
+import type { StoreEvents } from "../apply/store-events.ts";
+import type { MemberHost } from "../member-host.ts";
+import type { MemberState } from "../member-state.ts";
+import type { MemberLog } from "../raft/member-log.ts";
+import { warnOfV2Keys } from "../v2-check.ts";
+import type { SnapshotKeeper } from "./snapshot-keeper.ts";
+
+interface InstallerParts {
+  readonly log: MemberLog;
+  readonly loop: ApplyLoop;
+  readonly effects: ApplyEffects;
+  readonly snapshots: SnapshotKeeper;
+  readonly events: StoreEvents;
+  /** Opens the received database; the member has the new state when this resolves. */
+  reopen(snapshot: Snapshot): Promise<MemberState>;
+}
+
+export class SnapshotInstaller {
+  readonly #member: MemberHost;
+  readonly #parts: InstallerParts;
+  /** The newest installation, and all before. */
+  #installed: Promise<void>;
+  /** The newest snapshot, until its installation begins. */
+  #waiting: Snapshot | undefined;
+
+  constructor(member: MemberHost, parts: InstallerParts) {
+    this.#member = member;
+    this.#parts = parts;
+    this.#installed = Promise.resolve();
+    this.#waiting = undefined;
+  }
+
+  /** Resolves when no snapshot is being installed; never rejects. */
+  get idle(): Promise<void> {
+    return this.#installed;
+  }
+
+  /**
+   * In its turn: what was committed before may still be applied, and an earlier snapshot, of another leader perhaps, still be installed. One that a newer one
+   * has overtaken by then is skipped: raft hands out no entries to apply while the newer one is pending.
+   */
+  install(snapshot: Snapshot, done: () => void): void {
+    if (this.#waiting !== undefined) this.#discard(this.#waiting);
+    this.#waiting = snapshot;
+    this.#parts.loop.apply([], () => {
+      this.#installed = this.#installed
+        .then(() => this.#begin(snapshot))
+        .then(done, (error: unknown) => this.#member.fail(error));
+    });
+  }
+
+  async #begin(snapshot: Snapshot): Promise<void> {
+    if (snapshot !== this.#waiting) return;
+    this.#waiting = undefined;
+    await installSnapshot(this.#member, snapshot, this.#parts);
+  }
+
+  /** At once, or databases would fill the disk of a member that hangs. A start takes the newer snapshot, which is durable. */
+  #discard({ metadata }: Snapshot): void {
+    const { snapshotFiles, logger } = this.#member;
+    const removed = snapshotFiles.databases
+      .remove(metadata!.index)
+      .catch((error: unknown) => logger.warn("failed to remove orphaned .snap.db file", { error: String(error) }));
+    this.#installed = this.#installed.then(() => removed);
+  }
+}
+
+async function installSnapshot(member: MemberHost, snapshot: Snapshot, parts: InstallerParts): Promise<void> {
+  const { logger, metrics, state: before } = member;
+  const { index, term, confState } = snapshot.metadata!;
+  metrics.snapshotApplyInProgress++;
+  logger.info("applying snapshot", {
+    "current-applied-index": member.appliedIndex,
+    "incoming-leader-snapshot-index": index,
+  });
+  assert(index > member.appliedIndex, "a snapshot is newer than what is applied");
+  warnOfV2Keys(logger, countV2Keys(snapshot.data, []));
+  await before.backend.retire();
+  const state = await parts.reopen(snapshot);
+  member.header.raftTerm = term;
+  parts.events.replace(state.store);
+  member.hub.restore();
+  parts.loop.restored(state, { index, term, confState: confState ?? confStateOf(state.cluster.members()) });
+  parts.snapshots.installed(index);
+  parts.log.committed(index);
+  connectMembers(member);
+  before.lessor.demote();
+  member.compactions.moveTo(state.backend);
+  before.backend
+    .close()
+    .catch((error: unknown) => logger.warn("failed to close old backend", { error: String(error) }));
+  if (state.resumedCompaction !== undefined) parts.effects.compactionAccepted(state.resumedCompaction);
+  parts.effects.advanced(index);
+  metrics.snapshotApplyInProgress--;
+  logger.info("applied snapshot", { "incoming-leader-snapshot-index": index });
+}

@@ -1,0 +1,29 @@
+/** How full a member's database is. */
+import { countedBytes } from "../../../core/apply/quota-cost.ts";
+import { FoundRevision } from "../../../core/mvcc/key-entry.ts";
+import { COMPACT_REV_KEY } from "../../../core/space/resource-prefix.ts";
+import type { SpaceUsage } from "../../../core/space/space-policy.ts";
+import type { MemberState } from "../member-state.ts";
+
+export function spaceUsage({
+  backend,
+  quota,
+  admission,
+}: Pick<MemberState, "backend" | "quota" | "admission">): SpaceUsage {
+  const quotaBytes = quota.bytesMax < 0 ? Number.POSITIVE_INFINITY : quota.bytesMax;
+  return {
+    sizeBytes: backend.sizeBytes,
+    inUseBytes: backend.sizeInUseBytes,
+    quotaBytes,
+    restriction: admission?.guard?.restrictedSpace,
+  };
+}
+
+/** The usage as the quota counts it: without free pages, and without those that only pinned readers need. */
+export function countedUsage(state: Pick<MemberState, "backend" | "quota" | "admission">): SpaceUsage {
+  return { ...spaceUsage(state), sizeBytes: countedBytes(state.backend), inUseBytes: state.backend.dataBytes };
+}
+
+export function isCompactedByKubernetes({ store }: Pick<MemberState, "store">): boolean {
+  return store.index.get(COMPACT_REV_KEY)?.find(store.revision, new FoundRevision()) === true;
+}

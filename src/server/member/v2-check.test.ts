@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { utf8 } from "../../base/bytes.ts";
+import { version } from "../../base/text/semver.ts";
+import { EtcdClient } from "../../client/etcd-client.ts";
+import { decodeSnapshotFile, encodeSnapshotFile } from "../../codec/snap/snapshot-file.ts";
+import { saveClusterVersion } from "../../core/membership/membership-store.ts";
+import { SILENT_LOGGER } from "../../io/logger.ts";
+import { NodeClock } from "../../io/node/clock.ts";
+import { NodeFileSystem } from "../../io/node/file-system.ts";
+import { BoltBackend } from "../../storage/bolt/backend.ts";
+import { crc32c } from "../../storage/crc32c.ts";
+import { startEtcd } from "../index.ts";
+
+/** Makes a data directory look like one of etcd 3.5 whose snapshots have two v2 keys. */
+async function addV2Keys(dataDir: string): Promise<void> {
+  const folder = join(dataDir, "member", "snap");
+  const data = utf8(JSON.stringify({ Root: { Children: { a: { Path: "/1/a" }, b: { Path: "/1/b" } } } }));
+  for (const name of readdirSync(folder).filter((each) => each.endsWith(".snap"))) {
+    const snapshot = decodeSnapshotFile(readFileSync(join(folder, name)), crc32c)!;
+    writeFileSync(join(folder, name), encodeSnapshotFile({ ...snapshot, data }, crc32c));
+  }
+  const machine = { fileSystem: new NodeFileSystem(), clock: new NodeClock(), logger: SILENT_LOGGER };
+  const backend = await BoltBackend.open({ ...machine, path: join(folder, "db"), cacheBytes: 1 << 20 });
+  saveClusterVersion(backend, version(3, 5));
+  backend.endBatch();
+  await backend.close();
+}
+
+test("a start on v2 keys is refused with their number, each time, until --v2-deprecation allows it", async (t) => {
+  const dataDir = mkdtempSync(join(tmpdir(), "v2-check-"));
+  t.after(() => rmSync(dataDir, { recursive: true }));
+  const first = await startEtcd({ dataDir, config: { snapshotCount: 2 } });
+  const client = new EtcdClient({ endpoints: first.clientUrl });
+  for (let i = 0; i < 10; i++) await client.put("key", "value");
+  await client.close();
+  await first.close();
+  await addV2Keys(dataDir);
+  for (let i = 0; i < 2; i++) await assert.rejects(startEtcd({ dataDir }), /v2store.* 2 key\(s\) of the v2 API/);
+  const warned: unknown[] = [];
+  const logger = { ...SILENT_LOGGER, warn: (_: string, fields = {}) => warned.push(Reflect.get(fields, "v2-keys")) };
+  await (await startEtcd({ dataDir, logger, config: { v2Deprecation: ["write-only-drop-data"] } })).close();
+  assert.deepEqual(warned.filter(Boolean), [2]);
+});

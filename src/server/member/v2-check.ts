@@ -1,0 +1,55 @@
+/** Keeps a member from dropping keys of etcd's v2 API unnoticed. `core/membership/v2-keys.ts` counts and decides. */
+import { decodeSnapshotFile, snapshotFileName } from "../../codec/snap/snapshot-file.ts";
+import { loadClusterVersion } from "../../core/membership/membership-store.ts";
+import { V2Keys, v2KeysAction } from "../../core/membership/v2-keys.ts";
+import type { BackendReader } from "../../core/mvcc/backend.ts";
+import { withClosing } from "../../io/closing.ts";
+import type { FileSystem } from "../../io/file-system.ts";
+import type { Logger } from "../../io/logger.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { crc32c } from "../../storage/crc32c.ts";
+import { entryBatches } from "../../storage/wal/outlined-entries.ts";
+import type { IntactLog } from "../../storage/wal/wal-check.ts";
+import type { MemberEnvironment } from "./member-environment.ts";
+
+/**
+ * Call it before the member applies entries or takes a snapshot.
+ * Rejects with BootstrapError. For a cluster of 3.7 or newer it reads nothing.
+ */
+export async function checkV2Keys(
+  { config, dirs, fileSystem, logger }: Pick<MemberEnvironment, "config" | "dirs" | "fileSystem" | "logger">,
+  backend: BackendReader,
+  { start: { index, term }, contents }: Pick<IntactLog, "start" | "contents">,
+): Promise<void> {
+  const clusterVersion = loadClusterVersion(backend);
+  if (clusterVersion !== undefined && clusterVersion.minor >= 7) return;
+  const data = index > 0 ? await snapshotData(fileSystem, `${dirs.snap}/${snapshotFileName(term, index)}`) : undefined;
+  const keys = new V2Keys(data);
+  for await (const entries of entryBatches(fileSystem, contents.log)) keys.apply(entries);
+  const { count } = keys;
+  const action = v2KeysAction(count, config.v2Deprecation ?? [], clusterVersion);
+  if (action === "warn") warnOfV2Keys(logger, count);
+  if (action === "refuse")
+    throw new BootstrapError(
+      `detected disallowed custom content in v2store for stage --v2-deprecation=write-only: ${dirs.root} has up to ` +
+        `${count} key(s) of the v2 API, which a start would drop for good`,
+    );
+}
+
+export function warnOfV2Keys(logger: Logger, count: number): void {
+  if (count === 0) return;
+  logger.warn("dropping the keys of the v2 API; going back to an older etcd will not bring them back", {
+    "v2-keys": count,
+  });
+}
+
+async function snapshotData(fileSystem: FileSystem, path: string): Promise<Uint8Array | undefined> {
+  const found = await fileSystem.stat(path);
+  if (found === undefined) return undefined;
+  const file = await fileSystem.open(path, "read");
+  return await withClosing(file, async () => {
+    const bytes = new Uint8Array(found.size);
+    await file.read(bytes, 0);
+    return decodeSnapshotFile(bytes, crc32c)?.data;
+  });
+}

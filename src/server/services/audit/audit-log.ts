@@ -1,0 +1,128 @@
+/** The audit log: batches lines for a rotating file, and counts those that are lost. No call ever waits for it. */
+import { resolve } from "node:path";
+import type { FinishedCall } from "../../../api/observer/finished-call.ts";
+import { observeCalls } from "../../../api/observer/observe-calls.ts";
+import { latin1, utf8 } from "../../../base/bytes.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import type { Timer } from "../../../io/clock.ts";
+import { RotatingSink } from "../../../io/node/rotating-sink.ts";
+import type { GrpcRouter } from "../../../net/transport/grpc/server-call.ts";
+import { type MemberConfig, requestTimeoutMs } from "../../config/member-config.ts";
+import type { Outside } from "../../member/member-environment.ts";
+import { type AuditFilter, auditLine } from "./audit-line.ts";
+
+/** A write for each call would compete with the WAL for Node's thread pool. */
+const BATCH_MS = 10;
+/** How long a start or a shutdown waits for a stuck disk. */
+const DISK_WAIT_MS = 3000;
+const WARNING_INTERVAL_MS = 60_000;
+const GAP_PREFIX = '{"dropped_total":';
+
+export class AuditLog {
+  /** Lines produced, including those that were dropped. */
+  lines: number = 0;
+  dropped: number = 0;
+  readonly #config: MemberConfig;
+  readonly #outside: Outside;
+  readonly #filter: AuditFilter;
+  readonly #sink: RotatingSink;
+  #batch: string[] = [];
+  #timer: Timer | undefined = undefined;
+  #stopObserving: (() => void) | undefined = undefined;
+  #isClosed: boolean = false;
+  /** Lines were dropped, and the file does not say so yet. */
+  #hasGap: boolean = false;
+  #warnedMs: number = -Infinity;
+  #timeMs: number = -1;
+  #timeText: string = "";
+
+  constructor(config: MemberConfig, outside: Outside) {
+    this.#config = config;
+    this.#outside = outside;
+    const prefixes = config.auditLogPrefixes.filter((prefix) => prefix !== "").map((prefix) => latin1(utf8(prefix)));
+    this.#filter = { reads: config.auditLogReads, prefixes };
+    const rotation = {
+      maxSizeMegabytes: (config.auditLogMaxBytes || Infinity) / 2 ** 20,
+      maxBackups: config.auditLogMaxBackups,
+      maxAgeDays: 0,
+      localTime: false,
+      compress: false,
+    };
+    this.#sink = new RotatingSink(resolve(config.auditLogPath), rotation, () => outside.clock.wallNow());
+    this.#sink.onDropped = (lines, reason) => this.#countDropped(lines, reason);
+  }
+
+  /** Rejects if the path cannot be opened, so that a typo does not leave a member without its audit log. */
+  async open(): Promise<void> {
+    try {
+      await this.#waitForDisk(this.#sink.open());
+    } catch (cause) {
+      throw new Error(`cannot open the audit log (--audit-log-path): ${reasonOf(cause)}`, { cause });
+    }
+  }
+
+  /** Returns the methods to serve in place of `router`. */
+  observe(router: GrpcRouter): GrpcRouter {
+    const observed = observeCalls(router, {
+      observer: (call) => this.#record(call),
+      clock: this.#outside.clock,
+      txnOpsMax: this.#config.maxTxnOps,
+      outcomeWaitMs: requestTimeoutMs(this.#config),
+    });
+    this.#stopObserving = () => observed.stop();
+    return observed.methods;
+  }
+
+  async close(): Promise<void> {
+    this.#stopObserving?.();
+    this.#isClosed = true;
+    this.#flush();
+    await this.#waitForDisk(this.#sink.close()).catch((error: unknown) =>
+      this.#outside.logger.warn("failed to close the audit log", { error: reasonOf(error) }),
+    );
+  }
+
+  #record(call: FinishedCall): void {
+    const line = auditLine(call, this.#filter, this.#time());
+    if (line === undefined || this.#isClosed) return;
+    this.lines++;
+    this.#batch.push(line);
+    this.#timer ??= this.#outside.clock.setTimer(BATCH_MS, () => this.#flush());
+  }
+
+  #flush(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    if (this.#hasGap) this.#batch.unshift(`${GAP_PREFIX}${this.dropped},"time":"${this.#time()}"}\n`);
+    this.#hasGap = false;
+    for (const line of this.#batch) this.#sink.write(line);
+    this.#batch = [];
+  }
+
+  #countDropped(lines: readonly string[], reason: string): void {
+    const { clock, logger } = this.#outside;
+    this.dropped += lines.filter((line) => !line.startsWith(GAP_PREFIX)).length;
+    this.#hasGap = true;
+    if (clock.now() - this.#warnedMs < WARNING_INTERVAL_MS) return;
+    this.#warnedMs = clock.now();
+    logger.warn("dropped audit log lines", { path: this.#config.auditLogPath, total: this.dropped, error: reason });
+  }
+
+  #time(): string {
+    const nowMs = Math.floor(this.#outside.clock.wallNow());
+    if (nowMs !== this.#timeMs) this.#timeText = new Date(nowMs).toISOString();
+    this.#timeMs = nowMs;
+    return this.#timeText;
+  }
+
+  #waitForDisk(work: Promise<void>): Promise<void> {
+    const { clock, logger } = this.#outside;
+    return new Promise((done, reject) => {
+      const timer = clock.setTimer(DISK_WAIT_MS, () => {
+        logger.warn("the audit log does not respond; continuing", { path: this.#config.auditLogPath });
+        done();
+      });
+      work.finally(() => timer.cancel()).then(done, reject);
+    });
+  }
+}

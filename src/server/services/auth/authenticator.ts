@@ -1,0 +1,182 @@
+/**
+ * Logins, and who makes a call.
+ *
+ * A login checks the password first (bcrypt, or the memory of the last check), then goes through the log so that every member learns the
+ * token, and is repeated when users or roles changed in between. The password itself never reaches the log.
+ * Source of behaviour: etcd server/etcdserver/v3_server.go (Authenticate, AuthInfoFromCtx), server/auth/store.go.
+ */
+
+import { latin1 } from "../../../base/bytes.ts";
+import type { Asker, Cancellable } from "../../../base/cancellation.ts";
+import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
+import type { AuthOutcome } from "../../../core/apply/auth-requests.ts";
+import { RequestField } from "../../../core/apply/raft-request.ts";
+import type { AuthInfo } from "../../../core/auth/auth-info.ts";
+import type { AuthStore, TokenKeeper } from "../../../core/auth/auth-store.ts";
+import { type Logger, shortened } from "../../../io/logger.ts";
+import type { Random } from "../../../io/random.ts";
+import { SharedJobs } from "../../../io/shared-jobs.ts";
+import type { Span } from "../../../net/tracing/span.ts";
+import type { ServerCall } from "../../../net/transport/grpc/server-call.ts";
+import { base64 } from "../../../proto/base64.ts";
+import { InternalAuthenticateRequest } from "../../../proto/generated/raft-internal.ts";
+import type { AuthenticateResponse } from "../../../proto/generated/rpc.ts";
+import type { PasswordHasher } from "./password-hasher.ts";
+import { type TokenProvider, tokenFingerprint } from "./token-provider.ts";
+import { VerifiedCredentials } from "./verified-credentials.ts";
+
+/** What a login needs of the server. */
+export interface LoginServer {
+  /** Settles when this member has applied everything committed before the call; rejects with an EtcdError. */
+  linearizableRead(asker: Cancellable | undefined): Promise<void>;
+  /** Proposes one request without credentials; settles when it was applied on this member, rejects with an EtcdError. */
+  propose(field: RequestField, body: Uint8Array, span: Span | undefined): Promise<AuthOutcome>;
+}
+
+export interface AuthenticatorOptions {
+  readonly store: AuthStore;
+  readonly tokens: TokenProvider;
+  readonly passwords: PasswordHasher;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly server: LoginServer;
+  /** --client-cert-auth: callers without a token are named by the common name of their certificate. */
+  readonly clientCertAuth: boolean;
+}
+
+export class Authenticator {
+  readonly #store: AuthStore;
+  readonly #tokens: TokenProvider;
+  readonly #passwords: PasswordHasher;
+  readonly #verified: VerifiedCredentials;
+  /** Password checks that run: equal ones share the answer. */
+  readonly #checks: SharedJobs<boolean>;
+  readonly #logger: Logger;
+  readonly #server: LoginServer;
+  readonly #clientCertAuth: boolean;
+  readonly #catchUp: (asker: Cancellable | undefined) => Promise<void>;
+
+  constructor(options: AuthenticatorOptions) {
+    this.#store = options.store;
+    this.#tokens = options.tokens;
+    this.#passwords = options.passwords;
+    this.#verified = new VerifiedCredentials((length) => options.random.bytes(length));
+    this.#checks = new SharedJobs();
+    this.#logger = options.logger;
+    this.#server = options.server;
+    this.#clientCertAuth = options.clientCertAuth;
+    this.#catchUp = (asker) => options.server.linearizableRead(asker);
+  }
+
+  /** A token for the user. Rejects with an EtcdError. */
+  async login(username: string, password: string, call?: ServerCall): Promise<string> {
+    await this.#server.linearizableRead(call);
+    for (;;) {
+      const revision = await this.checkPassword(username, password, call);
+      const request = InternalAuthenticateRequest.encode({ name: username, simpleToken: this.#tokens.newPrefix() });
+      const outcome = await this.#server.propose(RequestField.Authenticate, request, call?.span);
+      if (!outcome.ok) throw etcdError(outcome.refusal);
+      if (revision === this.#store.revision) {
+        const { token } = outcome.response as AuthenticateResponse;
+        return this.#tokens.issue(token, username, revision);
+      }
+      this.#logger.info("revision when password checked became stale; retrying");
+    }
+  }
+
+  /** The auth revision at which the password is right; rejects with an EtcdError when it is not. */
+  async checkPassword(username: string, password: string, asker?: Asker): Promise<number> {
+    const found = this.#store.credential(username);
+    if (!found.ok) {
+      const error = etcdError(found.refusal);
+      if (found.refusal !== "AuthNotEnabled") this.#warnOfLogin(username, error);
+      throw error;
+    }
+    const { hash, revision } = found.value;
+    const digest = this.#verified.digest(username, hash, password);
+    if (this.#verified.has(revision, username, digest)) return revision;
+    const check = async (askers: Asker): Promise<boolean> => {
+      const isRight = await this.#passwords.compare(password, hash, askers);
+      // Also if nobody waits any more: a client whose deadline is shorter than bcrypt gets in with its next try.
+      if (isRight) this.#verified.remember(revision, username, digest);
+      return isRight;
+    };
+    if (await this.#checks.run(latin1(digest), check, asker)) return revision;
+    const error = etcdError("AuthFailed");
+    this.#warnOfLogin(username, error);
+    throw error;
+  }
+
+  /** The bcrypt hash for a new password, in base64 as requests carry it. */
+  async hashPassword(password: string, asker?: Asker): Promise<string> {
+    return base64(await this.#passwords.hash(password, asker));
+  }
+
+  /**
+   * Who makes the call: by its token (metadata `token`, else `authorization`), else by its certificate. Undefined without either, and while
+   * authentication is off. Settles at once for simple tokens that are known.
+   */
+  identify(call: ServerCall, settle: (info: AuthInfo | undefined, error: EtcdError | undefined) => void): void {
+    if (!this.#store.enabled) {
+      settle(undefined, undefined);
+      return;
+    }
+    const token = tokenOf(call);
+    if (token === undefined) {
+      settle(this.#byCertificate(call), undefined);
+      return;
+    }
+    const identified = (info: AuthInfo | undefined): void => {
+      if (info !== undefined) {
+        settle(info, undefined);
+        return;
+      }
+      // The token of a call that has gone may not have been looked at.
+      if (!call.cancelled) this.#logger.warn("invalid auth token", { "token-fingerprint": tokenFingerprint(token) });
+      settle(undefined, etcdError("InvalidAuthToken"));
+    };
+    this.#tokens.identify(token, this.#store.revision, identified, call, this.#catchUp);
+  }
+
+  /** The call uses its token until the returned function is called. */
+  holdToken(call: ServerCall): () => void {
+    const token = tokenOf(call);
+    return token === undefined ? () => undefined : this.#tokens.hold(token);
+  }
+
+  #byCertificate(call: ServerCall): AuthInfo | undefined {
+    const { tls } = call.connection;
+    if (!this.#clientCertAuth || tls === undefined || !tls.authorized) return undefined;
+    const username = tls.peerCommonName;
+    const { revision } = this.#store;
+    if (call.metadata("grpcgateway-accept") !== undefined) {
+      // The gateway connects with the server's own certificate: its name says nothing about the caller.
+      const fields = { "common-name": username, "user-name": username, revision };
+      this.#logger.warn("ignoring common name in gRPC-gateway proxy request", fields);
+      return undefined;
+    }
+    return { username, revision };
+  }
+
+  #warnOfLogin(username: string, error: EtcdError): void {
+    // What watches logs for guessed passwords looks for the text as etcd logs it, which is not the one that clients get.
+    const reason = error.message.replace(/^etcdserver: /, "auth: ");
+    this.#logger.warn("invalid authentication was requested", { user: shortened(username), error: reason });
+  }
+}
+
+function tokenOf(call: ServerCall): string | undefined {
+  const text = call.metadata("token") ?? call.metadata("authorization");
+  return text?.startsWith("Bearer ") ? text.slice("Bearer ".length) : text;
+}
+
+/** What the auth store tells the shell: tokens go to the provider, old clear-text passwords to bcrypt. */
+export function tokenKeeper(tokens: TokenProvider, passwords: PasswordHasher): TokenKeeper {
+  return {
+    enable: () => tokens.enable(),
+    disable: () => tokens.disable(),
+    invalidateUser: (username) => tokens.invalidateUser(username),
+    assign: (username, prefix, index) => tokens.assign(username, prefix, index),
+    hashLegacyPassword: (password) => passwords.hashSync(password),
+  };
+}

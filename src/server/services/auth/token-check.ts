@@ -1,0 +1,26 @@
+/** Judges the value of --auth-token and its key files without making a token provider. */
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { parseGoDuration } from "../../../base/go/go-duration.ts";
+import { loadKeys, SIGN_METHODS } from "./jwt-keys.ts";
+
+/** Why `createTokenProvider()` would reject `text`; undefined if it would not. */
+export function tokenOptionsRefusal(text: string, readFile: (path: string) => Uint8Array): string | undefined {
+  const [type = "", ...pairs] = text.split(",");
+  const options = pairs.map((pair) => pair.split("="));
+  const values = new Map(options.map(([name = "", value = ""]) => [name, value]));
+  if (options.some(({ length }) => length !== 2) || values.size < options.length)
+    return "write each option once, as NAME=VALUE";
+  if (type === "" || type === "simple") return undefined;
+  if (type !== "jwt") return "the types are simple and jwt";
+  const ttl = parseGoDuration(values.get("ttl") || "5m");
+  if (!ttl.ok) return `ttl: ${ttl.reason}`;
+  const family = SIGN_METHODS.get(values.get("sign-method") ?? "");
+  if (family === undefined) return `sign-method must be one of ${[...SIGN_METHODS.keys()].join(", ")}`;
+  const read = (path: string | undefined): Uint8Array => (path ? readFile(path) : new Uint8Array(0));
+  try {
+    loadKeys(family, read(values.get("pub-key")), read(values.get("priv-key")));
+    return undefined;
+  } catch (error) {
+    return reasonOf(error);
+  }
+}

@@ -1,0 +1,295 @@
+/**
+ * The comparisons of this member's key space with those of the others, and the CORRUPT alarm that follows from them
+ * (etcd server/etcdserver/corrupt.go). Who is named is decided in `core/corruption`; here are the questions, the timing and the log.
+ *
+ * DIVERGES: hashes that differ at a revision without keys prove nothing ({@link KeyValueHash.isAmbiguous}). etcd takes them for damage.
+ */
+import { idHex } from "../../base/bytes.ts";
+import { EtcdError } from "../../base/errors/etcd-error.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { goDurationTextMs } from "../../base/go/go-duration.ts";
+import { RequestField } from "../../core/apply/raft-request.ts";
+import {
+  type CompactHashJudgement,
+  type CompactHashVerdict,
+  judgeCompactHash,
+  uncheckedHashes,
+  WHOLE_CLUSTER,
+} from "../../core/corruption/compact-hash-check.ts";
+import { judgeInitially } from "../../core/corruption/initial-check.ts";
+import type { PeerHashAnswer } from "../../core/corruption/peer-hash.ts";
+import { judgePeriodically, type LeaderHashes } from "../../core/corruption/periodic-check.ts";
+import { type HashStanding, hashStanding } from "../../core/corruption/voter-hashes.ts";
+import type { KeyValueHash } from "../../core/mvcc/hash.ts";
+import { sleep, type Timer } from "../../io/clock.ts";
+import type { HashKv } from "../../net/peer/peer-server.ts";
+import { AlarmAction, AlarmRequest, AlarmType } from "../../proto/generated/rpc.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { requestTimeoutMs } from "../config/member-config.ts";
+import type { Member } from "../member/member.ts";
+import type { PeerRequests } from "../member/peer-transport.ts";
+import { type AskedPeer, findingLine, initialComplaint, initialFields } from "./corruption-log.ts";
+
+/** How often, and how long after the last time, members are asked again when hashes differ and a missing answer may tell whose is wrong. */
+const MORE_ATTEMPTS = 8;
+const RETRY_MS = 500;
+
+export class CorruptionChecker {
+  readonly #member: Member;
+  readonly #requests: PeerRequests;
+  /** The local key space's hash at a revision; 0: the newest. Rejects with EtcdError. */
+  readonly #localHash: (revision: number) => Promise<HashKv>;
+  readonly #timers: Timer[];
+  /** The newest compaction whose hash every member had. */
+  #checkedRevision: number;
+  #isStopped: boolean;
+
+  constructor(member: Member, requests: PeerRequests, localHash: (revision: number) => Promise<HashKv>) {
+    this.#member = member;
+    this.#requests = requests;
+    this.#localHash = localHash;
+    this.#timers = [];
+    this.#checkedRevision = 0;
+    this.#isStopped = false;
+  }
+
+  /** Begins the checks that the configuration asks for. */
+  start(): void {
+    const { config, logger, memberId } = this.#member;
+    if (config.corruptCheckTimeMs > 0) {
+      logger.info("enabled corruption checking", {
+        "local-member-id": idHex(memberId),
+        interval: goDurationTextMs(config.corruptCheckTimeMs),
+      });
+      this.#repeat(config.corruptCheckTimeMs, "failed to check hash KV", () => this.periodicCheck());
+    }
+    if (config.features.CompactHashCheck) {
+      this.#repeat(config.compactHashCheckTimeMs, "failed to check compaction hashes", () => this.compactHashCheck());
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const timer of this.#timers) timer.cancel();
+  }
+
+  /** Before a restarted member serves anyone. Rejects with BootstrapError when a peer holds something else. */
+  async initialCheck(): Promise<void> {
+    const { config, logger, memberId } = this.#member;
+    const localId = idHex(memberId);
+    logger.info("starting initial corruption check", {
+      "local-member-id": localId,
+      timeout: goDurationTextMs(requestTimeoutMs(config)),
+    });
+    let local: KeyValueHash;
+    try {
+      local = hashOf(await this.#localHash(0));
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      throw new BootstrapError(`${localId} failed to fetch hash (${error.message})`, { cause: error });
+    }
+    let mismatches = 0;
+    for (const peer of await this.#peerHashes(local.revision)) {
+      const verdict = judgeInitially(local, peer);
+      if (verdict === "different hash") mismatches++;
+      const complaint = initialComplaint(verdict);
+      if (complaint !== undefined) logger.warn(complaint, initialFields(localId, local, peer));
+    }
+    if (mismatches > 0) {
+      const reason = `${localId} found data inconsistency with peers`;
+      logger.error("checkInitialHashKV failed", { error: reason });
+      throw new BootstrapError(reason);
+    }
+    logger.info("initial corruption checking passed; no corruption", { "local-member-id": localId });
+  }
+
+  /** For a learner, before it asks for promotion. An outvoted one counts as damaged. Rejects if its own hash fails. */
+  async compareWithVoters(): Promise<HashStanding> {
+    const { clusterId, config, damage, memberId, state } = this.#member;
+    const own = hashOf(await this.#localHash(0));
+    const voters = state.cluster.votingMembers().filter(({ id }) => id !== memberId);
+    const hashes = await Promise.all(
+      voters.map(({ peerURLs }) => this.#requests.hashKv(peerURLs, clusterId, own.revision).catch(() => undefined)),
+    );
+    const standing = hashStanding(own, false, hashes);
+    if (standing === "outvoted" && config.autoMaintenance && this.#member.state === state) damage.outvote(own.revision);
+    return standing;
+  }
+
+  /** On the leader. Rejects when a hash or the linearizable read between the two hashes fails. */
+  async periodicCheck(): Promise<void> {
+    const { logger, memberId } = this.#member;
+    const compare = async () => {
+      const first = hashOf(await this.#localHash(0));
+      const peers = await this.#peerHashes(first.revision);
+      await this.#member.linearizableRead();
+      const again = await this.#localHash(0);
+      const leader: LeaderHashes = { memberId, first, second: hashOf(again), storeRevision: again.revision };
+      return { leader, ...judgePeriodically(leader, peers) };
+    };
+    const { leader, findings, checkedCount, corrupt } = await this.#untilDecided(
+      compare,
+      (verdict) => verdict.corrupt !== WHOLE_CLUSTER,
+    );
+    for (const finding of findings) logger.warn(...findingLine(finding, leader));
+    if (corrupt !== undefined) this.#raiseAlarm(corrupt);
+    logger.info("finished peer corruption check", { "number-of-peers-checked": checkedCount });
+  }
+
+  /** On the leader: compares the newest compaction hash that all members can give. */
+  async compactHashCheck(): Promise<void> {
+    const { config, logger, memberId, state } = this.#member;
+    logger.info("starting compact hash check", {
+      "local-member-id": idHex(memberId),
+      timeout: goDurationTextMs(requestTimeoutMs(config)),
+    });
+    let checked = 0;
+    for (const hash of uncheckedHashes(state.store.hashes.list(), this.#checkedRevision)) {
+      const compare = async () => {
+        const peers = await this.#peerHashes(hash.revision);
+        return { peerCount: peers.length, ...judgeCompactHash(memberId, hash, peers) };
+      };
+      const { peerCount, ...judgement } = await this.#untilDecided(
+        compare,
+        ({ skipped, verdict }) => verdict.kind !== "mismatch" || verdict.hasQuorum || skipped.length === 0,
+      );
+      checked++;
+      if (peerCount > 0 && this.#settle(hash, peerCount, judgement)) break;
+    }
+    logger.info("finished compaction hash check", { "number-of-hashes-checked": checked });
+  }
+
+  /**
+   * Compares again as long as members differ and one that has not answered, or not compacted yet, may tell which of them is wrong. etcd names the
+   * whole cluster at once.
+   */
+  async #untilDecided<Result>(compare: () => Promise<Result>, isDecided: (result: Result) => boolean): Promise<Result> {
+    for (let attempts = MORE_ATTEMPTS; ; attempts--) {
+      const result = await compare();
+      if (attempts === 0 || this.#isStopped || isDecided(result)) return result;
+      await sleep(this.#member.clock, RETRY_MS);
+    }
+  }
+
+  /** Logs and raises what a comparison told; true when no older hash needs to be looked at. */
+  #settle(own: KeyValueHash, peerCount: number, { skipped, verdict }: CompactHashJudgement): boolean {
+    const { logger, memberId } = this.#member;
+    for (const { memberId: peerId, reason } of skipped) {
+      logger.warn("Skipped peer's hash", {
+        "number-of-peers": peerCount,
+        "leader-id": idHex(memberId),
+        "peer-id": idHex(peerId),
+        reason,
+      });
+    }
+    if (verdict.kind === "mismatch") {
+      this.#reportMismatch(own, verdict);
+      for (const id of verdict.corrupt) this.#raiseAlarm(id);
+      return true;
+    }
+    const fields = {
+      "number-of-peers-checked": verdict.checkedCount,
+      revision: own.revision,
+      compactRevision: own.compactRevision,
+    };
+    if (verdict.kind === "consistent") {
+      logger.info("successfully checked hash on whole cluster", fields);
+      this.#checkedRevision = Math.max(this.#checkedRevision, own.revision);
+      return true;
+    }
+    logger.warn("skipped revision in compaction hash check; was not able to check all peers", {
+      ...fields,
+      "number-of-peers": peerCount,
+    });
+    return false;
+  }
+
+  #reportMismatch(own: KeyValueHash, verdict: CompactHashVerdict & { kind: "mismatch" }): void {
+    const { logger, memberId } = this.#member;
+    const fields = {
+      "leader-id": idHex(memberId),
+      "leader-revision": own.revision,
+      "leader-compact-revision": own.compactRevision,
+      "leader-hash": own.hash,
+    };
+    if (!verdict.hasQuorum) {
+      logger.error(
+        "Detected compaction hash mismatch but cannot identify the corrupted members, so intentionally set the memberID as 0",
+        fields,
+      );
+    }
+    for (const { hash, memberIds } of verdict.dissenting) {
+      logger.error("Detected compaction hash mismatch", {
+        ...fields,
+        "peer-hash": hash,
+        "peer-ids": memberIds.map(idHex).join(","),
+        "quorum-exist": verdict.hasQuorum,
+      });
+    }
+  }
+
+  #raiseAlarm(memberId: bigint): void {
+    const { logger, proposer } = this.#member;
+    const request = AlarmRequest.encode({ action: AlarmAction.ACTIVATE, memberID: memberId, alarm: AlarmType.CORRUPT });
+    proposer.propose(RequestField.Alarm, request, this.#member.state.auth.rootInfo(), {
+      settle: (_applied, error) => {
+        if (error !== undefined && !this.#isStopped)
+          logger.warn("failed to raise the CORRUPT alarm", { "member-id": idHex(memberId), error: error.message });
+      },
+    });
+  }
+
+  /** The others' hashes at a revision, in the order of their IDs. */
+  #peerHashes(revision: number): Promise<AskedPeer[]> {
+    const { memberId, state } = this.#member;
+    const others = state.cluster.members().filter(({ id, peerURLs }) => id !== memberId && peerURLs.length > 0);
+    return Promise.all(others.map(({ id, peerURLs }) => this.#askPeer(id, peerURLs, revision)));
+  }
+
+  async #askPeer(memberId: bigint, endpoints: readonly string[], revision: number): Promise<AskedPeer> {
+    const { clusterId, logger, memberId: localId } = this.#member;
+    try {
+      const found = await this.#requests.hashKv(endpoints, clusterId, revision);
+      const answer: PeerHashAnswer = { kind: "hash", hash: hashOf(found), storeRevision: found.revision };
+      return { memberId, endpoints, answer, error: undefined };
+    } catch (failure) {
+      const error = reasonOf(failure);
+      logger.warn("failed hash kv request", {
+        "local-member-id": idHex(localId),
+        "requested-revision": revision,
+        "remote-peer-endpoint": endpoints.join(","),
+        error,
+      });
+      return { memberId, endpoints, answer: { kind: refusalKind(failure) }, error };
+    }
+  }
+
+  /** One check at a time, only while this member leads. */
+  #repeat(periodMs: number, complaint: string, check: () => Promise<void>): void {
+    const { clock, logger } = this.#member;
+    let isRunning = false;
+    const timer = clock.setRepeating(periodMs, () => {
+      if (isRunning || this.#isStopped || !this.#member.isLeader) return;
+      isRunning = true;
+      check()
+        .catch((error: unknown) => {
+          if (!this.#isStopped) logger.warn(complaint, { error: reasonOf(error) });
+        })
+        .finally(() => {
+          isRunning = false;
+        });
+    });
+    this.#timers.push(timer);
+  }
+}
+
+function hashOf({ hash, compactRevision, hashRevision, isAmbiguous = false }: HashKv): KeyValueHash {
+  return { hash, compactRevision, revision: hashRevision, isAmbiguous };
+}
+
+function refusalKind(error: unknown): Exclude<PeerHashAnswer["kind"], "hash"> {
+  if (!(error instanceof EtcdError)) return "no answer";
+  if (error.kind === "FutureRev") return "future revision";
+  if (error.kind === "Compacted") return "compacted";
+  return error.kind === "ClusterIDMismatch" ? "cluster ID mismatch" : "no answer";
+}

@@ -1,0 +1,67 @@
+/**
+ * Compares this member's newest compaction hash with the others', and reports a difference without raising an alarm.
+ * A member that a majority of the voters outvotes counts as damaged, unless etcd's own checks are switched on.
+ * Every member does so, since the leader may be an etcd that does not. The alarm is `corruption-checker.ts`'s.
+ */
+import { idHex } from "../../base/bytes.ts";
+import { judgeCompactHash, uncheckedHashes } from "../../core/corruption/compact-hash-check.ts";
+import type { PeerHash } from "../../core/corruption/peer-hash.ts";
+import { hashStanding } from "../../core/corruption/voter-hashes.ts";
+import type { Member as ClusterMember } from "../../core/membership/member.ts";
+import type { Member } from "../member/member.ts";
+import type { PeerRequests } from "../member/peer-transport.ts";
+
+/** For one compaction. A peer that has restarted since then reads its whole database for each request. */
+const ATTEMPTS_MAX = 3;
+
+type Parts = Pick<Member, "logger" | "metrics" | "memberId" | "clusterId" | "state" | "config" | "damage">;
+
+export class HashMonitor {
+  readonly #member: Parts;
+  readonly #requests: Pick<PeerRequests, "hashKv">;
+  #checkedRevision: number;
+  #attempts: number;
+
+  constructor(member: Parts, requests: Pick<PeerRequests, "hashKv">) {
+    this.#member = member;
+    this.#requests = requests;
+    this.#checkedRevision = 0;
+    this.#attempts = 0;
+  }
+
+  async check(): Promise<void> {
+    const { logger, metrics, memberId, state, config, damage } = this.#member;
+    const [own] = uncheckedHashes(state.store.hashes.list(), this.#checkedRevision);
+    if (own === undefined) return;
+    const others = state.cluster.members().filter(({ id }) => id !== memberId);
+    const hashes = await Promise.all(others.map((peer) => this.#ask(peer, own.revision)));
+    const { verdict } = judgeCompactHash(memberId, own, hashes);
+    if (verdict.kind === "incomplete" && ++this.#attempts < ATTEMPTS_MAX) return;
+    this.#checkedRevision = own.revision;
+    this.#attempts = 0;
+    if (verdict.kind === "incomplete") return;
+    metrics.maintenance.hashChecks++;
+    metrics.maintenance.hasHashMismatch = verdict.kind === "mismatch";
+    if (verdict.kind !== "mismatch") return;
+    logger.error("the members' compaction hashes differ; replace the member that disagrees with the majority", {
+      revision: own.revision,
+      "has-majority": verdict.hasQuorum,
+      "differing-member-ids": verdict.dissenting.flatMap(({ memberIds }) => memberIds.map(idHex)),
+    });
+    if (config.corruptCheckTimeMs > 0 || config.features.CompactHashCheck || this.#member.state !== state) return;
+    const ofVoters = hashes.filter((_, i) => !others[i]!.isLearner);
+    const voterHashes = ofVoters.map(({ answer }) => (answer.kind === "hash" ? answer.hash : undefined));
+    if (hashStanding(own, !state.cluster.isLocalMemberLearner, voterHashes) === "outvoted")
+      damage.outvote(own.revision);
+  }
+
+  #ask({ id: memberId, peerURLs }: ClusterMember, revision: number): Promise<PeerHash> {
+    return this.#requests.hashKv(peerURLs, this.#member.clusterId, revision).then(
+      (found): PeerHash => ({
+        memberId,
+        answer: { kind: "hash", hash: { ...found, revision }, storeRevision: found.revision },
+      }),
+      (): PeerHash => ({ memberId, answer: { kind: "no answer" } }),
+    );
+  }
+}

@@ -1,0 +1,291 @@
+/**
+ * The whole server: ports opened first (a taken port is told before any file is touched), then the member, then serving
+ * (etcd server/embed/etcd.go, StartEtcd).
+ */
+
+import { idHex } from "../../base/bytes.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
+import { settlement } from "../../base/settlement.ts";
+import { parseUrlsMap } from "../../core/membership/member-urls.ts";
+import { NONE } from "../../core/raft/types.ts";
+import { AcceptingTurns } from "../../io/accepting-turns.ts";
+import { cpuWaitReader } from "../../io/node/cpu-wait.ts";
+import { memoryLimits } from "../../io/node/memory-usage.ts";
+import { ServingStatus } from "../../proto/generated/health.ts";
+import { dataDir } from "../../storage/data-dir.ts";
+import { walExists } from "../../storage/wal/wal-reader.ts";
+import { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
+import { prepareTls, type ServerTls } from "../../tls/server-tls.ts";
+import { ActivityPorts } from "../cluster/activity-ports.ts";
+import { planInitialCluster } from "../cluster/discovery/initial-cluster.ts";
+import { MACHINE_RESOLVER } from "../cluster/discovery/name-resolver.ts";
+import {
+  clientConnectionsMax,
+  type Listening,
+  listenAll,
+  logPeerTraffic,
+  logServing,
+  type ReservedPorts,
+  requireSeparate,
+} from "../cluster/listeners.ts";
+import { peerPortWarning } from "../cluster/peer-port-warning.ts";
+import { warnOfStalePeerUrls } from "../cluster/peer-url-warning.ts";
+import { createPeers, peerDialer } from "../cluster/peers.ts";
+import { nodeRepairEnvironment } from "../cluster/repair/node-repair.ts";
+import type { ServerConfig } from "../config/config.ts";
+import { type MemberConfig, memberConfig } from "../config/member-config.ts";
+import { logQuota, warnOfSizes } from "../config/size-warnings.ts";
+import { ActivityBoard } from "../member/activity-board.ts";
+import type { Outside } from "../member/member-environment.ts";
+import { handOverLeadership } from "../member/raft/leadership-transfer.ts";
+import { descriptorLimit } from "../monitoring/process-metrics.ts";
+import { startTracing, type Tracing } from "../monitoring/tracing.ts";
+import { readRootPassword, requireAuth } from "../services/auth/required-auth.ts";
+import { JoinPorts } from "./join-ports.ts";
+import type { LaunchPlan } from "./launch-plan.ts";
+import { type EtcdServer, type Life, MemberLoop } from "./member-loop.ts";
+import { type RunningMember, runMember } from "./running-member.ts";
+import { limitClientWait, portReserver } from "./starting-ports.ts";
+import { createTransports, type Transports } from "./transports.ts";
+
+export type { EtcdServer };
+
+const CLOSE_GRACE_MS = 5000;
+const PEER_URL_CHECK_MS = 3000;
+/** Clients wait for a standby that restarts, or copies a small source. Less than etcdctl's dial timeout. */
+const STANDBY_WAIT_MS = 1500;
+
+/** Resolves when clients are served. */
+export async function startEtcdServer(settings: ServerConfig, machine: Outside): Promise<EtcdServer> {
+  const { clock, logger } = machine;
+  const outside = { ...machine, secondOpinions: new SecondOpinionPolicy(settings.tlsSecondOpinion !== false, logger) };
+  logger.info("configuring peer listeners", { "listen-peer-urls": urlTexts(settings.listenPeerUrls) });
+  logger.info("configuring client listeners", { "listen-client-urls": urlTexts(settings.listenClientUrls) });
+  const connectionsMax = clientConnectionsMax(descriptorLimit());
+  warnOfSizes(settings, logger);
+  logQuota(settings.quotaBackendBytes, logger);
+  const hasData = await walExists(outside.fileSystem, dataDir(settings.dataDir, settings.walDir).wal);
+  // As in etcd, the certificates of peers must name the domain only when the peers were found there.
+  const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, outside);
+  requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
+  const rootPassword = readRootPassword(settings.authRootPasswordFile ?? "");
+  const reserve = portReserver(settings, { hasData, connectionsMax }, outside);
+  const joinPorts: JoinPorts = new JoinPorts(settings, clock, async () => activityPorts.attach(await reserve()));
+  const board = new ActivityBoard(clock);
+  const activityPorts = new ActivityPorts(settings, outside, { board, tls, reserved: () => joinPorts.held });
+  await joinPorts.reserved();
+  try {
+    const config = await configAtStart(settings, hasData, outside);
+    const closing = new AbortController();
+    const mayRestart = [...config.listenClientUrls, ...config.listenClientHttpUrls].every(({ port }) => port !== "0");
+    const launch = (plan: LaunchPlan): Promise<Life> =>
+      launchMember(plan, outside, { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword });
+    const environment = nodeRepairEnvironment(
+      config,
+      { ...outside, activity: board },
+      { tls, activityPorts },
+      closing.signal,
+    );
+    const onOver = (): void => void activityPorts.stop();
+    return await MemberLoop.start(environment, { ports: joinPorts, mayRestart, closing, launch, onOver });
+  } catch (error) {
+    joinPorts.release();
+    await activityPorts.stop();
+    throw error;
+  }
+}
+
+interface StartParts {
+  readonly joinPorts: JoinPorts;
+  readonly activityPorts: ActivityPorts;
+  readonly board: ActivityBoard;
+  readonly tls: ServerTls;
+  readonly connectionsMax: number;
+  readonly rootPassword: string | undefined;
+}
+
+async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartParts): Promise<Life> {
+  const { config, stored } = plan;
+  const { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword } = parts;
+  board.noteData(undefined);
+  // A join has named this step already.
+  if (board.kind !== "joining")
+    board.begin(board.kind === "waiting" ? "starting" : (board.kind ?? "starting"), "it is opening its database");
+  const ports = await joinPorts.reserved();
+  const { promise: ended, resolve: onEnd } = settlement<Error>();
+  const peers = createPeers({ ...outside, config, dialer: peerDialer(config, outside, tls.dialPeers) });
+  const tracing = startTracing(config.tracing, outside, process.env);
+  const turns = new AcceptingTurns(outside.clock);
+  const running = await runMember(
+    config,
+    { cpuWait: cpuWaitReader(), ...outside, clock: turns.clock },
+    { network: plan.network(peers.network), stored, tracer: tracing?.tracer, onEnd },
+  );
+  running.member.upkeep.add(peerPortWarning(running.member));
+  const network = peers.attach(running);
+  const transports = createTransports(running, network, {
+    connectionsMax,
+    onAccepted: () => turns.accepted(),
+    activity: activityPorts.pages,
+    areServed: () => board.isServing,
+  });
+  activityPorts.pages.run = { member: running.member, network, isRestarted: running.isRestarted };
+  if (running.isRestarted) board.noteData("stored");
+  if (board.kind !== "joining") board.begin(board.kind ?? "starting", "it is catching up with its cluster");
+  return new ListeningMember(
+    { running, ended, transports, tls, tracing },
+    { joinPorts, activityPorts, board, ports, rootPassword },
+  );
+}
+
+/** A member with data knows its cluster, and starts whatever is configured: that counts only when the first start was cut short. */
+async function configAtStart(settings: ServerConfig, hasData: boolean, { logger }: Outside): Promise<MemberConfig> {
+  if (!hasData) return memberConfig(await planInitialCluster(settings, MACHINE_RESOLVER, logger), memoryLimits());
+  if (settings.discovery.endpoints.length > 0) {
+    logger.warn("discovery token is ignored since cluster already initialized; valid logs are found", {
+      "wal-dir": dataDir(settings.dataDir, settings.walDir).wal,
+    });
+  }
+  const initialCluster = parseUrlsMap(settings.initialCluster).ok ? settings.initialCluster : "";
+  return memberConfig({ ...settings, initialCluster }, memoryLimits());
+}
+
+type Opening = Pick<StartParts, "joinPorts" | "activityPorts" | "board" | "rootPassword"> & {
+  readonly ports: ReservedPorts;
+};
+
+/** A member behind its listeners: in which order they begin and end. */
+class ListeningMember implements Life {
+  readonly running: RunningMember;
+  /** Resolves when the member has ended by itself: to what failed, or to a {@link MemberRemovedError}. */
+  readonly ended: Promise<Error>;
+  /** Ports of the client listeners, in the order of their URLs. */
+  clientPorts: readonly number[];
+  readonly #transports: Transports;
+  readonly #tls: ServerTls;
+  readonly #tracing: Tracing | undefined;
+  readonly #opening: Opening;
+  #hasEnded: boolean;
+  #peerListening: readonly Listening[];
+  #closing: Promise<void> | undefined;
+
+  constructor(
+    parts: {
+      running: RunningMember;
+      ended: Promise<Error>;
+      transports: Transports;
+      tls: ServerTls;
+      tracing: Tracing | undefined;
+    },
+    opening: Opening,
+  ) {
+    this.#opening = opening;
+    this.running = parts.running;
+    this.ended = parts.ended;
+    this.clientPorts = [];
+    this.#transports = parts.transports;
+    this.#tls = parts.tls;
+    this.#tracing = parts.tracing;
+    this.#hasEnded = false;
+    this.#peerListening = [];
+    this.#closing = undefined;
+    void this.ended.then(() => {
+      this.#hasEnded = true;
+    });
+  }
+
+  /**
+   * Peers first, with whom the member finds its leader; clients when it is ready for them. A member that joins by
+   * itself is `ready` only as a voter, since a learner would fail their requests.
+   */
+  async open(ready: Promise<void>): Promise<void> {
+    const { joinPorts, activityPorts, board, ports, rootPassword } = this.#opening;
+    const { member, corruption, health, isRestarted } = this.running;
+    const { client, clientHttp, metricsHttp, peer } = this.#transports;
+    const { config, logger } = member;
+    const [tls, options] = [this.#tls, { reusePort: config.socketReusePort, ports }];
+    if (isRestarted && member.state.cluster.members().length > 1) limitClientWait(config, ports, member);
+    if (isRestarted && config.features.InitialCorruptCheck) await corruption.initialCheck();
+    this.#peerListening = await listenAll(peer, config.listenPeerUrls, tls.peer, options);
+    member.start();
+    logPeerTraffic(logger, this.#peerListening, "serving");
+    await listenAll(metricsHttp, config.listenMetricsUrls, tls.metrics, options);
+    for (const url of config.listenMetricsUrls) logger.info("serving metrics", { address: url.text });
+    logger.info("now serving peer/client/metrics", {
+      "local-member-id": idHex(member.memberId),
+      "initial-advertise-peer-urls": urlTexts(config.advertisePeerUrls),
+      "listen-peer-urls": urlTexts(config.listenPeerUrls),
+      "advertise-client-urls": urlTexts(config.advertiseClientUrls),
+      "listen-client-urls": urlTexts(config.listenClientUrls),
+      "listen-metrics-urls": urlTexts(config.listenMetricsUrls),
+    });
+    const serves = this.#untilReady(
+      rootPassword === undefined ? ready : ready.then(() => requireAuth(this.running, rootPassword)),
+    );
+    await (member.follower === undefined ? serves : this.#briefly(serves));
+    await activityPorts.stop();
+    const listening = await listenAll(client, config.listenClientUrls, tls.client, options);
+    const httpListening = await listenAll(clientHttp, config.listenClientHttpUrls, tls.client, options);
+    await serves;
+    joinPorts.handOver();
+    board.startServing();
+    this.clientPorts = listening.map(({ port }) => port);
+    logger.info("ready to serve client requests");
+    health.setStatus(ServingStatus.SERVING);
+    logServing(logger, listening, httpListening.length > 0 ? "grpc" : "grpc+http");
+    logServing(logger, httpListening, "http");
+  }
+
+  /** A first copy may take hours. Meanwhile a standby listens, to show its progress (`services/standby-calls.ts`). */
+  async #briefly(serves: Promise<void>): Promise<void> {
+    const waited = settlement();
+    const timer = this.running.member.clock.setTimer(STANDBY_WAIT_MS, () => waited.resolve());
+    await Promise.race([serves, waited.promise]).finally(() => timer.cancel());
+  }
+
+  /** Peer URLs are compared once the member list is current, or after a delay: wrong ones may prevent a quorum. */
+  async #untilReady(ready: Promise<void>): Promise<void> {
+    const { member } = this.running;
+    const timer = member.clock.setTimer(PEER_URL_CHECK_MS, () => {
+      if (member.leader === NONE) warnOfStalePeerUrls(member, { hasQuorum: false });
+    });
+    const early = await Promise.race([ready, this.ended]).finally(() => timer.cancel());
+    if (early !== undefined) throw early;
+    warnOfStalePeerUrls(member, { hasQuorum: true });
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    const { member } = this.running;
+    const { client, clientHttp, metricsHttp, peer } = this.#transports;
+    const { config, logger } = member;
+    const identity = {
+      name: config.name,
+      "data-dir": config.dataDir,
+      "advertise-peer-urls": urlTexts(config.advertisePeerUrls),
+      "advertise-client-urls": urlTexts(config.advertiseClientUrls),
+    };
+    logger.info("closing etcd server", identity);
+    this.#opening.activityPorts.pages.run = undefined;
+    // The others no longer listen to a member that they removed, and one whose disk failed says nothing more: it has nothing to hand over, and its
+    // clients nothing to wait for.
+    if (!this.#hasEnded) await Promise.race([handOverLeadership(member), this.ended]);
+    if (this.#hasEnded) member.raft.refuseRequests();
+    // First, else the grace period is spent waiting for them.
+    this.running.endStreams();
+    await Promise.all([client, clientHttp, metricsHttp].map((transport) => transport.close(CLOSE_GRACE_MS)));
+    try {
+      await this.running.stop();
+    } finally {
+      // Streams of peers never end by themselves; the member has said what it had to say.
+      peer.destroy();
+      logPeerTraffic(logger, this.#peerListening, "stopped serving");
+      await this.#tracing?.close();
+    }
+    logger.info("closed etcd server", identity);
+  }
+}

@@ -1,0 +1,119 @@
+/**
+ * Everything that a server answers to plain HTTP: on client addresses the gateway, health, version, metrics, variables and profiles behind
+ * the access rules; on metrics addresses metrics and health alone (etcd server/embed/etcd.go, serveClients and serveMetrics).
+ */
+
+import { refuseGateway, refuseV2Api, refuseV3Alpha } from "../../api/http/absent-apis.ts";
+import { AccessControl } from "../../api/http/access-control.ts";
+import { installDebugVars } from "../../api/http/debug-vars.ts";
+import { gatewayHandler } from "../../api/http/gateway.ts";
+import { HealthPages } from "../../api/http/health.ts";
+import { metricsHandler, newScrapeCounters } from "../../api/http/metrics.ts";
+import { installProfiles } from "../../api/http/profiles.ts";
+import { HttpRouter } from "../../api/http/router.ts";
+import { webSocketGateway } from "../../api/http/websocket.ts";
+import { ACTIVITY_PATH } from "../../base/member-activity.ts";
+import { parseBigJson } from "../../base/text/big-json.ts";
+import { statusText } from "../../core/raft/status.ts";
+import { answerVersion } from "../../net/peer/member-handler.ts";
+import type { PeerMetrics } from "../../net/peer/peer-metrics.ts";
+import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
+import type { UpgradeHandler } from "../../net/transport/http/upgrade.ts";
+import type { OriginHeaders } from "../../net/transport/server/connection-context.ts";
+import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
+import type { ClientMemory } from "../../net/transport/socket/client-memory.ts";
+import { redactArguments } from "../config/options/secrets.ts";
+import { memberMetricFamilies } from "../monitoring/member-families.ts";
+import { memberHoldings } from "../monitoring/memory-holders.ts";
+import { descriptorLimit, memoryStatistics } from "../monitoring/process-metrics.ts";
+import { NodeProfiler } from "../monitoring/profiler.ts";
+import { healthSource } from "../services/health-source.ts";
+import type { RunningMember } from "./running-member.ts";
+
+export interface HttpSurface {
+  /** For the addresses of clients. */
+  readonly client: HttpHandler;
+  /** For answers to gRPC there, over TLS. */
+  readonly originHeaders: OriginHeaders;
+  /** WebSocket there; undefined without a gateway. */
+  readonly upgrade: UpgradeHandler | undefined;
+  /** For --listen-metrics-urls. */
+  readonly metrics: HttpHandler;
+}
+
+export function httpSurface(
+  running: RunningMember,
+  outside: {
+    /** Of the transports that serve clients; calls through the gateway count there too. */
+    readonly metrics: TransportMetrics;
+    readonly clientMemory: ClientMemory;
+    /** Of one gRPC message. */
+    readonly messageBytesMax: number;
+    readonly peers: PeerMetrics;
+    readonly servesClients: () => boolean;
+    readonly activity: HttpHandler;
+  },
+): HttpSurface {
+  const { member } = running;
+  const { clock, config, logger } = member;
+  const health = new HealthPages(logger);
+  const scrapes = newScrapeCounters();
+  const families = memberMetricFamilies(running, {
+    transport: outside.metrics,
+    health: health.counters,
+    scrapes,
+    peers: outside.peers,
+  });
+  const source = healthSource(member);
+  const client = new HttpRouter();
+  const metrics = new HttpRouter();
+  const scrape = metricsHandler(families, scrapes, clock);
+  health.install(client, source);
+  // The metrics port opens before the client port.
+  health.install(metrics, { ...source, servesClients: outside.servesClients });
+  for (const router of [client, metrics]) router.on("/metrics", scrape);
+  client.on(ACTIVITY_PATH, outside.activity);
+  client.on("/version", (exchange) => answerVersion(exchange, member.state.versions()));
+  refuseV2Api(client, logger);
+  refuseV3Alpha(client, logger);
+  const commandLine = redactArguments(process.argv);
+  installDebugVars(client, {
+    client_memory: () => {
+      const { transitBytes, transitBytesMax, lasting, lastingBytes, lastingBytesMax, evictions, refusals } =
+        outside.clientMemory;
+      return {
+        bytes: transitBytes + lasting.watches + lasting.streams,
+        limit_bytes: transitBytesMax + lastingBytes,
+        closed_connections: evictions,
+        refusals,
+        transit_bytes: transitBytes,
+        lasting_bytes: lastingBytes,
+        lasting_limit_bytes: lastingBytesMax,
+      };
+    },
+    cmdline: () => commandLine,
+    file_descriptor_limit: descriptorLimit,
+    memstats: memoryStatistics,
+    "raft.status": () => {
+      const parsed = parseBigJson(statusText(member.node.status()));
+      return parsed.ok ? parsed.value : null;
+    },
+  });
+  if (config.enablePprof || config.logging.level === "debug")
+    installProfiles(client, new NodeProfiler(clock, commandLine, () => memberHoldings(member)), clock);
+  const access = new AccessControl(config, logger);
+  let upgrade: UpgradeHandler | undefined;
+  if (config.enableGrpcGateway) {
+    const gateway = gatewayHandler({
+      methods: running.methods,
+      metrics: outside.metrics,
+      tracer: member.tracer,
+      clock,
+      logger,
+      messageBytesMax: outside.messageBytesMax,
+    });
+    client.on("/v3/", gateway);
+    upgrade = webSocketGateway({ access, gateway, clock, logger, messageBytesMax: outside.messageBytesMax * 2 });
+  } else refuseGateway(client, logger);
+  return { client: access.guard(client.handle), originHeaders: access.originHeaders, upgrade, metrics: metrics.handle };
+}

@@ -1,0 +1,174 @@
+/** What the operator of a member that damage has stopped can do, as commands for its last log line. */
+import { resolve } from "node:path";
+import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
+import { unreachable } from "../../base/assert.ts";
+import { DamageError } from "../../base/errors/damage-error.ts";
+import { changing, inlineCommand, type PrintedCommand } from "../../base/text/printed-command.ts";
+import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
+import { assess, DEFAULT_SETTINGS, knownVoters } from "../../core/start/findings.ts";
+import { FileError, type FileSystem } from "../../io/file-system.ts";
+import { isUnreadable } from "../../io/uncached.ts";
+import { dataDir } from "../../storage/data-dir.ts";
+import { type Location, surveyDataDir } from "../../storage/survey/survey.ts";
+import type { ServerConfig } from "../config/config.ts";
+import { redactUrls } from "../config/options/secrets.ts";
+
+type Settings = Pick<
+  ServerConfig,
+  "name" | "dataDir" | "walDir" | "advertisePeerUrls" | "autoBootstrap" | "join" | "backupUrl"
+> &
+  Partial<Pick<ServerConfig, "backupRecipients" | "backupIdentityFile">>;
+
+/** The damage for which a member has ended or refused to start; undefined if it had another reason. */
+export function fatalDamage(error: unknown, config: Settings): DamageError | undefined {
+  const { wal, db } = dataDir(config.dataDir, config.walDir);
+  if (error instanceof LostEntriesError)
+    return new DamageError(error.message, {
+      part: "wal",
+      path: wal,
+      offset: -1,
+      reason: "acknowledged entries are missing",
+    });
+  if (error instanceof DamageError) return error;
+  if (isUnreadable(error) && (error.path === db || error.path.endsWith(".wal"))) {
+    const { path, message } = error;
+    return new DamageError(message, { part: path === db ? "database" : "wal", path, offset: -1, reason: message });
+  }
+  return error instanceof Error ? fatalDamage(error.cause, config) : undefined;
+}
+
+/**
+ * - `alone`: it is the only voter. `clone`: it is a copy of a member that still runs.
+ * - `quorum`, `no-quorum`: there are other voters, which have or lack a quorum without it.
+ * - `several`: there are other voters, and they were not asked. `unknown`: no file, flag or peer tells.
+ */
+export type ClusterCase = "alone" | "clone" | "quorum" | "no-quorum" | "several" | "unknown";
+
+/** Without `asked`, the case is taken from the files. */
+export async function nextStep(
+  damage: DamageError,
+  config: Settings,
+  machine: Omit<Location, "dirs">,
+  asked?: ClusterCase,
+): Promise<string> {
+  const { fileSystem } = machine;
+  const dirs = dataDir(config.dataDir, config.walDir);
+  const survey = await surveyDataDir({ ...machine, dirs }, { isThorough: false }).catch(unlessFileError);
+  const found = survey && assess(survey, DEFAULT_SETTINGS);
+  // Without the database, nothing might show any more that the log is short.
+  if (damage.part === "database" && survey?.log.snapshot.index === 0 && found?.log === "whole")
+    return `the WAL holds the whole history: run ${await moveAside(fileSystem, dirs.db)} and start the member again, which restores the database`;
+  const voters = survey === undefined ? "unknown" : knownVoters(survey, found!);
+  const clusterCase = asked ?? (voters === "one" ? "alone" : voters);
+  const command = (way: Way): string => inlineCommand(rebuildCommand(way, config, clusterCase));
+  const restore = damage.part === "wal" ? "" : `, or restore a backup with ${command("restore")}`;
+  const others = clusterCase === "alone" ? "" : " (add copies of the other members' directories as further arguments)";
+  return await stepFor(
+    clusterCase,
+    `recover what is intact with ${command("recover")}${others}${restore}`,
+    config,
+    fileSystem,
+  );
+}
+
+/** `rebuild`: how to get the data back without other members. */
+async function stepFor(
+  clusterCase: ClusterCase,
+  rebuild: string,
+  config: Settings,
+  fileSystem: FileSystem,
+): Promise<string> {
+  const withoutQuorum = `stop all members, ${rebuild}, and follow what that prints`;
+  switch (clusterCase) {
+    case "alone":
+      return `this is the only voter: ${rebuild}. Then start the member again`;
+    case "clone":
+      return (
+        "this directory is a copy of a member that still runs, and the copy is unusable. Leave that cluster as it is: " +
+        "take a snapshot of it with `etcdctl snapshot save`, and restore that here"
+      );
+    case "quorum":
+      return `the other members have a quorum: ${await replacementStep(config, fileSystem)}`;
+    case "several":
+      return "start the member again: it asks the other members, and prints the step that fits";
+    case "no-quorum":
+      return `the other members have no quorum now. Start them, and then this member again. If they cannot get one, ${withoutQuorum}`;
+    case "unknown":
+      return `no other member responds. If there are any, start them, and then this member again. Otherwise ${withoutQuorum}`;
+    default:
+      return unreachable(clusterCase);
+  }
+}
+
+/** The flags come first: a supervisor may start the member as soon as its directory is empty. */
+async function replacementStep(config: Settings, fileSystem: FileSystem): Promise<string> {
+  const { member, wal } = dataDir(config.dataDir, config.walDir);
+  // Not the data directory itself, which is often a mount point.
+  const moves = await Promise.all(
+    (config.walDir === "" ? [member] : [member, wal]).map((path) => moveAside(fileSystem, path)),
+  );
+  const joinFlags = config.join?.length ? "--join-replace" : "--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace";
+  const flags = config.autoBootstrap === true ? "" : `first add \`${joinFlags}\` to this member's flags, then `;
+  return `${flags}run ${moves.join(" and ")}, and start it again`;
+}
+
+/** To a name of its own, or `mv` would move a directory into the one from an earlier time. */
+async function moveAside(fileSystem: FileSystem, given: string): Promise<string> {
+  const path = resolve(given);
+  let target = `${path}.damaged`;
+  for (let n = 2; await exists(fileSystem, target); n++) target = `${path}.damaged${n}`;
+  return inlineCommand(changing`mv ${path} ${target}`);
+}
+
+/** For a ForeignDatabaseError. */
+export async function foreignDatabaseStep(
+  config: Settings,
+  fileSystem: FileSystem,
+  clusterCase: ClusterCase,
+): Promise<string> {
+  const restore = inlineCommand(rebuildCommand("restore", { ...config, backupUrl: "" }, clusterCase));
+  const oldLog = config.walDir === "" ? "" : ", and a restored member cannot use its old --wal-dir";
+  return (
+    `copying a snapshot over the database does not restore it${oldLog}. Put this member's own database back. ` +
+    `Failing that, ${await stepFor(clusterCase, `run ${restore}`, config, fileSystem)}`
+  );
+}
+
+/** For a member whose files are usable, and whose backup has more. */
+export function recoveryStep(config: Settings): string {
+  return `run ${inlineCommand(rebuildCommand("recover", config, "alone"))}, and start the member again`;
+}
+
+type Way = "recover" | "restore";
+
+/**
+ * Sets the old data aside. Unless the member is known to be alone, the new cluster keeps the members of the data and
+ * needs a majority of them. So if every member's command is pasted, there is still one cluster at most.
+ */
+function rebuildCommand(way: Way, config: Settings, clusterCase: ClusterCase): PrintedCommand {
+  const itself = config.advertisePeerUrls.map(({ text }) => `${config.name}=${text}`).join(",");
+  const root = resolve(dataDir(config.dataDir, config.walDir).root);
+  const target = [
+    `--member=${config.name}`,
+    `--data-dir=${root}`,
+    ...(config.walDir === "" ? [] : [`--wal-dir=${resolve(config.walDir)}`]),
+    ...(clusterCase === "alone" ? [`--initial-cluster=${itself}`] : []),
+  ];
+  const archive = config.backupUrl ? redactUrls(absoluteArchiveUrl(config.backupUrl)) : undefined;
+  const keyFile = config.backupIdentityFile ? resolve(config.backupIdentityFile) : "BACKUP_KEY_FILE";
+  const key = config.backupIdentityFile || config.backupRecipients?.length ? [`--identity=${keyFile}`] : [];
+  if (way === "recover")
+    return changing`etcdutl recover ${root} ${archive === undefined ? [] : [`--backup-url=${archive}`, ...key]} ${target}`;
+  if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${key} ${target}`;
+  return changing`etcdutl snapshot restore SNAPSHOT_FILE ${target}`;
+}
+
+async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {
+  return (await fileSystem.stat(path).catch(unlessFileError)) !== undefined;
+}
+
+/** The disk may be failing, and the advice must still be given. */
+function unlessFileError(error: unknown): undefined {
+  if (!(error instanceof FileError)) throw error;
+  return undefined;
+}

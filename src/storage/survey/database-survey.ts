@@ -1,0 +1,95 @@
+/** The facts of a database file. Those of a damaged one come from the newest transaction that can still be read. */
+import { loadAlarms } from "../../core/alarm/alarm-store.ts";
+import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
+import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
+import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
+import type { DatabaseContents, DatabaseFacts } from "../../core/start/facts.ts";
+import { validateStorageVersion } from "../../core/version/storage-version.ts";
+import { withClosing } from "../../io/closing.ts";
+import { isUnreadable } from "../../io/uncached.ts";
+import { AlarmType } from "../../proto/generated/rpc.ts";
+import { readMeta } from "../bolt/bolt-open.ts";
+import { wasNeverCreated } from "../bolt/database-path.ts";
+import { BoltDamagedError } from "../bolt/errors.ts";
+import { OfflineBolt, type OfflineOptions } from "../bolt/offline.ts";
+import { DamagedDatabase, type EntryCheck, isWhole, readerOf } from "./damaged-database.ts";
+
+export interface SurveyOptions {
+  /**
+   * Reads every page of the database, and the WAL past the system's cache. Otherwise only the database's small buckets
+   * are read, unless they show a fault: a start verifies the rest while it builds its index.
+   */
+  readonly isThorough: boolean;
+  readonly entryCheck?: EntryCheck | undefined;
+}
+
+const SMALL_BUCKETS = [Bucket.Meta, Bucket.Members, Bucket.MembersRemoved, Bucket.Cluster, Bucket.Alarm];
+/** Both etcd and we create a database with at most this many pages, and transactions 0 and 1. */
+const NEW_FILE_PAGES = 4;
+const NO_CONTENTS: DatabaseContents = { index: 0, term: 0, members: [], removedIds: new Set() };
+
+export async function surveyDatabase(
+  { fileSystem, clock }: Pick<OfflineOptions, "fileSystem" | "clock">,
+  path: string,
+  { isThorough, entryCheck }: SurveyOptions,
+): Promise<DatabaseFacts> {
+  const unknown = { problem: undefined, unsupported: undefined, metaProblem: undefined, corruptIds: [] };
+  const absent = { ...NO_CONTENTS, ...unknown, state: "absent", path, isSealed: false, isUnfinished: false } as const;
+  if ((await fileSystem.stat(path)) === undefined) return absent;
+  const file = await fileSystem.open(path, "read");
+  return await withClosing(file, async () => {
+    const fileBytes = await file.size();
+    const database = DamagedDatabase.of(file, fileBytes, entryCheck);
+    const intact = async (reader: BackendReader): Promise<DatabaseFacts> => {
+      const { damage } = await readMeta(file, fileBytes);
+      const version = validateStorageVersion(reader);
+      return {
+        ...absent,
+        ...contentsOf(reader),
+        state: "intact",
+        corruptIds: loadAlarms(reader).flatMap(({ alarm, memberID }) => (alarm === AlarmType.CORRUPT ? memberID : [])),
+        isSealed: database.hasChecksums,
+        unsupported: version.ok ? undefined : version.reason,
+        metaProblem: damage && `its meta page at offset ${damage.offset} is damaged (${damage.reason})`,
+      };
+    };
+    try {
+      // A start creates it again.
+      if (await wasNeverCreated(file))
+        return database.metas.length > 0
+          ? { ...absent, state: "intact" }
+          : { ...absent, problem: `${path}: the file is empty` };
+      const newest = isThorough ? undefined : database.transactions(SMALL_BUCKETS).next().value!;
+      if (newest?.isNewest === true && isWhole(newest)) return await intact(readerOf(newest.buckets));
+      const visit = entryCheck?.(path);
+      const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false, ...(visit && { visit }) });
+      return await withClosing(bolt, () => intact(bolt.reader));
+    } catch (error) {
+      if (!(error instanceof BoltDamagedError) && !isUnreadable(error)) throw error;
+      const { metas, pageSize } = database;
+      const isNew = metas.every(({ txid, pageCount }) => txid <= 1 && pageCount <= NEW_FILE_PAGES);
+      return {
+        ...absent,
+        ...remainsOf(database),
+        state: isUnreadable(error) ? "unreadable" : "damaged",
+        problem: error.message,
+        isSealed: database.hasChecksums,
+        isUnfinished: !isUnreadable(error) && isNew && fileBytes <= NEW_FILE_PAGES * pageSize,
+      };
+    }
+  });
+}
+
+function contentsOf(reader: BackendReader): DatabaseContents {
+  return {
+    ...loadConsistentIndex(reader),
+    members: [...loadMembers(reader).values()],
+    removedIds: loadRemovedIds(reader),
+  };
+}
+
+function remainsOf(database: DamagedDatabase): DatabaseContents {
+  for (const { applied, buckets } of database.transactions(SMALL_BUCKETS))
+    if (applied.index > 0) return contentsOf(readerOf(buckets));
+  return NO_CONTENTS;
+}

@@ -1,0 +1,79 @@
+/**
+ * The one reader of a stopped data directory (ADR 0061): a start, `verify`, `recover` and `--from` all judge its facts.
+ * It changes nothing and takes no lock. A file counts as faulty only if a second read agrees.
+ */
+import { databaseFileName, parseSnapshotFileName } from "../../codec/snap/snapshot-file.ts";
+import { type DatabaseFacts, type Facts, type FileState, isFaulty, type Markers } from "../../core/start/facts.ts";
+import { MARKERS, type MarkerValues } from "../../core/start/markers.ts";
+import type { Clock } from "../../io/clock.ts";
+import { DISPLACED_SUFFIX, type FileSystem } from "../../io/file-system.ts";
+import { type DataDir, dataDir, RESTORE_MARK } from "../data-dir.ts";
+import { presentIdentity, readMarker } from "../marker-file.ts";
+import type { IntactLog } from "../wal/wal-check.ts";
+import { type SurveyOptions, surveyDatabase } from "./database-survey.ts";
+import { surveyLog } from "./log-survey.ts";
+
+export interface Location {
+  readonly fileSystem: FileSystem;
+  readonly clock: Clock;
+  readonly dirs: DataDir;
+}
+
+export interface Survey extends Facts {
+  /** Undefined unless the log is intact. */
+  readonly readLog: IntactLog | undefined;
+}
+
+/** Rejects with FileError for errors other than EIO on a read, and with BoltUnsupportedError. */
+export async function surveyDataDir(location: Location, options: SurveyOptions): Promise<Survey> {
+  const { fileSystem, dirs } = location;
+  const snapNames = (await fileSystem.stat(dirs.snap))?.isDirectory ? await fileSystem.list(dirs.snap) : undefined;
+  const expected = snapNames?.map(parseSnapshotFileName).findLast((file) => file !== undefined);
+  const { read: readLog, ...log } = await confirmed(() => surveyLog(location, { ...options, expected }));
+  const databaseAt = (path: string): Promise<DatabaseFacts> => confirmed(() => surveyDatabase(location, path, options));
+  const isDisplaced = snapNames?.includes(`db${DISPLACED_SUFFIX}`) === true && !snapNames.includes("db");
+  let database = await databaseAt(isDisplaced ? dirs.db + DISPLACED_SUFFIX : dirs.db);
+  // A snapshot's installation was interrupted. The index of `db` proves nothing then: etcd writes the new index into its
+  // old database, and a power cut can undo the rename. The log continues the received database in any case.
+  const receivedName = databaseFileName(log.snapshot.index);
+  if (snapNames?.includes(receivedName) === true) {
+    const received = await databaseAt(`${dirs.snap}/${receivedName}`);
+    const reach = received.state === "intact" ? Math.max(log.lastIndex, received.index) : log.snapshot.index;
+    if (database.index < log.snapshot.index || (received.state !== "absent" && database.index <= reach))
+      database = received;
+  }
+  const markers: Partial<Record<keyof MarkerValues, unknown>> = {};
+  for (const name of Object.keys(MARKERS) as (keyof MarkerValues)[])
+    markers[name] = await confirmed(() => readMarker(location, name));
+  const mark = await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`);
+  const restore = { isRestoring: mark !== undefined, isReplacing: mark !== undefined && mark.size > 0 };
+  const hiddenLog = await surveyHiddenLog(location);
+  const isNested = log.state === "absent" && (await fileSystem.stat(dataDir(dirs.member, "").db)) !== undefined;
+  const recorded = (markers as Markers).identity.value;
+  const isCopy = recorded !== undefined && recorded !== ((await presentIdentity(location)) ?? recorded);
+  return {
+    dirs,
+    log,
+    readLog,
+    database,
+    markers: markers as Markers,
+    isCopy,
+    isNested,
+    snapNames,
+    ...restore,
+    hiddenLog,
+  };
+}
+
+async function surveyHiddenLog(location: Location): Promise<Facts["hiddenLog"]> {
+  const dirs = dataDir(location.dirs.root, "");
+  if (dirs.wal === location.dirs.wal) return undefined;
+  const { state, snapshot } = await surveyLog({ ...location, dirs }, { isThorough: false, expected: undefined });
+  if (state === "absent") return undefined;
+  return { path: dirs.wal, snapshotIndex: state === "intact" ? snapshot.index : undefined };
+}
+
+async function confirmed<T extends { readonly state: FileState }>(read: () => Promise<T>): Promise<T> {
+  const first = await read();
+  return isFaulty(first) ? await read() : first;
+}
