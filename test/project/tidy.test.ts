@@ -22,13 +22,15 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   api: ["base", "proto", "codec", "core", "io", "net"],
   tls: [...FOUNDATION, "net"],
   client: ["base", "proto", "codec", "io", "io/node", "net", "tls"],
-  backup: [...FOUNDATION, "storage", "net", "tls"],
-  server: [...FOUNDATION, "storage", "net", "api", "tls", "backup"],
+  offline: [...FOUNDATION, "storage", "net"],
+  backup: [...FOUNDATION, "storage", "net", "tls", "offline"],
+  recover: [...FOUNDATION, "storage", "net", "tls", "offline", "backup"],
+  server: [...FOUNDATION, "storage", "net", "api", "tls", "offline", "backup"],
   proxy: [...FOUNDATION, "net", "api", "tls", "server", "client"],
   doctor: ["base", "proto", "net", "client", "kubernetes"],
   kubernetes: ["base", "proto", "codec", "io/node"],
-  inspect: [...FOUNDATION, "storage", "backup", "client", "kubernetes"],
-  console: ["base", "io/node", "backup", "client", "doctor", "kubernetes", "inspect"],
+  inspect: [...FOUNDATION, "storage", "offline", "backup", "recover", "client", "kubernetes"],
+  console: ["base", "io/node", "offline", "backup", "client", "doctor", "kubernetes", "inspect"],
   cli: [
     "console",
     "inspect",
@@ -39,7 +41,9 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     "net",
     "api",
     "tls",
+    "offline",
     "backup",
+    "recover",
     "server",
     "client",
     "proxy",
@@ -47,6 +51,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
 };
 /** Rooms of large folders, each of which may import those before it; files beside the rooms may import all. */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {
+  server: ["config", "member", "services", "jobs", "cluster", "monitoring", "start"],
   "net/transport": ["socket", "http2", "grpc", "http", "server", "client"],
   "cli/etcdctl": ["terminal", "connection", "arguments", "commands"],
 };

@@ -6,7 +6,6 @@
  * opens it four times). Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Restore).
  */
 
-import { type Origin, saveOrigin } from "../../backup/lineage/origin.ts";
 import { assert } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -39,6 +38,7 @@ import { AlarmType } from "../../proto/generated/rpc.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
 import { databasePath, makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { writeMarker } from "../../storage/marker-file.ts";
 import { Snapshotter } from "../../storage/snap/snapshotter.ts";
 import { Wal } from "../../storage/wal/wal.ts";
 import { handOver, ownerOf } from "../ownership.ts";
@@ -65,8 +65,8 @@ export interface RestoreOptions {
   readonly revisionBump: number;
   /** Sees every entry, and throws for one on which a member would not start. */
   readonly checkEntry?: EntryVisitor | undefined;
-  /** The backup history that the data continues. Called once the database is written. */
-  readonly origin?: (() => Origin) | undefined;
+  /** The backup history that the data continues (see `backup/lineage/origin.ts`). Called after the database is written. */
+  readonly origin?: (() => { readonly kind: string }) | undefined;
 }
 
 /** Memory for pages while the database is rewritten; the walk reads each page once. */
@@ -142,7 +142,8 @@ async function restore(
       await staging.install(databasePath(dataDir));
       await requireNoFiles(fileSystem, walDir);
       await writeLog(environment, { walDir, snapDir }, plan);
-      if (options.origin !== undefined) await saveOrigin(fileSystem, dataDir, options.origin());
+      if (options.origin !== undefined)
+        await writeMarker({ fileSystem, dirs: { root: dataDir } }, "origin", JSON.stringify(options.origin()));
       await staging.finish();
     });
   });

@@ -14,8 +14,8 @@ import type { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import { type MemberConfig, requestTimeoutMs } from "../config/member-config.ts";
 import type { Outside } from "../member/member-environment.ts";
 import type { MemberNetwork } from "../member/member-parts.ts";
+import type { ServingMember } from "../services/member-services.ts";
 import { peerServer } from "../services/peer-server.ts";
-import type { RunningMember } from "../start/running-member.ts";
 import { discoverMembers } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER, NameError } from "./discovery/name-resolver.ts";
 
@@ -23,7 +23,7 @@ export interface Peers {
   /** What the member reaches the others by. */
   readonly network: MemberNetwork;
   /** To be called as soon as the member runs. Gives what serves the peer URLs. */
-  attach(running: RunningMember): PeerNetwork;
+  attach(running: ServingMember): PeerNetwork;
 }
 
 export function createPeers(options: {
@@ -34,7 +34,7 @@ export function createPeers(options: {
   secondOpinions?: SecondOpinionPolicy | undefined;
 }): Peers {
   const { config, clock, logger, dialer } = options;
-  let running!: RunningMember;
+  let running!: ServingMember;
   let connections: PeerNetwork | undefined;
   const isStreaming = (url: string): boolean => connections?.isStreaming(url) ?? false;
   const requests = new PeerRequests({ dialer, clock, logger, timeoutMs: requestTimeoutMs(config), isStreaming });

@@ -2,24 +2,30 @@
 
 import { LEASE_TICK_MS } from "../../core/lease/lease-clock.ts";
 import { MONITOR_VERSION_INTERVAL_MS } from "../../core/version/version-monitor.ts";
-import type { MemberHost } from "../member/member-host.ts";
+import type { Member } from "../member/member.ts";
+import type { MemberParts } from "../member/member-parts.ts";
 import { DATA_DIR_LOOK_MS } from "../member/upkeep/data-dir-watch.ts";
 import { type Job, periodicJob, timerJob } from "../member/upkeep/job.ts";
-import type { VersionKeeper } from "../member/upkeep/version-keeper.ts";
 import { autoCompactionOf } from "./auto-compaction.ts";
 import { catchUpWatch } from "./catch-up-watch.ts";
+import { failedReadJob } from "./failed-read-job.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
 import { memoryWatch } from "./memory-watch.ts";
+import { scrubberJob } from "./scrubber.ts";
+import { pinLimitJob } from "./space/pin-limit.ts";
 import { RootFinder } from "./space/root-finder.ts";
+import { walReserveJob } from "./space/wal-reserve.ts";
 
 const SEGMENT_PURGE_MS = 1000;
 
 export function memberJobs(
-  member: MemberHost,
-  versions: VersionKeeper,
-  checkDataDir: () => Promise<void>,
+  member: Member,
+  { dataDirWatch, dirs, fileSystem }: Pick<MemberParts, "dataDirWatch" | "dirs" | "fileSystem">,
 ): (Job | undefined)[] {
-  const { clock, config } = member;
+  const { clock, config, versions } = member;
+  const { wal } = member.stored;
+  const checkDataDir = (): Promise<void> => dataDirWatch.look(wal, member.state.backend);
+  const freeDiskBytes = async (): Promise<number | undefined> => await fileSystem.availableBytes?.(dirs.snap);
   const leases = new LeaseExpiry(member);
   // At once, as in etcd: old files may be what fills the disk.
   const purging = { periodMs: config.purgeMs, runsAtStart: true, failureMessage: "failed to purge old files" };
@@ -37,5 +43,11 @@ export function memberJobs(
     new RootFinder(member),
     memoryWatch(member),
     catchUpWatch(member),
+    scrubberJob(member, wal),
+    failedReadJob(member, wal),
+    member.voterDisks,
+    member.slowness,
+    walReserveJob(member, { wal, snapshots: { force: () => member.forceSnapshot() }, freeDiskBytes }),
+    pinLimitJob(member, freeDiskBytes),
   ];
 }

@@ -28,11 +28,6 @@ import type { Tracer } from "../../net/tracing/tracer.ts";
 import { ClientMemory, UNLIMITED } from "../../net/transport/socket/client-memory.ts";
 import { BackendOutOfSpaceError } from "../../storage/bolt/errors.ts";
 import type { MemberConfig } from "../config/member-config.ts";
-import { failedReadJob } from "../jobs/failed-read-job.ts";
-import { memberJobs } from "../jobs/member-jobs.ts";
-import { scrubberJob } from "../jobs/scrubber.ts";
-import { pinLimitJob } from "../jobs/space/pin-limit.ts";
-import { walReserveJob } from "../jobs/space/wal-reserve.ts";
 import { MemberEffects } from "./apply/apply-effects.ts";
 import { ApplyLoop } from "./apply/apply-loop.ts";
 import { ClaimedEntries } from "./apply/claimed-entries.ts";
@@ -91,6 +86,7 @@ export class Member implements MemberHost {
   readonly defragmentation: Defragmentation;
   readonly damage: MemberDamage;
   readonly voterDisks: VoterDisks;
+  readonly versions: VersionKeeper;
   readonly upkeep: Upkeep;
   readonly peers: PeerTransport;
   /** Called for every change of the leader, and every slice of applied entries. */
@@ -209,6 +205,7 @@ export class Member implements MemberHost {
         lastLogIndex: storage.lastIndex(),
       }),
     });
+    this.versions = versions;
     this.#snapshots = snapshots;
     this.#effects = effects;
     this.#loop = loop;
@@ -223,11 +220,6 @@ export class Member implements MemberHost {
 
     this.defragmentation = new Defragmentation(this);
     this.upkeep = new Upkeep(logger);
-    this.upkeep.add(...memberJobs(this, versions, () => parts.dataDirWatch.look(raft.wal, this.state.backend)));
-    this.upkeep.add(scrubberJob(this, raft.wal), failedReadJob(this, raft.wal), this.voterDisks, this.slowness);
-    const freeDiskBytes = async (): Promise<number | undefined> =>
-      await parts.fileSystem.availableBytes?.(parts.dirs.snap);
-    this.upkeep.add(walReserveJob(this, { wal: raft.wal, snapshots, freeDiskBytes }), pinLimitJob(this, freeDiskBytes));
     this.peers = network.connect(this);
   }
 

@@ -5,13 +5,16 @@ import { MetricFamilies, type Sample } from "../../api/http/metric-families.ts";
 import type { ScrapeCounters } from "../../api/http/metrics.ts";
 import type { PeerMetrics } from "../../net/peer/peer-metrics.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
+import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import { followFamilies } from "../cluster/follow/follow-families.ts";
 import type { FeatureName } from "../config/config.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { backupFamilies } from "../jobs/backup/backup-families.ts";
+import type { ContinuousBackup } from "../jobs/backup/continuous-backup.ts";
 import { adviceFamilies, maintenanceFamilies } from "../member/metrics/maintenance-metrics.ts";
 import { auditFamilies } from "../services/audit/audit-families.ts";
-import type { RunningMember } from "../start/running-member.ts";
+import type { AuditLog } from "../services/audit/audit-log.ts";
+import type { ServingMember } from "../services/member-services.ts";
 import { catchUpFamilies } from "./catch-up-families.ts";
 import { damageFamilies } from "./disk-metrics.ts";
 import { memoryFamilies } from "./memory-families.ts";
@@ -28,7 +31,12 @@ export interface MetricSources {
   readonly peers: PeerMetrics;
 }
 
-export function memberMetricFamilies(running: RunningMember, sources: MetricSources): MetricFamilies {
+interface MonitoredMember extends ServingMember, WithSecondOpinionPolicy {
+  readonly audit: AuditLog | undefined;
+  readonly backup: ContinuousBackup | undefined;
+}
+
+export function memberMetricFamilies(running: MonitoredMember, sources: MetricSources): MetricFamilies {
   const families = new MetricFamilies();
   raftFamilies(families, running);
   requestFamilies(families, running);
@@ -90,7 +98,7 @@ function featureFamilies(f: MetricFamilies, config: MemberConfig): void {
   f.gauge("etcd_server_feature_enabled", "Whether or not a feature is enabled. 1 is enabled, 0 is not.", () => samples);
 }
 
-function watchFamilies(f: MetricFamilies, { watches }: RunningMember): void {
+function watchFamilies(f: MetricFamilies, { watches }: ServingMember): void {
   const { sendSeconds } = watches;
   f.histogram(
     "etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds",

@@ -1,9 +1,15 @@
 /** Metrics of the space that each resource uses, of the quota guard and of prefix quotas. etcd has none of them. */
+import type { CallGate } from "../../api/grpc/call-gate.ts";
+import { unaryMethod } from "../../api/grpc/unary-method.ts";
 import { MetricFamilies, type Sample } from "../../api/http/metric-families.ts";
+import { utf8 } from "../../base/bytes.ts";
 import type { PrefixQuota } from "../../core/space/prefix-quota.ts";
 import type { QuotaGuard } from "../../core/space/quota-guard.ts";
 import { isKubernetesPrefix } from "../../core/space/resource-prefix.ts";
 import { OTHER_RESOURCES, type Resource } from "../../core/space/resource-usage.ts";
+import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
+import { SnapshotResponse } from "../../proto/generated/rpc.ts";
+import { RESOURCE_METRICS } from "../../proto/resource-metrics-method.ts";
 import type { Member } from "../member/member.ts";
 import { guardOffReason, mayRescueByCompaction } from "../member/upkeep/guard-status.ts";
 import { countedUsage } from "../member/upkeep/space-usage.ts";
@@ -21,8 +27,16 @@ export function resourceFamilies(f: MetricFamilies, member: Parts): void {
   prefixQuotaFamilies(f, member);
 }
 
+/** The RPC through which root reads these families with all resource names. */
+export function resourceMetricsMethod(gate: CallGate, member: Parts): [path: string, method: GrpcMethod] {
+  return unaryMethod(gate, { ...RESOURCE_METRICS, learnerMay: true }, (_request, identity) => {
+    gate.requireAdmin(identity);
+    return SnapshotResponse.create({ blob: utf8(resourceMetricsForRoot(member)) });
+  });
+}
+
 /** The same families without hidden names, in Prometheus' format. */
-export function resourceMetricsForRoot({ clock, config, state, follower }: Parts): string {
+function resourceMetricsForRoot({ clock, config, state, follower }: Parts): string {
   const families = new MetricFamilies();
   resourceFamilies(families, { clock, config, state, follower, isForRoot: true });
   return families.text();

@@ -7,10 +7,10 @@ import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import { toldAlarms } from "../member/apply/no-space-alarm.ts";
 import { REQUEST_TYPE_NAMES } from "../member/metrics/request-types.ts";
-import type { RunningMember } from "../start/running-member.ts";
+import type { ServingMember } from "../services/member-services.ts";
 
 /** Who leads, and how proposals and reads get on. */
-export function raftFamilies(f: MetricFamilies, { member }: RunningMember): void {
+export function raftFamilies(f: MetricFamilies, { member }: ServingMember): void {
   const { metrics } = member;
   f.gauge("etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.", () =>
     Number(metrics.hasLeader),
@@ -79,7 +79,7 @@ export function raftFamilies(f: MetricFamilies, { member }: RunningMember): void
 }
 
 /** What clients asked for, and how long it took. */
-export function requestFamilies(f: MetricFamilies, { member, gate }: RunningMember): void {
+export function requestFamilies(f: MetricFamilies, { member, gate }: ServingMember): void {
   const { metrics } = member;
   f.counter("etcd_server_client_requests_total", "The total number of client requests per client version.", () =>
     [...gate.admission.clientVersions].map(({ version, type, calls }) => ({
@@ -117,7 +117,7 @@ const ALARM_NAMES: ReadonlyMap<number, string> = new Map(
 );
 
 /** What all members hold alike. */
-export function stateFamilies(f: MetricFamilies, { member }: RunningMember): void {
+export function stateFamilies(f: MetricFamilies, { member }: ServingMember): void {
   const { metrics } = member;
   f.gauge(
     "etcd_server_quota_backend_bytes",
@@ -162,7 +162,7 @@ export function stateFamilies(f: MetricFamilies, { member }: RunningMember): voi
 }
 
 /** Who this is, and what it runs. */
-export function versionFamilies(f: MetricFamilies, { member }: RunningMember): void {
+export function versionFamilies(f: MetricFamilies, { member }: ServingMember): void {
   f.gauge(
     "etcd_server_id",
     "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.",

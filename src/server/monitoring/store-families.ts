@@ -1,9 +1,9 @@
 /** Metric families of what a member keeps: the mvcc store with its watchers and leases, and the files under it. */
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import type { StoreCounts } from "../../core/mvcc/store-counts.ts";
-import type { RunningMember } from "../start/running-member.ts";
+import type { ServingMember } from "../services/member-services.ts";
 
-export function storeFamilies(f: MetricFamilies, { member }: RunningMember): void {
+export function storeFamilies(f: MetricFamilies, { member }: ServingMember): void {
   const { metrics, hub, compactions } = member;
   const counts = (): StoreCounts => member.state.store.counts;
   f.counter("etcd_mvcc_put_total", "Total number of puts seen by this member.", () => counts().puts);
@@ -87,7 +87,7 @@ export function storeFamilies(f: MetricFamilies, { member }: RunningMember): voi
   );
 }
 
-export function diskFamilies(f: MetricFamilies, { member }: RunningMember): void {
+export function diskFamilies(f: MetricFamilies, { member }: ServingMember): void {
   const { metrics } = member;
   f.histogram(
     "etcd_disk_wal_fsync_duration_seconds",

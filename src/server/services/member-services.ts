@@ -9,18 +9,12 @@ import { leaseMethods } from "../../api/grpc/lease.ts";
 import { lockMethods } from "../../api/grpc/lock.ts";
 import { maintenanceMethods } from "../../api/grpc/maintenance.ts";
 import { OpenStreams } from "../../api/grpc/open-streams.ts";
-import { unaryMethod } from "../../api/grpc/unary-method.ts";
 import { WatchService } from "../../api/grpc/watch.ts";
-import { utf8 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { NO_AUTH_INFO } from "../../core/auth/auth-info.ts";
 import type { GrpcMethod } from "../../net/transport/grpc/server-call.ts";
-import { SnapshotResponse } from "../../proto/generated/rpc.ts";
-import { RESOURCE_METRICS } from "../../proto/resource-metrics-method.ts";
-import { followMethods } from "../cluster/follow/follow-service.ts";
 import type { Member } from "../member/member.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
-import { resourceMetricsForRoot } from "../monitoring/resource-families.ts";
 import { Authenticator } from "./auth/authenticator.ts";
 import type { PasswordHasher } from "./auth/password-hasher.ts";
 import type { TokenProvider } from "./auth/token-provider.ts";
@@ -47,10 +41,19 @@ export interface MemberServices {
   endStreams(): void;
 }
 
-export function memberServices(
-  member: Member,
-  parts: { passwords: PasswordHasher; tokens: TokenProvider; requests: PeerRequests },
-): MemberServices {
+export interface ServingMember extends MemberServices {
+  readonly member: Member;
+}
+
+export interface ServiceParts {
+  readonly passwords: PasswordHasher;
+  readonly tokens: TokenProvider;
+  readonly requests: PeerRequests;
+  /** The RPCs that etcd does not have. */
+  ownMethods(gate: GateServer): [path: string, method: GrpcMethod][];
+}
+
+export function memberServices(member: Member, parts: ServiceParts): MemberServices {
   const { config, clock, random, logger } = member;
   const { passwords, tokens, requests } = parts;
   const authenticator = new Authenticator({
@@ -96,11 +99,7 @@ export function memberServices(
     ...leaseMethods(gate, leases, keepAlives),
     ...clusterMethods(gate, cluster),
     ...maintenanceMethods(gate, maintenance),
-    unaryMethod(gate, { ...RESOURCE_METRICS, learnerMay: true }, (_request, identity) => {
-      gate.requireAdmin(identity);
-      return SnapshotResponse.create({ blob: utf8(resourceMetricsForRoot(member)) });
-    }),
-    ...followMethods(gate, member),
+    ...parts.ownMethods(gate),
     ...authMethods(gate, new MemberAuthServer(member, authenticator)),
     ...lockMethods(gate, local),
     ...electionMethods(gate, local),

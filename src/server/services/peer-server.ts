@@ -6,10 +6,10 @@ import { MemberRemovedError } from "../../net/peer/peer-error.ts";
 import type { PeerServer } from "../../net/peer/peer-server.ts";
 import { LeaseTimeToLiveRequest } from "../../proto/generated/rpc.ts";
 import { openDatabaseCopy } from "../member/snapshot/database-copy.ts";
-import type { RunningMember } from "../start/running-member.ts";
+import type { ServingMember } from "./member-services.ts";
 
 /** `running`: known by the time that anybody can ask. */
-export function peerServer(running: () => RunningMember): PeerServer {
+export function peerServer(running: () => ServingMember): PeerServer {
   return {
     step: (message) => running().member.raft.step(message),
     reportUnreachable: (id) => running().member.reportUnreachable(id),

@@ -8,10 +8,12 @@ import { closeAfterFailure } from "../../io/closing.ts";
 import type { Tracer } from "../../net/tracing/tracer.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
+import { followMethods } from "../cluster/follow/follow-service.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { maintenanceJobs } from "../jobs/auto-maintenance.ts";
 import type { ContinuousBackup } from "../jobs/backup/continuous-backup.ts";
 import { type PreparedBackup, prepareBackup } from "../jobs/backup/prepare-backup.ts";
+import { memberJobs } from "../jobs/member-jobs.ts";
 import { BlameFile } from "../jobs/space/blame-file.ts";
 import { QuotaAlarm } from "../jobs/space/quota-alarm.ts";
 import { connectMembers } from "../member/apply/membership-effects.ts";
@@ -25,16 +27,21 @@ import { MemberMetrics } from "../member/metrics/member-metrics.ts";
 import { readingTurns } from "../member/reading-turns.ts";
 import { DataDirWatch } from "../member/upkeep/data-dir-watch.ts";
 import { checkV2Keys } from "../member/v2-check.ts";
+import { resourceMetricsMethod } from "../monitoring/resource-families.ts";
 import { AuditLog } from "../services/audit/audit-log.ts";
 import { tokenKeeper } from "../services/auth/authenticator.ts";
 import { type Bcrypt, lazyBcrypt, PasswordHasher } from "../services/auth/password-hasher.ts";
 import type { AppliedIndex } from "../services/auth/simple-tokens.ts";
 import { createTokenProvider } from "../services/auth/token-options.ts";
-import { type MemberServices, memberServices } from "../services/member-services.ts";
+import {
+  type MemberServices,
+  memberServices,
+  type ServiceParts,
+  type ServingMember,
+} from "../services/member-services.ts";
 import { WalMarkKeeper } from "./wal-mark-keeper.ts";
 
-export interface RunningMember extends MemberServices, WithSecondOpinionPolicy {
-  readonly member: Member;
+export interface RunningMember extends ServingMember, WithSecondOpinionPolicy {
   /** It had a log: what it holds can be compared with what its peers hold. */
   readonly isRestarted: boolean;
   readonly walMark: WalMarkKeeper;
@@ -100,6 +107,7 @@ export async function runMember(
     if (config.backupUrl !== "") backup = await prepareBackup(config, machine.fileSystem);
     const keeper = tokenKeeper(tokens, passwords);
     member = new Member({ ...environment, raft, dataDirWatch, tokens: keeper, network, tracer, onEnd }, database);
+    member.upkeep.add(...memberJobs(member, { ...environment, dataDirWatch }));
   } catch (error) {
     tokens.disable();
     await audit?.close();
@@ -108,7 +116,7 @@ export async function runMember(
     await closeAfterFailure(database.backend);
     throw error;
   }
-  const services = memberServices(member, { passwords, tokens, requests: network.requests });
+  const services = servicesOf(member, { passwords, tokens, requests: network.requests });
   const { corruption, endStreams, gate } = services;
   const firstMark = { memberId: raft.memberId, heldIndex: 0, receivedIndex: 0, doubtIndex: 0 };
   const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored ?? { mark: firstMark });
@@ -145,6 +153,13 @@ export async function runMember(
   // A forced start dials nobody: a clone would take the streams of its original.
   if (!(isRestarted && config.forceNewCluster)) connectMembers(member);
   return running;
+}
+
+function servicesOf(member: Member, parts: Omit<ServiceParts, "ownMethods">): MemberServices {
+  return memberServices(member, {
+    ...parts,
+    ownMethods: (gate) => [resourceMetricsMethod(gate, member), ...followMethods(gate, member)],
+  });
 }
 
 /** For tokens of logins that are yet to be applied here. The member is made after them. */

@@ -12,9 +12,9 @@ import { MemberRemovedError } from "../../../net/peer/peer-error.ts";
 import type { FetchedCluster } from "../../../net/peer/peer-requests.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
+import type { Member as LocalMember } from "../../member/member.ts";
 import { type Job, periodicJob } from "../../member/upkeep/job.ts";
 import { waitLog } from "../../member/wait-log.ts";
-import type { RunningMember } from "../../start/running-member.ts";
 import { memberLists } from "../repair/peer-search.ts";
 import { findUrlOwner, type JoinEnvironment, otherPeerUrls, voterEndpoints } from "./join-environment.ts";
 import { reasonToStay } from "./remaining-quorum.ts";
@@ -23,7 +23,7 @@ import type { FormerIdentity } from "./set-aside.ts";
 const RETRY_MS = 1000;
 const SUCCESSOR_CHECK_MS = 5000;
 
-export function identityOf({ clusterId, memberId, state }: RunningMember["member"]): FormerIdentity {
+export function identityOf({ clusterId, memberId, state }: LocalMember): FormerIdentity {
   return { clusterId, memberId, members: state.cluster.members() };
 }
 
@@ -75,7 +75,7 @@ export function placeOf(config: MemberConfig): { readonly name: string; readonly
  * Peers tell a member of its removal when it dials them. One that knows no current peer is never told, so a member
  * that does not become ready looks for a successor itself. It ends as removed once a quorum has confirmed one.
  */
-export function successorWatch(environment: JoinEnvironment, member: RunningMember["member"]): Job {
+export function successorWatch(environment: JoinEnvironment, member: LocalMember): Job {
   const { config, admin } = environment;
   const failureMessage = "failed to look for a successor of this member";
   let attempt = 0;
