@@ -1,5 +1,6 @@
 /** A Range request, with its filters, order and limit, on any source. */
 import { compareBytes, EMPTY_BYTES } from "../base/bytes.ts";
+import { passesFilters } from "../core/kv/range-order.ts";
 import { type RangeRequest, SortOrder, SortTarget } from "../proto/generated/rpc.ts";
 import { requestSpan } from "./source/key-span.ts";
 import { type ScanOptions, scan } from "./source/scan.ts";
@@ -25,20 +26,11 @@ export async function* queryRange(source: Source, request: RangeRequest, options
   let held: Entry[] = [];
   let given = 0;
   for await (const entry of scan(source, [requestSpan(request)], read)) {
-    if (!passesFilters(entry, request)) continue;
+    if (!passesFilters(request, entry.modRevision, entry.createRevision)) continue;
     if (isStreamed) {
       yield entry;
       if (++given === limit) return;
     } else if (held.push(entry) > 2 * limit) held = first(held);
   }
   for (const entry of first(held)) yield keysOnly ? { ...entry, value: EMPTY_BYTES } : entry;
-}
-
-function passesFilters({ createRevision, modRevision }: Entry, request: RangeRequest): boolean {
-  return (
-    createRevision >= request.minCreateRevision &&
-    createRevision <= (request.maxCreateRevision || createRevision) &&
-    modRevision >= request.minModRevision &&
-    modRevision <= (request.maxModRevision || modRevision)
-  );
 }

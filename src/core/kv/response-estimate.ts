@@ -20,6 +20,7 @@ import type { KeyIndex } from "../mvcc/key-index.ts";
 import { FROM_KEY } from "../mvcc/ordered-keys.ts";
 import type { Steps } from "../mvcc/staged-write.ts";
 import { notesBytesMin } from "./large-range-hits.ts";
+import { hasRevisionFilters } from "./range-order.ts";
 
 /** The values of so many keys always fit. */
 export const FEW_VALUES = 4;
@@ -97,8 +98,7 @@ export function* estimateResponse(
 
 /** Whether it returns the first keys that exist now. */
 function isPredictable(list: RangeRequest, changed: readonly Interval[]): boolean {
-  const { revision, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = list;
-  if (revision > 0 || minModRevision || maxModRevision || minCreateRevision || maxCreateRevision) return false;
+  if (list.revision > 0 || hasRevisionFilters(list)) return false;
   const isInKeyOrder = list.sortTarget === SortTarget.KEY && list.sortOrder !== SortOrder.DESCEND;
   return list.limit <= 0 || (isInKeyOrder && changed.length === 0);
 }

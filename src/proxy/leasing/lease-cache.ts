@@ -1,6 +1,7 @@
 /**
  * The keys that this proxy owns, with their present values. While a write of ours to an owned key is under way it is read from the cluster.
  */
+import { passesFilters } from "../../core/kv/range-order.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import { type PutRequest, type RangeRequest, RangeResponse, type ResponseHeader } from "../../proto/generated/rpc.ts";
 
@@ -83,17 +84,8 @@ function detached(kv: KeyValue): KeyValue {
 /** The answer to a read of one key. */
 export function answerFrom({ header, kv }: Pick<OwnedKey, "header" | "kv">, request: RangeRequest): RangeResponse {
   const count = kv === undefined ? 0 : 1;
-  if (kv === undefined || request.countOnly || !isWanted(kv, request)) return RangeResponse.create({ header, count });
+  if (kv === undefined || request.countOnly || !passesFilters(request, kv.modRevision, kv.createRevision))
+    return RangeResponse.create({ header, count });
   const shown = request.keysOnly ? KeyValue.create({ ...kv, value: new Uint8Array(0) }) : KeyValue.create({ ...kv });
   return RangeResponse.create({ header, kvs: [shown], count });
-}
-
-function isWanted({ modRevision, createRevision }: KeyValue, request: RangeRequest): boolean {
-  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
-  return (
-    modRevision >= minModRevision &&
-    (maxModRevision === 0 || modRevision <= maxModRevision) &&
-    createRevision >= minCreateRevision &&
-    (maxCreateRevision === 0 || createRevision <= maxCreateRevision)
-  );
 }
