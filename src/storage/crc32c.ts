@@ -9,6 +9,9 @@ const NATIVE_BYTES_MIN = 128;
 
 const native = loadNative();
 
+/** Whether the addon is loaded. */
+export const IS_NATIVE: boolean = native !== undefined;
+
 function loadNative(): Crc32c | undefined {
   try {
     const addon = packageRequire(import.meta.url)("@node-rs/crc32") as { crc32c?: Crc32c };
