@@ -11,11 +11,12 @@ export interface Release {
   readonly directory: string;
 }
 
-/** Oldest first. The package.json of these three commits says 0.1.0. */
+/** Oldest first. The package.json of the first three commits says 0.1.0. */
 export const RELEASE_COMMITS = {
   "0.1.0": "745016f4e582dc2cc7c527980467f7db343c5cb0",
   "0.2.0": "f8e1a41909d26ef5657e57339bce39dd59ec820e",
   "0.3.0": "bf9b210aa511d2ccad541ba26455789173fb5020",
+  "0.4.0": "21e054d3dd60f7db1bbd06b83d914ecf5f9f7319",
 } as const;
 
 export type PastVersion = keyof typeof RELEASE_COMMITS;

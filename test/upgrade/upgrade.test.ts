@@ -1,4 +1,4 @@
-/** Live clusters with backups go from each past release to this tree, and back to 0.3.0. Run by `npm run test:upgrade`. */
+/** Upgrades live clusters with backups from each past release, and rolls them back. Run by `npm run test:upgrade`. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -45,8 +45,16 @@ test("0.3.0 upgrades, rolls back past saved indexes and a kill, and upgrades aga
   await live.check(THIS_TREE, [rollingBack, rolledBack, upgradingAgain]);
 });
 
-test("a cluster and an archive that this tree created roll back to 0.3.0", options, async (t) => {
-  const old = pastRelease("0.3.0");
-  const live = await LiveCluster.start(t, THIS_TREE);
-  await live.check(old, [await live.restorePoint(), await live.replaceAll(old, "SIGKILL")]);
+test("0.4.0 upgrades, and the saved indexes that it wrote are loaded", options, async (t) => {
+  const live = await LiveCluster.start(t, pastRelease("0.4.0"));
+  await live.workload.grow(SAVED_INDEX_MEBIBYTES);
+  await live.check(THIS_TREE, [await live.restorePoint(), await live.replaceAll(THIS_TREE)]);
+  for (const member of live.cluster.members) assert.match(live.cluster.log(member), /loaded the saved index/);
 });
+
+for (const version of ["0.3.0", "0.4.0"] as const)
+  test(`a cluster and an archive that this tree created roll back to ${version}`, options, async (t) => {
+    const old = pastRelease(version);
+    const live = await LiveCluster.start(t, THIS_TREE);
+    await live.check(old, [await live.restorePoint(), await live.replaceAll(old, "SIGKILL")]);
+  });
