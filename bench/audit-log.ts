@@ -1,5 +1,6 @@
 /**
- * The rate of puts with the audit log, as a ratio of the rate without it. Two servers take turns under etcd's `benchmark`.
+ * The rate of puts with the audit log, as a ratio of the rate without it. Two servers take turns under etcd's
+ * `benchmark`.
  *
  *   npm run bench -- audit-log [--puts 100000] [--rounds 5] [--clients 300]
  */

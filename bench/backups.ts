@@ -1,10 +1,11 @@
 /**
- * What a steady writer feels while a backup is saved and restored on the member's own disk, as on a control plane's host. Each server is measured with its own
- * programs, and ours also with etcd's.
+ * What a steady writer feels while a backup is saved and restored on the member's own disk, as on a control plane's
+ * host. Each server is measured with its own programs, and ours also with etcd's.
  *
  *   node --import tsx bench/backups.ts [--megabytes 1000] [--rounds 5] [--ours DIST]...
  *
- * Needs dist/ (npm run build), the reference programs, and room for a database of each server and two more. Prints the median and the range of the rounds. Linux.
+ * Needs dist/ (npm run build), the reference programs, and room for a database of each server and two more. Prints the
+ * median and the range of the rounds. Linux.
  */
 import { execFile } from "node:child_process";
 import { rmSync, statSync } from "node:fs";
@@ -32,7 +33,10 @@ type Programs = (name: string) => string[];
 
 const official: Programs = (name) => [join(dirname(REAL_ETCD), name)];
 
-/** By row, for each round: its seconds, those of the server's CPU, and the writer's median and longest wait in milliseconds. */
+/**
+ * By row, for each round: its seconds, those of the server's CPU, and the writer's median and longest wait in
+ * milliseconds.
+ */
 const rows = new Map<string, number[][]>();
 
 async function filled(name: string, programs: Programs, port: number): Promise<Server> {

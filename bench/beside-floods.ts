@@ -1,5 +1,6 @@
 /**
- * What single requests take while other clients ask as fast as they can (floods.ts), as API servers do after a restart. Ours beside real etcd in one run.
+ * What single requests take while other clients ask as fast as they can (floods.ts), as API servers do after a restart.
+ * Ours beside real etcd in one run.
  *
  *   node --import tsx bench/beside-floods.ts [--ours dist/cli/etcd.js]... [--etcd PATH] [--only PART-OF-A-NAME]
  *

@@ -1,6 +1,7 @@
 /**
- * Numbers of the storage engine alone: node --import tsx bench/bolt.ts [values=300] [count=200000] [directory]
- * Keys are 17 bytes like etcd's revisions; commits hold 2000 puts and are durable each. CPU per operation: of the main thread, of the process.
+ * Numbers of the storage engine alone: node --import tsx bench/bolt.ts [values=300] [count=200000] [directory] Keys are
+ * 17 bytes like etcd's revisions; commits hold 2000 puts and are durable each. CPU per operation: of the main thread,
+ * of the process.
  */
 import * as fs from "node:fs";
 import * as os from "node:os";

@@ -1,10 +1,11 @@
 /**
- * Calls per second with 100 callers at once: our client beside a client on @grpc/grpc-js with the same message codecs, and npm `etcd3` where it
- * is, in turns, against one server in a process of its own. Run:
+ * Calls per second with 100 callers at once: our client beside a client on @grpc/grpc-js with the same message codecs,
+ * and npm `etcd3` where it is, in turns, against one server in a process of its own. Run:
  *
  *     node --import tsx bench/client.ts [--endpoint HOST:PORT] [--seconds S] [--callers N] [--etcd3 FOLDER]
  *
- * FOLDER is where `npm install etcd3` was run. Without an endpoint it starts our server. Prints the median of three rounds, and the CPU time that a call costs the client's process.
+ * FOLDER is where `npm install etcd3` was run. Without an endpoint it starts our server. Prints the median of three
+ * rounds, and the CPU time that a call costs the client's process.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

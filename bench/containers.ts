@@ -1,10 +1,12 @@
 /**
- * Members in containers with little memory, ours beside real etcd: which step takes how much, and at which one the kernel kills a member.
+ * Members in containers with little memory, ours beside real etcd: which step takes how much, and at which one the
+ * kernel kills a member.
  *
- *   node --import tsx bench/containers.ts [--megabytes 256] [--cpus 0.25] [--members 1] [--kinds ours,real] [--keys 100000]
+ *   node --import tsx bench/containers.ts [--megabytes 256] [--cpus 0.25] [--members 1] [--kinds ours,real] [--keys
+ *   100000]
  *
- * Prints the most memory of any member in each step, in MiB, without the pages of files, then the step's seconds and Raft's term after it.
- * A member that was killed is started again. Without --cpus, only memory is limited.
+ * Prints the most memory of any member in each step, in MiB, without the pages of files, then the step's seconds and
+ * Raft's term after it. A member that was killed is started again. Without --cpus, only memory is limited.
  * Needs dist/ (npm run build), the reference programs, root, and control groups of version 1.
  */
 import { spawn } from "node:child_process";

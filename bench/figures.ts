@@ -35,7 +35,9 @@ export function spread(values: readonly number[]): string {
 
 export const median = (all: readonly number[]): string => all.toSorted((a, b) => a - b)[all.length >> 1]!.toFixed(2);
 
-/** Prints a row for each figure and a column for each subject. The first subject is etcd; the others get a ratio to it. */
+/**
+ * Prints a row for each figure and a column for each subject. The first subject is etcd; the others get a ratio to it.
+ */
 export function printBesideEtcd(
   title: string,
   subjects: readonly { readonly title: string }[],

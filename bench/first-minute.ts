@@ -3,8 +3,8 @@
  *
  *   npm run bench -- first-minute [--keys 3000000] [--seconds 60] [--ours DIST]...
  *
- * Each server starts on its own copy. Ours is measured for `--seconds`, or until its rewrite has ended if that is later.
- * The longest sync is that of another file, and tells a stalled disk from a stalled server. Linux.
+ * Each server starts on its own copy. Ours is measured for `--seconds`, or until its rewrite has ended if that is
+ * later. The longest sync is that of another file, and tells a stalled disk from a stalled server. Linux.
  */
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** Runs the flood that its argument names (floods.ts). Answers each message of its parent with the number of rounds so far. */
+/**
+ * Runs the flood that its argument names (floods.ts). Answers each message of its parent with the number of rounds so
+ * far.
+ */
 import { FLOODS } from "./floods.ts";
 
 const { clients, connect } = FLOODS[process.argv[2]!]!;

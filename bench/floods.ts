@@ -65,7 +65,10 @@ export function watch(channel: GrpcChannel, requests: readonly Uint8Array[], res
   });
 }
 
-/** From the first revision to the last one that has filled the member. The pause keeps the clients from all coming at once. */
+/**
+ * From the first revision to the last one that has filled the member. The pause keeps the clients from all coming at
+ * once.
+ */
 async function resumeWatch(channel: GrpcChannel): Promise<void> {
   await pause(Math.random() * 50);
   await watch(channel, [WatchRequest.encode({ createRequest: { key: LAST_KEY, startRevision: 1 } })], 2);

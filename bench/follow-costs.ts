@@ -1,5 +1,6 @@
 /**
- * What stock etcd spends on a watch that catches up, on a snapshot and on a hash: the figures behind a standby's choice.
+ * What stock etcd spends on a watch that catches up, on a snapshot and on a hash: the figures behind a standby's
+ * choice.
  *
  *     npm run bench -- follow-costs [--revisions 60000] [--value-bytes 1000] [--port 24860]
  *

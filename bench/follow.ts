@@ -1,14 +1,15 @@
 /**
- * A follower of stock etcd: its lag under the Kubernetes load, its cost to the source, and its memory in a mass deletion.
+ * A follower of stock etcd: its lag under the Kubernetes load, its cost to the source, and its memory in a mass
+ * deletion.
  *
  *     npm run bench -- follow [--pods 30000] [--rate 200] [--seconds 30] [--keys 1000000] [--start-seconds 60]
  *                             [--only load|range|lease|ordinary] [--port 24850] [--node PATH]
  *
  * The load is kubeload's, on three members with mutual TLS. Its steady phase has a window of --seconds without a
- * follower, and one with it. Then it runs flat out for as long. The lag is the time between an event at a watcher on the
- * source's leader and the same event at a watcher on the follower, for the node leases, which are half of the updates.
- * The member that is read is also compared with the other one that does not lead, which cancels drift in the machine's
- * speed. The deletions use a source of one member. Takes about 8 minutes. Linux.
+ * follower, and one with it. Then it runs flat out for as long. The lag is the time between an event at a watcher on
+ * the source's leader and the same event at a watcher on the follower, for the node leases, which are half of the
+ * updates. The member that is read is also compared with the other one that does not lead, which cancels drift in the
+ * machine's speed. The deletions use a source of one member. Takes about 8 minutes. Linux.
  *
  * --start-seconds is the time between the two steady windows, for the follower's start, snapshot and first hash.
  *

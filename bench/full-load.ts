@@ -3,8 +3,9 @@
  *
  *   node --import tsx bench/full-load.ts [--ours dist/cli/etcd.js] [--etcd PATH] [PART-OF-A-NAME]
  *
- * Each job begins after 300,000 puts to a new member. Prints its seconds, and the puts per second and the longest wait of one more writer meanwhile.
- * With an empty --etcd, ours alone. Needs dist/ (npm run build) and etcd's `benchmark`. Linux.
+ * Each job begins after 300,000 puts to a new member. Prints its seconds, and the puts per second and the longest wait
+ * of one more writer meanwhile. With an empty --etcd, ours alone. Needs dist/ (npm run build) and etcd's `benchmark`.
+ * Linux.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

@@ -1,11 +1,11 @@
 /**
- * A member in a container, beside clients that make it hold memory: how much it takes, and whether another client is served. Ours after real etcd, in one run
- * (ADR 0053).
+ * A member in a container, beside clients that make it hold memory: how much it takes, and whether another client is
+ * served. Ours after real etcd, in one run (ADR 0053).
  *
  *   node --import tsx bench/hoarding.ts [--ours dist/cli/etcd.js]... [--megabytes 1024] [--only REGEX] [--no-etcd]
  *
- * Each client asks for twice the container's memory. Needs dist/, the reference programs, root and control groups of version 1.
- * The variants were written against etcd-ts, and some do not apply to etcd.
+ * Each client asks for twice the container's memory. Needs dist/, the reference programs, root and control groups of
+ * version 1. The variants were written against etcd-ts, and some do not apply to etcd.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

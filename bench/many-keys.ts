@@ -1,7 +1,8 @@
 /**
  * One member with millions of keys, and one just after a bulk load: the latency of steady puts, memory and restarts.
  *
- *   npm run bench -- many-keys [--keys 3000000] [--seconds 60] [--bulk-keys 200000] [--bulk-seconds 10] [--ours DIST]...
+ *   npm run bench -- many-keys [--keys 3000000] [--seconds 60] [--bulk-keys 200000] [--bulk-seconds 10] [--ours
+ *   DIST]...
  *
  * Keys have 64 bytes and arrive in a scattered order. A count of 0 skips its scenario. The servers run one after the
  * other, and each figure of ours is followed by its ratio to etcd's. The longest sync is that of another file, and

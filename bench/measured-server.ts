@@ -19,7 +19,10 @@ export const REAL_ETCD: string = join(
 export const work: string = mkdtempSync(join(tmpdir(), "bench-"));
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Loaded into our server before it starts: on SIGUSR2 it writes the {@link LoopDelays} since the last signal, and starts over. */
+/**
+ * Loaded into our server before it starts: on SIGUSR2 it writes the {@link LoopDelays} since the last signal, and
+ * starts over.
+ */
 export const probe: string = join(work, "probe.mjs");
 writeFileSync(
   probe,
@@ -206,7 +209,10 @@ interface Tail {
 export interface LoopDelays {
   /** From one tick of a timer of a millisecond to the next. */
   readonly delay: Tail;
-  /** That without the time in which the loop's thread was ready and had no core. Waits for the disk, for locks and for the garbage collector's helpers count. */
+  /**
+   * That without the time in which the loop's thread was ready and had no core. Waits for the disk, for locks and for
+   * the garbage collector's helpers count.
+   */
   readonly held: Tail;
   /** What the thread computed between two ticks. */
   readonly cpu: Tail;

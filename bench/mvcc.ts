@@ -29,7 +29,9 @@ import { NoLeases } from "../test/support/map-leases.ts";
 const KEYS = Number(process.argv[2] ?? 100_000);
 const ROUNDS = 7;
 
-/** As cheap as a backend can be: what it costs is the store's. One slot per revision; sub revisions are not used here. */
+/**
+ * As cheap as a backend can be: what it costs is the store's. One slot per revision; sub revisions are not used here.
+ */
 class SlotBackend implements Backend {
   readonly sizeBytes = 0;
   readonly sizeInUseBytes = 0;

@@ -1,11 +1,13 @@
 /**
- * Reads of a database that is larger than our page cache, and whose keys were not written in their order: neighbours in a list lie far apart in the file, as in
- * any store that has lived for a while. Ours beside real etcd in one run.
+ * Reads of a database that is larger than our page cache, and whose keys were not written in their order: neighbours in
+ * a list lie far apart in the file, as in any store that has lived for a while. Ours beside real etcd in one run.
  *
- *   node --import tsx bench/scattered-reads.ts [--keys 1000000] [--value 200] [--rounds 3] [--ours dist/cli/etcd.js] [--etcd PATH]
+ *   node --import tsx bench/scattered-reads.ts [--keys 1000000] [--value 200] [--rounds 3] [--ours dist/cli/etcd.js]
+ *   [--etcd PATH]
  *
  * With an empty --etcd, ours alone.
- * Values have a half to one and a half times the given bytes. Prints medians of seconds and of the server's CPU seconds. Needs dist/ (npm run build). Linux.
+ * Values have a half to one and a half times the given bytes. Prints medians of seconds and of the server's CPU
+ * seconds. Needs dist/ (npm run build). Linux.
  */
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";

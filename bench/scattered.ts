@@ -1,4 +1,7 @@
-/** Eight hexadecimal digits, others for each number, and far from those of the next one: for keys that are not written in their order. */
+/**
+ * Eight hexadecimal digits, others for each number, and far from those of the next one: for keys that are not written
+ * in their order.
+ */
 export function scattered(i: number): string {
   return (Math.imul(i, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
 }

@@ -1,16 +1,18 @@
 /**
- * How long the event loop is held, and what a steady writer feels, while 1,000,000 keys are listed, compacted, hashed, snapshotted,
- * defragmented and deleted; ours beside real etcd in one run.
+ * How long the event loop is held, and what a steady writer feels, while 1,000,000 keys are listed, compacted, hashed,
+ * snapshotted, defragmented and deleted; ours beside real etcd in one run.
  *
- *   node --import tsx bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcdctl] [--etcd PATH] [--only REGEX]
+ *   node --import tsx bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcdctl] [--etcd
+ *   PATH] [--only REGEX]
  *
- * With --scattered the keys are not written in their order, and all end alike. With --etcdctl the lists and the snapshot are fetched by the
- * official etcdctl, not by this process, whose garbage collector has four threads that compete with the server for the cores.
- * Needs dist/ (npm run build) and, for the second column, a real etcd (default: the reference folder). Prints one row per phase: the writer's p50,
- * p99 and maximum of both servers in milliseconds, and for ours the p99.9 and maximum of the loop's delay, of how long it was held, and of what
- * it computed (`LoopDelays`). "stolen" is the share of the cores' time that the host of a
- * virtual machine gave to others during the phase: with more than a few percent the row says little. "sync" is the longest sync of an unrelated file on
- * the same disk, in milliseconds: a put may wait for two such syncs. Linux.
+ * With --scattered the keys are not written in their order, and all end alike. With --etcdctl the lists and the
+ * snapshot are fetched by the official etcdctl, not by this process, whose garbage collector has four threads that
+ * compete with the server for the cores. Needs dist/ (npm run build) and, for the second column, a real etcd (default:
+ * the reference folder). Prints one row per phase: the writer's p50, p99 and maximum of both servers in milliseconds,
+ * and for ours the p99.9 and maximum of the loop's delay, of how long it was held, and of what it computed
+ * (`LoopDelays`). "stolen" is the share of the cores' time that the host of a virtual machine gave to others during the
+ * phase: with more than a few percent the row says little. "sync" is the longest sync of an unrelated file on the same
+ * disk, in milliseconds: a put may wait for two such syncs. Linux.
  */
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -155,7 +157,8 @@ try {
     for (const server of servers) {
       let took = 0;
       let hasFailed = false;
-      // The probe sorts its samples in the server. Those of a long pause take up to 0.1 s, for which the writer is not to wait.
+      // The probe sorts its samples in the server. Those of a long pause take up to 0.1 s, for which the writer is not
+      // to wait.
       if (server.name === "ours") await loopDelays(server);
       const stolen = stolenFromNow();
       const { latencies, failures, syncMs } = await writeDuring(server, load, async () => {

@@ -1,10 +1,11 @@
 /**
- * How long a member takes to start inside a program: `startEtcd()` of the built package, each round in a process of its own. Run:
+ * How long a member takes to start inside a program: `startEtcd()` of the built package, each round in a process of its
+ * own. Run:
  *
  *     npm run build && node --import tsx bench/start.ts [--rounds 7]
  *
- * Prints medians and ranges in milliseconds: the import, the first start (V8 compiles most of the server in it), and the later ones with a new temporary
- * folder and with one that holds data. Bar: a start in less than 100 ms.
+ * Prints medians and ranges in milliseconds: the import, the first start (V8 compiles most of the server in it), and
+ * the later ones with a new temporary folder and with one that holds data. Bar: a start in less than 100 ms.
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

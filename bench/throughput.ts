@@ -3,11 +3,13 @@
  *
  *   node --import tsx bench/throughput.ts [--ours dist/cli/etcd.js]... [--starts 5] [--only REGEX] [--no-etcd]
  *
- * In each start all servers are new. They take turns in three rounds of each workload, and the median round counts. So a ratio includes V8's warm-up, and
- * depends on the workloads before it. The table has geometric means over the starts. With `--no-etcd` and two programs it compares two builds.
+ * In each start all servers are new. They take turns in three rounds of each workload, and the median round counts. So
+ * a ratio includes V8's warm-up, and depends on the workloads before it. The table has geometric means over the starts.
+ * With `--no-etcd` and two programs it compares two builds.
  *
- * Two figures take the load generator's CPU for a request as their unit of time, in percent: `relativeRate` and `relativeCpu`. A machine whose speed changes
- * moves them less. They are for comparing builds, and hide what a build costs or saves the client.
+ * Two figures take the load generator's CPU for a request as their unit of time, in percent: `relativeRate` and
+ * `relativeCpu`. A machine whose speed changes moves them less. They are for comparing builds, and hide what a build
+ * costs or saves the client.
  *
  * Needs dist/ and the reference programs, and nothing else running. A start of two servers takes three minutes.
  */

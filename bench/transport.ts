@@ -1,6 +1,7 @@
 /**
- * CPU time and throughput of unary calls through the transport: `node --import tsx bench/transport.ts [seconds]`.
- * The server runs in this process, the client in a child, so that the CPU time counted is the server's alone. The handler echoes 150 bytes.
+ * CPU time and throughput of unary calls through the transport: `node --import tsx bench/transport.ts [seconds]`. The
+ * server runs in this process, the client in a child, so that the CPU time counted is the server's alone. The handler
+ * echoes 150 bytes.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";

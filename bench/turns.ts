@@ -1,8 +1,10 @@
 /**
- * The longest turns of our event loop while a server with very much of everything is asked for all of it: what the loop's thread computed between two ticks of a
- * millisecond, p99.9 and most, so that it hardly depends on what else the machine does.
+ * The longest turns of our event loop while a server with very much of everything is asked for all of it: what the
+ * loop's thread computed between two ticks of a millisecond, p99.9 and most, so that it hardly depends on what else the
+ * machine does.
  *
- *   node --import tsx bench/turns.ts [--keys 200000] [--leases 100000] [--watches 50000] [--port 23690] [PART-OF-A-NAME]
+ *   node --import tsx bench/turns.ts [--keys 200000] [--leases 100000] [--watches 50000] [--port 23690]
+ *   [PART-OF-A-NAME]
  *
  * Needs dist/ (npm run build). Linux.
  */

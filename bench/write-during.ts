@@ -18,8 +18,9 @@ interface Written {
 }
 
 /**
- * Puts at a steady rate from a process of its own until `until` settles; latencies in milliseconds. Puts are started on time, whether earlier
- * ones came back or not. A process of its own, because what this one receives in a phase would hold up a writer on the same loop.
+ * Puts at a steady rate from a process of its own until `until` settles; latencies in milliseconds. Puts are started on
+ * time, whether earlier ones came back or not. A process of its own, because what this one receives in a phase would
+ * hold up a writer on the same loop.
  */
 export async function writeDuring(server: Server, load: SteadyLoad, until: () => Promise<unknown>): Promise<Written> {
   const writer = fork(

@@ -1,9 +1,11 @@
 /**
- * More large puts than a cluster can take: how many succeed, and how long another client of the same member waits. Ours after real etcd, in one run (ADR 0052).
+ * More large puts than a cluster can take: how many succeed, and how long another client of the same member waits. Ours
+ * after real etcd, in one run (ADR 0052).
  *
  *   node --import tsx bench/write-overload.ts [--ours dist/cli/etcd.js]... [--only REGEX] [--no-etcd]
  *
- * For a slow network, run it in a network namespace whose loopback has a rate (`tc`). Needs dist/ and the reference programs.
+ * For a slow network, run it in a network namespace whose loopback has a rate (`tc`). Needs dist/ and the reference
+ * programs.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";

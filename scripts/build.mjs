@@ -23,12 +23,13 @@ if (hasTypes) {
   runOrExit(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "tsconfig.build.json"]);
   keepExportedDeclarations();
 }
-// Programs start some 10 ms sooner without Node's loader of ES modules, and older TypeScript lets CommonJS import types of CommonJS only.
+// Programs start some 10 ms sooner without Node's loader of ES modules, and older TypeScript lets CommonJS import types
+// of CommonJS only.
 writeFileSync(join(dist, "package.json"), `${JSON.stringify({ type: "commonjs", imports: SDK_IMPORTS })}\n`);
 await buildCloudSdks();
 
-// Each file costs about a millisecond at every start, hundreds of small modules a tenth of a second. Programs and the server are one function each,
-// which V8 can have compiled before (ADR 0041); small modules run them.
+// Each file costs about a millisecond at every start, hundreds of small modules a tenth of a second. Programs and the
+// server are one function each, which V8 can have compiled before (ADR 0041); small modules run them.
 const AS_FUNCTION = [
   "--format=cjs",
   "--out-extension:.js=.cjs",
@@ -58,8 +59,8 @@ buildConsoleAssets();
 bundle(["server/index=src/server/index.ts"], AS_FUNCTION);
 const IMPORTED = ["server/index=src/server/library.ts", "client/index=src/client/index.ts", "core/raft/index=src/core/raft/index.ts", "kubernetes/index=src/kubernetes/index.ts"];
 bundle(IMPORTED, ["--format=esm", "--out-extension:.js=.mjs"]);
-// For bundlers, which would leave behind the file that server/index.mjs reads. Addons are looked for from where their bundle stands.
-// Not by `typeof __filename`: webpack makes that "string" even in an ES module, which has none.
+// For bundlers, which would leave behind the file that server/index.mjs reads. Addons are looked for from where their
+// bundle stands. Not by `typeof __filename`: webpack makes that "string" even in an ES module, which has none.
 bundle(
   ["server/bundled=src/server/index.ts"],
   [
@@ -69,7 +70,8 @@ bundle(
     '--banner:js=import { pathToFileURL as bundleToUrl } from "node:url"; let bundleUrl; try { bundleUrl = bundleToUrl(__filename).href; } catch { bundleUrl = import.meta.url; }',
   ],
 );
-// For Jest, which takes no ES modules by itself. Node takes the ES modules for `require` too, so that a program has each class once.
+// For Jest, which takes no ES modules by itself. Node takes the ES modules for `require` too, so that a program has
+// each class once.
 bundle(IMPORTED, AS_COMMONJS);
 if (!isQuick) await Promise.all(["server/index", "cli/etcd", "cli/etcdctl", "cli/etcdctl-full", "cli/etcdutl"].map(compileAhead));
 

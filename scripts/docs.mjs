@@ -1,6 +1,6 @@
-// Builds the documentation of the public API with TypeDoc into build-docs/; any warning fails.
-// TypeDoc reads sources with TypeScript's JavaScript API, which TypeScript 7 does not have: both it and an older TypeScript are kept in a cache
-// folder of their own, away from the compiler that builds the package.
+// Builds the documentation of the public API with TypeDoc into build-docs/; any warning fails. TypeDoc reads sources
+// with TypeScript's JavaScript API, which TypeScript 7 does not have: both it and an older TypeScript are kept in a
+// cache folder of their own, away from the compiler that builds the package.
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";

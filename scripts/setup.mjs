@@ -26,7 +26,8 @@ function isOutdated() {
 
 if (!hasTools || !existsSync(installed) || isOutdated()) {
   // Not `npm ci`, which first removes all that is installed.
-  // The build's tools are dev dependencies, which npm leaves out where NODE_ENV is "production"; programs of some are optional ones.
+  // The build's tools are dev dependencies, which npm leaves out where NODE_ENV is "production"; programs of some are
+  // optional ones.
   const includes = ["--include=dev", "--include=optional"];
   // `npm install -g .` and `npm pack --dry-run` pass their settings on through the environment.
   const here = ["--global=false", "--location=project", "--dry-run=false", `--prefix=${root}`];

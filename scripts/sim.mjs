@@ -1,4 +1,5 @@
-// Long runs of the simulation (test/sim/run.ts), on the sources as one file: that starts at once and runs a fifth faster than through tsx.
+// Long runs of the simulation (test/sim/run.ts), on the sources as one file: that starts at once and runs a fifth
+// faster than through tsx.
 //   npm run sim -- --seed N --hours H --members 3
 import { spawnSync } from "node:child_process";
 import { rmSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests the files that `npm run release -- --all` built, the arm64 tarball under qemu-user (docs/internals/executable.md).
+// Tests the files that `npm run release -- --all` built, the arm64 tarball under qemu-user
+// (docs/internals/executable.md).
 // usage: test-release.mjs [DIRECTORY]     default: release
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";

@@ -1,4 +1,6 @@
-/** Members on 127.0.0.1, each with a limit on its disk, CPU or memory, or behind a relay that delays its peer traffic. */
+/**
+ * Members on 127.0.0.1, each with a limit on its disk, CPU or memory, or behind a relay that delays its peer traffic.
+ */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";

@@ -2,12 +2,13 @@
  * What stock etcd feels while its standby is frozen, killed in a loop, starved of disk and cut off.
  *
  *     npm run bench -- standby-faults [--copy-seconds 30] [--cut-seconds 300] [--recover-seconds 100]
- *                                     [--defrag-seconds 60] [--compact-seconds 300] [--pods 10000] [--rate 200] [--port 24870]
+ *                                     [--defrag-seconds 60] [--compact-seconds 300] [--pods 10000] [--rate 200] [--port
+ *                                     24870]
  *
- * The source is three members under kubeload's steady traffic, with mutual TLS as kubeadm sets it up. They are compacted
- * as Kubernetes does it, and every --defrag-seconds each is defragmented in turn. That runs twice: without a standby,
- * and with one that copies, is cut off, and recovers. While it is cut off, a second standby goes through the five other
- * faults, each for a fifth of that time. So the source serves one standby at any time.
+ * The source is three members under kubeload's steady traffic, with mutual TLS as kubeadm sets it up. They are
+ * compacted as Kubernetes does it, and every --defrag-seconds each is defragmented in turn. That runs twice: without a
+ * standby, and with one that copies, is cut off, and recovers. While it is cut off, a second standby goes through the
+ * five other faults, each for a fifth of that time. So the source serves one standby at any time.
  *
  * A standby would have a machine of its own, so it runs at the lowest priority and on tmpfs. Memory is the highest
  * anonymous memory of a member, sampled each second. Takes about 15 minutes. Linux, as root.

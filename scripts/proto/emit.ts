@@ -1,6 +1,6 @@
 /**
- * Writes the TypeScript of one proto file: for each message its interface, straight-line functions that size, write (back to front) and read it,
- * its field table and its codec. See src/proto/README.md for how the result is used.
+ * Writes the TypeScript of one proto file: for each message its interface, straight-line functions that size, write
+ * (back to front) and read it, its field table and its codec. See src/proto/README.md for how the result is used.
  */
 import type { EnumModel, FieldModel, FileModel, MessageModel, ServiceModel, TypeRef } from "./schema.ts";
 

@@ -1,4 +1,7 @@
-/** `npm run generate`: writes src/proto/generated/*.ts from proto/*.proto. With --check it writes nothing and fails when a file would change. */
+/**
+ * `npm run generate`: writes src/proto/generated/*.ts from proto/*.proto. With --check it writes nothing and fails when
+ * a file would change.
+ */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";

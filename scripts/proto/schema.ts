@@ -60,7 +60,9 @@ export interface FileModel {
   readonly services: readonly ServiceModel[];
 }
 
-/** 64-bit fields that are identities, not counters: bigint in TypeScript (they use all 64 bits). By proto field name. */
+/**
+ * 64-bit fields that are identities, not counters: bigint in TypeScript (they use all 64 bits). By proto field name.
+ */
 const IDENTITY_FIELDS = new Set([
   "ID",
   "id",

@@ -116,7 +116,10 @@ export function latin1(bytes: Uint8Array): string {
   return out;
 }
 
-/** {@link latin1} of a part of the bytes, without the cost of a view. The part must lie within them: Node throws a RangeError. */
+/**
+ * {@link latin1} of a part of the bytes, without the cost of a view. The part must lie within them: Node throws a
+ * RangeError.
+ */
 export function latin1Between(bytes: Uint8Array, start: number, end: number): string {
   return latin1Slice?.call(bytes, start, end) ?? latin1(bytes.subarray(start, end));
 }
@@ -143,13 +146,19 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 /** Behind every key in its {@link latin1} form. */
 export const END_OF_KEYS = "\uffff";
 
-/** The end (exclusive) of a range as requests name it, as a string to compare keys with: {@link END_OF_KEYS} for `\0`, undefined for a single key. */
+/**
+ * The end (exclusive) of a range as requests name it, as a string to compare keys with: {@link END_OF_KEYS} for `\0`,
+ * undefined for a single key.
+ */
 export function endOfRange(rangeEnd: Uint8Array): string | undefined {
   if (rangeEnd.length === 0) return undefined;
   return rangeEnd.length === 1 && rangeEnd[0] === 0 ? END_OF_KEYS : latin1(rangeEnd);
 }
 
-/** The key after every key with this prefix (clientv3 GetPrefixRangeEnd); `\0` when there is none (prefix of 0xff or empty). */
+/**
+ * The key after every key with this prefix (clientv3 GetPrefixRangeEnd); `\0` when there is none (prefix of 0xff or
+ * empty).
+ */
 export function prefixRangeEnd(prefix: Uint8Array): Uint8Array {
   for (let i = prefix.length - 1; i >= 0; i--) {
     if (prefix[i]! < 0xff) {

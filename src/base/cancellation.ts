@@ -1,4 +1,7 @@
-/** For waits that end when nobody wants their outcome any more. An AbortSignal for each call would cost more than most calls do. */
+/**
+ * For waits that end when nobody wants their outcome any more. An AbortSignal for each call would cost more than most
+ * calls do.
+ */
 
 /** A call, for example. */
 export interface Cancellable {
@@ -18,7 +21,10 @@ interface Announcer {
   readonly listeners?: Set<() => void>;
 }
 
-/** Adds a listener behind the `onCancel` that is set; to set another removes all. The returned function removes this one. */
+/**
+ * Adds a listener behind the `onCancel` that is set; to set another removes all. The returned function removes this
+ * one.
+ */
 export function whenCancelled(asker: Cancellable, listener: () => void): () => void {
   const listeners = listenersOf(asker);
   listeners.add(listener);
@@ -36,7 +42,10 @@ function listenersOf(asker: Cancellable): Set<() => void> {
   return listeners;
 }
 
-/** For a queue that cannot take anything out: `step` is done once, early if its asker goes away, and what it holds is free from then on. */
+/**
+ * For a queue that cannot take anything out: `step` is done once, early if its asker goes away, and what it holds is
+ * free from then on.
+ */
 export function earlyIfCancelled(asker: Cancellable, step: () => void): () => void {
   let due: (() => void) | undefined = step;
   const take = (): void => {

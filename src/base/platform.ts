@@ -1,4 +1,7 @@
-/** Native functions of Node, typed here because the pure layers are checked without platform types. Undefined elsewhere: callers then have a slower way. */
+/**
+ * Native functions of Node, typed here because the pure layers are checked without platform types. Undefined elsewhere:
+ * callers then have a slower way.
+ */
 const platform = globalThis as unknown as {
   readonly btoa: (text: string) => string;
   readonly process?: { readonly platform: string };
@@ -22,8 +25,8 @@ type TextOfBytes = (this: Uint8Array, start: number, end: number) => string;
 type TextWrite = (this: Uint8Array, text: string, at: number, length: number) => number;
 
 /**
- * An array buffer with whatever the memory held before: the caller writes every byte of it that it gives on. To fill a megabyte with zeros first takes
- * a tenth of the time in which a list of that size is answered.
+ * An array buffer with whatever the memory held before: the caller writes every byte of it that it gives on. To fill a
+ * megabyte with zeros first takes a tenth of the time in which a list of that size is answered.
  */
 export function unfilledBuffer(size: number): ArrayBuffer {
   return platform.Buffer?.allocUnsafeSlow(size).buffer ?? new ArrayBuffer(size);

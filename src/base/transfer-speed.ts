@@ -26,8 +26,8 @@ export function projectedMs(transfer: Transfer, spentMs: number = transfer.elaps
 }
 
 /**
- * The source may be blocked until a deadline, so only a lasting cause lengthens one: a slow link at once, a slow disk or
- * CPU when it persists, and a freeze never.
+ * The source may be blocked until a deadline, so only a lasting cause lengthens one: a slow link at once, a slow disk
+ * or CPU when it persists, and a freeze never.
  */
 export class LateAttempts {
   /** What the last attempts needed, if this side was too slow in each. */

@@ -1,4 +1,7 @@
-/** Big-endian unsigned 64-bit numbers, as etcd writes them in its database, in the contexts of read indexes and between peers. */
+/**
+ * Big-endian unsigned 64-bit numbers, as etcd writes them in its database, in the contexts of read indexes and between
+ * peers.
+ */
 
 /** Writes a safe integer and returns the offset after it. */
 export function putUint64(bytes: Uint8Array, at: number, value: number): number {

@@ -1,7 +1,8 @@
 /**
- * The program `etcd`: flags and environment, then the server until a signal or a failure ends it (etcd server/etcdmain). In `dist/` it is `etcd.cjs`,
- * which `etcd.js` starts (`launch.ts`); the sub-commands `gateway` and `grpc-proxy` are `proxy.ts`.
- * Exit statuses: 0 help and version, 1 refused configuration or failed start, 2 refused flags; a signal ends the process as that signal does.
+ * The program `etcd`: flags and environment, then the server until a signal or a failure ends it (etcd
+ * server/etcdmain). In `dist/` it is `etcd.cjs`, which `etcd.js` starts (`launch.ts`); the sub-commands `gateway` and
+ * `grpc-proxy` are `proxy.ts`. Exit statuses: 0 help and version, 1 refused configuration or failed start, 2 refused
+ * flags; a signal ends the process as that signal does.
  */
 
 import { readFileSync } from "node:fs";

@@ -1,5 +1,6 @@
 /**
- * Arguments and environment as the program got them. Node replaces what is not UTF-8 in its own; elsewhere than on Linux there is nothing better.
+ * Arguments and environment as the program got them. Node replaces what is not UTF-8 in its own; elsewhere than on
+ * Linux there is nothing better.
  */
 import { readFileSync } from "node:fs";
 import { rawText } from "../base/text/raw-text.ts";

@@ -1,7 +1,7 @@
 /**
- * Heap for what grows with a database: leases, the keys of one deletion, and those that `snapshot status` counts.
- * V8 takes half of the memory for its heap, but 4 GB at most (2 GB on machines with less than
- * 15 GB), and the limit stays what it was when Node started. A member whose heap is full ends, and would do so again at each start.
+ * Heap for what grows with a database: leases, the keys of one deletion, and those that `snapshot status` counts. V8
+ * takes half of the memory for its heap, but 4 GB at most (2 GB on machines with less than 15 GB), and the limit stays
+ * what it was when Node started. A member whose heap is full ends, and would do so again at each start.
  */
 import { statSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
@@ -15,7 +15,10 @@ const CHOSEN_HEAP = /max[-_](old[-_]space|heap)[-_]size/;
 
 type Execve = (file: string, args: readonly string[], environment: NodeJS.ProcessEnv) => never;
 
-/** The program begins anew, as the same process, where its database may need more heap than it has: Node 22.15 and later can. Who chose a size keeps it. */
+/**
+ * The program begins anew, as the same process, where its database may need more heap than it has: Node 22.15 and later
+ * can. Who chose a size keeps it.
+ */
 export function beginWithLargerHeap(database: string, logger?: ServerLogger): void {
   const { execve } = process as { execve?: Execve };
   const { execArgv, env, execPath, argv } = process;

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * What `dist/cli/etcd.js`, `etcdctl.js` and `etcdutl.js` are: each runs the bundle of its name with the code that was compiled for it (ADR 0041). The proxies
- * and `etcd dev` have bundles of their own.
+ * What `dist/cli/etcd.js`, `etcdctl.js` and `etcdutl.js` are: each runs the bundle of its name with the code that was
+ * compiled for it (ADR 0041). The proxies and `etcd dev` have bundles of their own.
  */
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -24,7 +24,10 @@ export function prepareProcess(): void {
   endWhenUncaught();
 }
 
-/** `pgrep etcd`, `killall etcd` and `ps -C etcd` of scripts and monitors find the program, where they would see some node. The command line stays as it was given. */
+/**
+ * `pgrep etcd`, `killall etcd` and `ps -C etcd` of scripts and monitors find the program, where they would see some
+ * node. The command line stays as it was given.
+ */
 function nameProcess(): void {
   try {
     writeFileSync("/proc/self/comm", "etcd");

@@ -12,7 +12,10 @@ export function signalText(signal: NodeJS.Signals): string {
   return TEXTS[signal] ?? signal;
 }
 
-/** Log rotation and supervisors send these to whole groups. Go's programs live on; Node would end, and open a debugger to everybody on the machine. */
+/**
+ * Log rotation and supervisors send these to whole groups. Go's programs live on; Node would end, and open a debugger
+ * to everybody on the machine.
+ */
 export function outliveUserSignals(): void {
   for (const signal of ["SIGUSR1", "SIGUSR2", "SIGALRM"] as const) process.on(signal, () => undefined);
 }
@@ -21,8 +24,9 @@ export function outliveUserSignals(): void {
 const NOT_ENDED_STATUS = 2;
 
 /**
- * Whether this program ends with its terminal (SIGHUP). Under nohup(1) it must not, and Node has forgotten by now that the signal was ignored. What is left
- * of nohup is that no output is a terminal, and on Linux no input either (elsewhere the input stays as it was).
+ * Whether this program ends with its terminal (SIGHUP). Under nohup(1) it must not, and Node has forgotten by now that
+ * the signal was ignored. What is left of nohup is that no output is a terminal, and on Linux no input either
+ * (elsewhere the input stays as it was).
  */
 export function endsWithTerminal(): boolean {
   const descriptors = process.platform === "linux" ? [0, 1, 2] : [1, 2];

@@ -1,4 +1,7 @@
-/** Tells systemd that a program serves: units of `Type=notify`, as etcd's own is, count as failed until then (etcd server/etcdmain/main.go). */
+/**
+ * Tells systemd that a program serves: units of `Type=notify`, as etcd's own is, count as failed until then (etcd
+ * server/etcdmain/main.go).
+ */
 import { execFile } from "node:child_process";
 import { utf8 } from "../base/bytes.ts";
 import { reasonOf } from "../base/errors/failure-reason.ts";

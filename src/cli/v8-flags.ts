@@ -1,4 +1,6 @@
-/** The flags of V8 that the server and the proxies change for their process. docs/internals/tuning.md has the reasons. */
+/**
+ * The flags of V8 that the server and the proxies change for their process. docs/internals/tuning.md has the reasons.
+ */
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { garbageBytes, semiSpaceBytesMax } from "../server/config/memory-budget.ts";
 
@@ -16,8 +18,8 @@ export function optimizeSooner(): void {
 }
 
 /**
- * V8 collects the whole heap when it, with the buffers outside of it, has grown by a share of what lived last time. Of a small heap that is little: puts of
- * 4 KiB had a collection every 200 ms. To be called anew as the heap grows.
+ * V8 collects the whole heap when it, with the buffers outside of it, has grown by a share of what lived last time. Of
+ * a small heap that is little: puts of 4 KiB had a collection every 200 ms. To be called anew as the heap grows.
  */
 export function paceCollections(memoryBytes: number): void {
   const heapBytes = getHeapStatistics().used_heap_size;

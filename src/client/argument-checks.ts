@@ -1,4 +1,7 @@
-/** For programs without types, and for what was read from a configuration: each check throws a TypeError that names the argument. */
+/**
+ * For programs without types, and for what was read from a configuration: each check throws a TypeError that names the
+ * argument.
+ */
 
 /** Neither text, which `+` would append, nor NaN. */
 export function checkedNumber(name: string, value: number, min: number = Number.NEGATIVE_INFINITY): number {

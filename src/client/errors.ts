@@ -1,6 +1,7 @@
 /**
- * What a call of the client can fail with: one class, told apart by `kind`. etcd's refusals keep the names of etcd's own error table
- * ("Compacted", "LeaseNotFound", "PermissionDenied", ...), what happens on this side has kinds of its own.
+ * What a call of the client can fail with: one class, told apart by `kind`. etcd's refusals keep the names of etcd's
+ * own error table ("Compacted", "LeaseNotFound", "PermissionDenied", ...), what happens on this side has kinds of its
+ * own.
  */
 import { WRITE_ELSEWHERE } from "../base/errors/damage-refusal.ts";
 import { ETCD_ERRORS, type EtcdErrorName } from "../base/errors/etcd-error.ts";
@@ -12,12 +13,14 @@ import type { CallStatus } from "../net/transport/client/grpc-client-call.ts";
  * - `NotConnected`: no endpoint could be reached; the call was not sent.
  * - `ConnectionLost`: the connection broke while the call was open: a write may have taken effect or not.
  * - `Aborted`: the caller's AbortSignal fired.
- * - `CallTimeout`: the call's timeout passed (`DeadlineExceeded` is the server's word for the same); `cause` says why no endpoint was reached.
+ * - `CallTimeout`: the call's timeout passed (`DeadlineExceeded` is the server's word for the same); `cause` says why
+ *   no endpoint was reached.
  * - `ClientClosed`: the client was closed.
  * - `LeaseLost`: the lease that something depends on has expired or was revoked.
  * - `Locked`: a lock is held by somebody else and the caller did not want to wait.
  * - `Conflict`: a transaction of the STM did not get through in the allowed number of attempts.
- * - `ProposalDropped`: the member had no leader to give the write to, or was handing its own office over. Writes are made again by themselves.
+ * - `ProposalDropped`: the member had no leader to give the write to, or was handing its own office over. Writes are
+ *   made again by themselves.
  * - `Other`: an error of the server that etcd's table does not name; see `code` and the message.
  */
 export type ClientErrorKind =

@@ -1,4 +1,7 @@
-/** The client against a server in the same process: keys, ranges, transactions, namespaces, leases, locks, elections, STM, errors. */
+/**
+ * The client against a server in the same process: keys, ranges, transactions, namespaces, leases, locks, elections,
+ * STM, errors.
+ */
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";

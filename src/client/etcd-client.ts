@@ -5,8 +5,8 @@
  *   await client.put("greeting", "hello");
  *   const greeting = await client.get("greeting");       // greeting?.value === "hello"
  *
- * Nothing is connected until the first call. `close()` ends everything: open calls, watches and waiting readers reject with kind
- * `ClientClosed`; leases are left to end by themselves.
+ * Nothing is connected until the first call. `close()` ends everything: open calls, watches and waiting readers reject
+ * with kind `ClientClosed`; leases are left to end by themselves.
  */
 
 import type { ConnectionOptions } from "node:tls";
@@ -35,9 +35,15 @@ import { WatchStreams } from "./watch/watch-streams.ts";
 
 /** How a client connects and what it tries. */
 export interface EtcdClientOptions {
-  /** `127.0.0.1:2379`, `http://host:2379`, `https://host:2379`, `unix:///path`; calls go round them. Default: `127.0.0.1:2379`. */
+  /**
+   * `127.0.0.1:2379`, `http://host:2379`, `https://host:2379`, `unix:///path`; calls go round them. Default:
+   * `127.0.0.1:2379`.
+   */
   readonly endpoints?: string | readonly string[] | undefined;
-  /** As node:tls takes it: `ca`, `cert`, `key`, `servername`, `rejectUnauthorized`. Set: TLS for every endpoint but `http://`. */
+  /**
+   * As node:tls takes it: `ca`, `cert`, `key`, `servername`, `rejectUnauthorized`. Set: TLS for every endpoint but
+   * `http://`.
+   */
   readonly tls?: ConnectionOptions | undefined;
   readonly auth?: Credentials | undefined;
   /** For a connection to be made, in milliseconds; default 5000. A longer one also holds for a login. */
@@ -48,11 +54,17 @@ export interface EtcdClientOptions {
   readonly attemptsMax?: number | undefined;
   /** Between two attempts; default 25. */
   readonly retryDelayMs?: number | undefined;
-  /** Asks a connection for a sign of life when nothing came for so long; default 30000. 0: never. The server's minimum is 5000. */
+  /**
+   * Asks a connection for a sign of life when nothing came for so long; default 30000. 0: never. The server's minimum
+   * is 5000.
+   */
   readonly keepaliveIntervalMs?: number | undefined;
   /** Breaks the connection when no sign came for so long; default 10000. */
   readonly keepaliveTimeoutMs?: number | undefined;
-  /** Takes the members' client URLs as endpoints, every so many milliseconds. 0 or absent: never. See {@link EtcdClient.syncEndpoints}. */
+  /**
+   * Takes the members' client URLs as endpoints, every so many milliseconds. 0 or absent: never. See
+   * {@link EtcdClient.syncEndpoints}.
+   */
   readonly syncIntervalMs?: number | undefined;
   /** Largest answer in bytes; default 2 GiB. With a limit, watches ask for fragments, which etcd is slow to cut. */
   readonly messageBytesMax?: number | undefined;
@@ -62,7 +74,10 @@ export interface EtcdClientOptions {
   readonly namespace?: string | Uint8Array | undefined;
   /** For tests. */
   readonly clock?: Clock | undefined;
-  /** @internal The gRPC proxy is a program: unlike a library, its clients follow HTTPS_PROXY and trust what the machine trusts. */
+  /**
+   * @internal The gRPC proxy is a program: unlike a library, its clients follow HTTPS_PROXY and trust what the machine
+   * trusts.
+   */
   readonly machine?: MachineSettings | undefined;
   /** Hears of failures of the periodic sync. */
   readonly onSyncError?: ((error: EtcdError) => void) | undefined;

@@ -1,4 +1,7 @@
-/** The keys below a prefix, or all of them, and everything that is done with keys: a client is one, `namespace()` gives others. */
+/**
+ * The keys below a prefix, or all of them, and everything that is done with keys: a client is one, `namespace()` gives
+ * others.
+ */
 import { Election } from "./concurrency/election.ts";
 import { Lock, type LockOptions } from "./concurrency/lock.ts";
 import {
@@ -10,7 +13,10 @@ import { KeyAccess, type SharedParts } from "./kv/key-access.ts";
 import type { KeyPrefix } from "./kv/key-range.ts";
 import { type Bytes, toBytes } from "./kv/key-value.ts";
 
-/** Everything that is done with keys, all of them or those below a prefix: what a client and its namespaces have in common. */
+/**
+ * Everything that is done with keys, all of them or those below a prefix: what a client and its namespaces have in
+ * common.
+ */
 export class KeySpace extends KeyAccess {
   readonly #parts: SharedParts;
   readonly #prefix: KeyPrefix;
@@ -27,7 +33,10 @@ export class KeySpace extends KeyAccess {
     return new KeySpace(this.#parts, this.#prefix.below(toBytes(prefix)));
   }
 
-  /** Runs a function as a transaction, again and again until nothing that it read has changed. It must have no other effects. */
+  /**
+   * Runs a function as a transaction, again and again until nothing that it read has changed. It must have no other
+   * effects.
+   */
   stm<T>(
     run: (transaction: SoftwareTransaction) => Promise<T> | T,
     options: SoftwareTransactionOptions = {},
@@ -35,7 +44,10 @@ export class KeySpace extends KeyAccess {
     return runSoftwareTransaction(this, run, options);
   }
 
-  /** Waits for the lock of that name. `await using lock = await client.lock("name")` releases it at the end of the block. */
+  /**
+   * Waits for the lock of that name. `await using lock = await client.lock("name")` releases it at the end of the
+   * block.
+   */
   lock(name: Bytes, options: LockOptions = {}): Promise<Lock> {
     return Lock.acquire(this, name, options);
   }

@@ -2,8 +2,8 @@
 import type { EventEmitter } from "node:events";
 
 /**
- * As `emitter.emit()`, but what a listener throws is thrown on its own, as node:events does it for EventTarget: in the middle of what the server
- * sends it would take the rest of that away from everybody else on the connection.
+ * As `emitter.emit()`, but what a listener throws is thrown on its own, as node:events does it for EventTarget: in the
+ * middle of what the server sends it would take the rest of that away from everybody else on the connection.
  */
 export function tell<Events extends Record<keyof Events, unknown[]>, Name extends keyof Events & string>(
   emitter: EventEmitter<Events>,
@@ -23,8 +23,9 @@ export function tell<Events extends Record<keyof Events, unknown[]>, Name extend
 const GIVEN_UP: WeakMap<AbortSignal, Set<() => void>> = new WeakMap();
 
 /**
- * Calls back when the signal fires, if it has not yet. All share one listener: to add or take away another, Node goes through those that are there, and
- * a program may have thousands of calls and watches on one signal. From the eleventh listener on, Node would warn of a leak.
+ * Calls back when the signal fires, if it has not yet. All share one listener: to add or take away another, Node goes
+ * through those that are there, and a program may have thousands of calls and watches on one signal. From the eleventh
+ * listener on, Node would warn of a leak.
  */
 export function whenAborted(signal: AbortSignal | undefined, giveUp: () => void): void {
   if (signal === undefined) return;
@@ -48,8 +49,9 @@ export function forgetAborted(signal: AbortSignal | undefined, giveUp: () => voi
 }
 
 /**
- * `use` gets a signal that fires when one of these does. For as long as those live, Node 20 keeps something of every signal that AbortSignal.any() made of
- * them: a program that takes a lock each second, with one signal for all, grew by tens of megabytes a day.
+ * `use` gets a signal that fires when one of these does. For as long as those live, Node 20 keeps something of every
+ * signal that AbortSignal.any() made of them: a program that takes a lock each second, with one signal for all, grew by
+ * tens of megabytes a day.
  */
 export async function withAnyOf<T>(
   signals: readonly (AbortSignal | undefined)[],

@@ -1,6 +1,7 @@
 /**
- * A client beside a server that stops and comes back again and again, under a writer, watchers, a lease and a lock with somebody waiting
- * for it: nothing acknowledged is lost, nothing is told twice or left out, nobody holds the lock twice, nothing stays open at the end.
+ * A client beside a server that stops and comes back again and again, under a writer, watchers, a lease and a lock with
+ * somebody waiting for it: nothing acknowledged is lost, nothing is told twice or left out, nobody holds the lock
+ * twice, nothing stays open at the end.
  */
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";

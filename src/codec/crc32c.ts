@@ -1,6 +1,7 @@
 /**
- * CRC32C (Castagnoli, reflected polynomial 0x82f63b78), slicing-by-8: what etcd's WAL records, `.snap` files and backend hashes use
- * (Go hash/crc32 with crc32.Castagnoli). Pure TypeScript; `storage/crc32c.ts` prefers the native one.
+ * CRC32C (Castagnoli, reflected polynomial 0x82f63b78), slicing-by-8: what etcd's WAL records, `.snap` files and
+ * backend hashes use (Go hash/crc32 with crc32.Castagnoli). Pure TypeScript; `storage/crc32c.ts` prefers the native
+ * one.
  *
  * Running use: `crc32c(b, crc32c(a))` equals `crc32c(a ++ b)`, as Go's `crc32.Update`.
  */
@@ -30,7 +31,10 @@ function buildTables(): Uint32Array {
 /** {@link crc32c}, or one that is quicker on this machine: pure parts are given it. */
 export type Crc32c = (bytes: Uint8Array, seed?: number) => number;
 
-/** The CRC32C of the bytes as an unsigned 32-bit number, continued from `seed` (the CRC of what came before; 0 at the start). */
+/**
+ * The CRC32C of the bytes as an unsigned 32-bit number, continued from `seed` (the CRC of what came before; 0 at the
+ * start).
+ */
 export function crc32c(bytes: Uint8Array, seed: number = 0): number {
   const t = TABLES;
   let crc = ~seed;

@@ -1,6 +1,6 @@
 /**
- * The frame in which Kubernetes 1.38 and later store a compressed object (KEP-6264). Encryption at rest wraps the frame,
- * and hides it.
+ * The frame in which Kubernetes 1.38 and later store a compressed object (KEP-6264). Encryption at rest wraps the
+ * frame, and hides it.
  *
  *   frame := "\0k8s" algorithm:u8 checksum:u32le body      the CRC32C covers all bytes but its own
  *   body  := object                                        algorithm 0

@@ -1,5 +1,6 @@
 /**
- * The bodies of a request that renews many leases at the leader, and of its response. etcd has no such request (ADR 0051).
+ * The bodies of a request that renews many leases at the leader, and of its response. etcd has no such request (ADR
+ * 0051).
  *
  * ```
  * request  = lease ID (int64, big-endian) ...

@@ -1,6 +1,6 @@
 /**
- * The common name of a certificate's subject (RFC 5280, 4.1.2.6). Node tells it only with a description of all fields, and some of those end the
- * process (ADR 0048).
+ * The common name of a certificate's subject (RFC 5280, 4.1.2.6). Node tells it only with a description of all fields,
+ * and some of those end the process (ADR 0048).
  *
  * ```
  * certificate = SEQ { SEQ { [0] version (absent in version 1), serial, algorithm, issuer, validity, subject, ... }, ... }
@@ -12,7 +12,10 @@ import { type DerElement, DerTag, derObjectId, readDer } from "./der.ts";
 
 const COMMON_NAME_ID = latin1(derObjectId("2.5.4.3").subarray(2));
 
-/** Of a certificate in DER. The last one if there are several, as Go keeps it. Empty if there is none, or if the subject is malformed. */
+/**
+ * Of a certificate in DER. The last one if there are several, as Go keeps it. Empty if there is none, or if the subject
+ * is malformed.
+ */
 export function commonName(certificate: Uint8Array): string {
   const fields = partsOf(partsOf(readDer(certificate)?.[0])[0]);
   const subject = fields[fields[0]?.tag === DerTag.Integer ? 4 : 5];

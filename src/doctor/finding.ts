@@ -32,7 +32,10 @@ export interface Note {
   readonly note: string;
 }
 
-/** The words that start an etcdctl command for an endpoint, with the user's connection flags. `user` replaces their login. */
+/**
+ * The words that start an etcdctl command for an endpoint, with the user's connection flags. `user` replaces their
+ * login.
+ */
 export type Etcdctl = (endpoint: string, user?: string) => readonly string[];
 
 export type Results = Iterable<Finding | Skip | Note>;

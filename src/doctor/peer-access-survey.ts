@@ -1,4 +1,6 @@
-/** For members that do not report it, such as stock etcd: whether the survey's client certificate passes as a peer's. */
+/**
+ * For members that do not report it, such as stock etcd: whether the survey's client certificate passes as a peer's.
+ */
 import { CLIENTS_AS_PEERS_METRIC } from "./checks/peer-access.ts";
 import { metricValue } from "./metrics.ts";
 import { fetchPage, ownCertificates, type ProbeOptions } from "./socket-probes.ts";

@@ -106,7 +106,9 @@ export interface MemberSurvey extends ListedMember {
   /** Whether it responded to heartbeats during the survey; undefined if that was not observed. */
   readonly isHeardByLeader?: boolean | undefined;
   readonly hash?: Probe<KeyHash> | undefined;
-  /** It has authentication, and its peer port accepted the survey's certificate. Only tried if its metrics do not tell. */
+  /**
+   * It has authentication, and its peer port accepted the survey's certificate. Only tried if its metrics do not tell.
+   */
   readonly admitsClientAsPeer?: boolean;
   /** Of etcd-ts, from its activity report. */
   readonly release?: string | undefined;

@@ -1,4 +1,6 @@
-/** The times of a live cluster's revisions, from its continuous backup. It replays nothing, and needs no private key. */
+/**
+ * The times of a live cluster's revisions, from its continuous backup. It replays nothing, and needs no private key.
+ */
 import { lineageOf, parentOf, withTwins } from "../backup/lineage/lineage.ts";
 import { type Outline, readOutlines } from "../backup/lineage/outline.ts";
 import { openArchive } from "../backup/open-archive.ts";
@@ -7,7 +9,9 @@ import { ToolError } from "../base/errors/tool-error.ts";
 import type { EtcdClient } from "../client/etcd-client.ts";
 import type { ResponseHeader } from "../proto/generated/rpc.ts";
 
-/** Revisions that the archive lacks are left out. Rejects with ToolError unless exactly one history fits the cluster. */
+/**
+ * Revisions that the archive lacks are left out. Rejects with ToolError unless exactly one history fits the cluster.
+ */
 export async function archivedTimes(
   client: EtcdClient,
   url: string,

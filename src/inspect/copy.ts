@@ -1,4 +1,6 @@
-/** Copies or renames a key or a prefix. Nothing is overwritten, keys keep their leases, and each key moves atomically. */
+/**
+ * Copies or renames a key or a prefix. Nothing is overwritten, keys keep their leases, and each key moves atomically.
+ */
 
 import { concatBytes, equalBytes, latin1 } from "../base/bytes.ts";
 import { ExitCode } from "../base/errors/exit-code.ts";

@@ -97,7 +97,9 @@ export class GuardedWriter implements WriteResult {
     for (const batch of txnBatches(writes)) await withinLimits(batch, (part) => this.#commit(part));
   }
 
-  /** Rejects with ToolError if the write exceeds the cluster's request limit. Its condition is false, so no key changes. */
+  /**
+   * Rejects with ToolError if the write exceeds the cluster's request limit. Its condition is false, so no key changes.
+   */
   async requireFit(write: GuardedWrite): Promise<void> {
     try {
       await this.#send([write], () => -1);

@@ -11,8 +11,8 @@ const SECOND_LANDMARK = "namespaces/default";
 const DEFAULT_NAMESPACES = DEFAULT_ROOTS.map((root) => `${root}namespaces/`);
 
 /**
- * Scans the keys for all values of `--etcd-prefix`: one that is in use says nothing of others. A root comes before those
- * that contain it. The default roots are included if one of them is in use, or nothing else is found.
+ * Scans the keys for all values of `--etcd-prefix`: one that is in use says nothing of others. A root comes before
+ * those that contain it. The default roots are included if one of them is in use, or nothing else is found.
  */
 export async function kubernetesRoots(source: Source, options: ScanOptions = {}): Promise<readonly string[]> {
   const { spans, revision } = await source.view(ALL_KEYS, options);

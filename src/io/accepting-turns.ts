@@ -1,9 +1,11 @@
 /**
- * Makes room for many clients that connect to a busy process at once, as after the loss of another member. Node accepts one connection in each turn of its
- * loop, however many wait: with turns of 20 ms, the last of a thousand would be served after 20 s.
+ * Makes room for many clients that connect to a busy process at once, as after the loss of another member. Node accepts
+ * one connection in each turn of its loop, however many wait: with turns of 20 ms, the last of a thousand would be
+ * served after 20 s.
  *
- * So after a long turn, and for as long as each turn brings a connection, work for the end of a turn is put off for as long as it took, up to 8 ms.
- * It keeps its order. Timers, and what is done as soon as a socket is read, are not put off.
+ * So after a long turn, and for as long as each turn brings a connection, work for the end of a turn is put off for as
+ * long as it took, up to 8 ms. It keeps its order. Timers, and what is done as soon as a socket is read, are not put
+ * off.
  */
 import { type Clock, withTurns } from "./clock.ts";
 

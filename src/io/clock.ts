@@ -1,4 +1,7 @@
-/** Time as the server sees it. Real: `io/node`. Simulated: `test/sim`. Nothing else in the server asks for time or sets a timer. */
+/**
+ * Time as the server sees it. Real: `io/node`. Simulated: `test/sim`. Nothing else in the server asks for time or sets
+ * a timer.
+ */
 import { realGlobal } from "./real-global.ts";
 
 /** The source of time and of timers, which a test may replace. */
@@ -11,7 +14,10 @@ export interface Clock {
   setTimer(delayMs: number, callback: () => void): Timer;
   /** Calls back every `periodMs` until cancelled. */
   setRepeating(periodMs: number, callback: () => void): Timer;
-  /** Calls back after the I/O events that are ready now were handled (Node: setImmediate). The unit in which proposals are batched and slices yield. */
+  /**
+   * Calls back after the I/O events that are ready now were handled (Node: setImmediate). The unit in which proposals
+   * are batched and slices yield.
+   */
   nextTurn(callback: () => void): void;
   /** How many I/O events the loop has handled since it began; Infinity where nobody counts them. */
   ioEvents(): number;

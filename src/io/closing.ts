@@ -1,4 +1,7 @@
-/** Closing may fail too, as on NFS. That must neither keep other files open, with their locks, nor hide what went wrong before. */
+/**
+ * Closing may fail too, as on NFS. That must neither keep other files open, with their locks, nor hide what went wrong
+ * before.
+ */
 import type { File } from "./file-system.ts";
 
 interface Closable {

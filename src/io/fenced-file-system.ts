@@ -1,4 +1,7 @@
-/** A file system that can be closed to its user: for a member whose paths have come to name somebody else's files. Open files are not concerned. */
+/**
+ * A file system that can be closed to its user: for a member whose paths have come to name somebody else's files. Open
+ * files are not concerned.
+ */
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "./file-system.ts";
 
 export class FencedFileSystem implements FileSystem {

@@ -1,9 +1,11 @@
 /**
- * Syncs of a large file while it is written. Otherwise the system keeps it in memory until the sync at its end, and every other sync on that disk waits behind
- * it: a member's log for seconds (bench/backups.ts). The file is not durable without that last sync.
- * Here the writer waits for a slow disk. A commit of the database goes on instead (storage/bolt/commit/early-sync.ts).
+ * Syncs of a large file while it is written. Otherwise the system keeps it in memory until the sync at its end, and
+ * every other sync on that disk waits behind it: a member's log for seconds (bench/backups.ts). The file is not durable
+ * without that last sync. Here the writer waits for a slow disk. A commit of the database goes on instead
+ * (storage/bolt/commit/early-sync.ts).
  *
- * Invariants: one at a time, and none after a failure. That failure must reach the writer: Linux reports lost pages once, so the next sync would succeed.
+ * Invariants: one at a time, and none after a failure. That failure must reach the writer: Linux reports lost pages
+ * once, so the next sync would succeed.
  */
 
 /** A tenth of a second on a slow disk, and enough that syncs of 20 ms leave 400 MB/s. */
@@ -23,7 +25,10 @@ export class IncrementalSync {
     this.#newBytes = 0;
   }
 
-  /** To be awaited after each write. One step is written while the one before is synced; then the writer waits. Rejects as that sync did. */
+  /**
+   * To be awaited after each write. One step is written while the one before is synced; then the writer waits. Rejects
+   * as that sync did.
+   */
   async wrote(bytes: number): Promise<void> {
     this.#newBytes += bytes;
     if (this.#newBytes < this.#stepBytes) return;

@@ -1,4 +1,7 @@
-/** Structured log in zap's shape. Implementations: `cli/log` (zap JSON or console lines), tests (collect), simulation (trace). */
+/**
+ * Structured log in zap's shape. Implementations: `cli/log` (zap JSON or console lines), tests (collect), simulation
+ * (trace).
+ */
 export interface Logger {
   /** What only helps to find mistakes. */
   debug(message: string, fields?: LogFields): void;
@@ -27,7 +30,10 @@ export type LogValue =
 
 const QUOTED_CHARACTERS_MAX = 1024;
 
-/** For a text whose length a stranger chooses. DIVERGES: etcd logs it whole, and a request of 2 KB in gzip makes a line of 12 MB. */
+/**
+ * For a text whose length a stranger chooses. DIVERGES: etcd logs it whole, and a request of 2 KB in gzip makes a line
+ * of 12 MB.
+ */
 export function shortened(text: string, charactersMax: number = QUOTED_CHARACTERS_MAX): string {
   return text.length > charactersMax ? `${text.slice(0, charactersMax)}...` : text;
 }

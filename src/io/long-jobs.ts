@@ -1,4 +1,7 @@
-/** Long jobs that share their slices (`slices.ts`): a hundred lists at once hold the event loop no longer than one. Their pieces are done in order. */
+/**
+ * Long jobs that share their slices (`slices.ts`): a hundred lists at once hold the event loop no longer than one.
+ * Their pieces are done in order.
+ */
 import { Fifo } from "../base/collections/fifo.ts";
 import type { Clock } from "./clock.ts";
 import { Slices } from "./slices.ts";

@@ -1,6 +1,6 @@
 /**
- * Lets a limited number of jobs run at once. The others wait, and leave when their asker goes away. The hosts of the askers take turns, so one that floods the
- * queue delays little but its own jobs, which begin in order.
+ * Lets a limited number of jobs run at once. The others wait, and leave when their asker goes away. The hosts of the
+ * askers take turns, so one that floods the queue delays little but its own jobs, which begin in order.
  */
 import { type Asker, whenCancelled } from "../base/cancellation.ts";
 import { FairQueue } from "../base/collections/fair-queue.ts";
@@ -28,8 +28,8 @@ export class Semaphore {
   }
 
   /**
-   * A job that has begun is done to its end. One that has not is rejected with Canceled, or with RequestTooManyRequests when the queue is full and its host
-   * has most of the places.
+   * A job that has begun is done to its end. One that has not is rejected with Canceled, or with RequestTooManyRequests
+   * when the queue is full and its host has most of the places.
    */
   async run<T>(job: () => Promise<T>, asker?: Asker): Promise<T> {
     if (this.#active < this.#activeMax) this.#active++;

@@ -1,4 +1,7 @@
-/** Those who ask for the same at the same time share one job (Go's singleflight). It is cancelled when the last of them has gone away. */
+/**
+ * Those who ask for the same at the same time share one job (Go's singleflight). It is cancelled when the last of them
+ * has gone away.
+ */
 import { type Asker, whenCancelled } from "../base/cancellation.ts";
 import { etcdError } from "../base/errors/etcd-error.ts";
 import { type Settlement, settlement } from "../base/settlement.ts";

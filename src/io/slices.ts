@@ -6,8 +6,9 @@
  *       ...
  *     }
  *
- * A request that arrives during a slice is read in the next turn and handled at that turn's end, behind whatever was scheduled before. So the next slice
- * lets that turn pass: otherwise a put would wait for one slice on its way to the log, and for another on its way back.
+ * A request that arrives during a slice is read in the next turn and handled at that turn's end, behind whatever was
+ * scheduled before. So the next slice lets that turn pass: otherwise a put would wait for one slice on its way to the
+ * log, and for another on its way back.
  */
 import type { Clock } from "./clock.ts";
 

@@ -1,6 +1,7 @@
 /**
- * What many small pieces of work may take together in one turn of the event loop. Each is short, but Node hands over all that is ready before anything else
- * runs: a hundred sockets with requests for lists, or all reads that one round has released.
+ * What many small pieces of work may take together in one turn of the event loop. Each is short, but Node hands over
+ * all that is ready before anything else runs: a hundred sockets with requests for lists, or all reads that one round
+ * has released.
  */
 import type { Clock } from "./clock.ts";
 

@@ -89,8 +89,8 @@ export function frameDamage(bytes: Uint8Array): string | undefined {
 }
 
 /**
- * Why nothing is known of the Kubernetes object that a value may hold, to follow "the value is". Undefined for a readable
- * object, and for text and documents, which are evidently something else.
+ * Why nothing is known of the Kubernetes object that a value may hold, to follow "the value is". Undefined for a
+ * readable object, and for text and documents, which are evidently something else.
  */
 export function unreadableReason({ format, object, notes }: DecodedValue): string | undefined {
   if (format === "encrypted") return "encrypted";

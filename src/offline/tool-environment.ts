@@ -14,7 +14,9 @@ export interface ToolEnvironment {
   readonly logger: Logger;
   /** The address of a host name, or undefined when it has none. */
   readonly resolve: (host: string) => Promise<string | undefined>;
-  /** Before all keys of this file are taken into the heap, and before anything else is done: the program may begin anew. */
+  /**
+   * Before all keys of this file are taken into the heap, and before anything else is done: the program may begin anew.
+   */
   readonly makeRoomForKeys?: (path: string) => void;
 }
 
@@ -24,13 +26,18 @@ export interface CommandSurroundings {
   readonly stderr: (text: string) => void;
 }
 
-/** The refusal of the disk, or the damage in a file, that an error goes back to; undefined when it has another cause. */
+/**
+ * The refusal of the disk, or the damage in a file, that an error goes back to; undefined when it has another cause.
+ */
 export function storageFailure(error: unknown): Error | undefined {
   if (error instanceof FileError || error instanceof BoltDamagedError) return error;
   return error instanceof Error ? storageFailure(error.cause) : undefined;
 }
 
-/** Turns the refusals of an opening into a ToolError. A file that is no database has bbolt's text alone; the cause says what is wrong with it. */
+/**
+ * Turns the refusals of an opening into a ToolError. A file that is no database has bbolt's text alone; the cause says
+ * what is wrong with it.
+ */
 export async function withOpenErrors<T>(opening: Promise<T>): Promise<T> {
   try {
     return await opening;

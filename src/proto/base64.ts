@@ -1,4 +1,7 @@
-/** Base64 (RFC 4648) both ways, as Go's encoding/base64 does for JSON: writes the standard alphabet with padding, reads either alphabet. */
+/**
+ * Base64 (RFC 4648) both ways, as Go's encoding/base64 does for JSON: writes the standard alphabet with padding, reads
+ * either alphabet.
+ */
 import { latin1 } from "../base/bytes.ts";
 import { base64Slice, btoa, lenientBase64Bytes } from "../base/platform.ts";
 
@@ -15,8 +18,9 @@ export function base64(bytes: Uint8Array): string {
 }
 
 /**
- * The bytes, or undefined when the text is not base64. The alphabet is the URL's if the text has one of its characters; padding must be there
- * in full when the text's length is a multiple of four, else be absent; line breaks are passed over.
+ * The bytes, or undefined when the text is not base64. The alphabet is the URL's if the text has one of its characters;
+ * padding must be there in full when the text's length is a multiple of four, else be absent; line breaks are passed
+ * over.
  */
 export function base64Bytes(text: string): Uint8Array | undefined {
   // A text that encoding gives back is valid. Both ways in native code are quicker than one way here.

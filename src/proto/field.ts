@@ -1,5 +1,6 @@
 /**
- * Single fields and tags, forward, for code that shapes messages by hand: splicing encoded bytes into a message without decoding them.
+ * Single fields and tags, forward, for code that shapes messages by hand: splicing encoded bytes into a message without
+ * decoding them.
  *
  *   const kv = ...encoded KeyValue...;
  *   size  = sizeOfBytesField(2, kv.length);                       // RangeResponse.kvs = 2
@@ -21,7 +22,10 @@ export function sizeOfBytesField(fieldNumber: number, length: number): number {
   return sizeOfUint32(fieldNumber << 3) + sizeOfUint32(length) + length;
 }
 
-/** Writes tag and length of a delimited field (bytes, string, message); the caller writes the bytes behind. Returns the offset after. */
+/**
+ * Writes tag and length of a delimited field (bytes, string, message); the caller writes the bytes behind. Returns the
+ * offset after.
+ */
 export function writeBytesFieldHeader(fieldNumber: number, length: number, into: Uint8Array, at: number): number {
   return writeUint32(length, into, writeUint32(((fieldNumber << 3) | WireType.Delimited) >>> 0, into, at));
 }
@@ -95,7 +99,8 @@ export function varintAt(bytes: Uint8Array, at: number): number {
   let byte = bytes[at]!;
   if (byte < 128) return byte;
   let value = byte & 127;
-  // Sums of up to 53 bits are exact; above, the order from low to high rounds at each step, so longer varints go by halves.
+  // Sums of up to 53 bits are exact; above, the order from low to high rounds at each step, so longer varints go by
+  // halves.
   let scale = 128;
   for (let i = 1; i < 7; i++) {
     byte = bytes[at + i]!;
@@ -119,7 +124,10 @@ export function tagAt(bytes: Uint8Array, at: number): number {
   return varintAt(bytes, at);
 }
 
-/** The offset after the field (tag and value) that starts at `at`. Throws ProtoError when it is malformed or does not end by `end`. */
+/**
+ * The offset after the field (tag and value) that starts at `at`. Throws ProtoError when it is malformed or does not
+ * end by `end`.
+ */
 export function fieldEnd(bytes: Uint8Array, at: number, end: number): number {
   const tagLength = varintLengthAt(bytes, at, end);
   const tag = varintAt(bytes, at);

@@ -61,7 +61,9 @@ function method(name: string): MethodInfo<SnapshotResponse, SnapshotResponse> {
 
 /** Returns a {@link FollowStatus}, or `null` from a member that does not follow. */
 export const FOLLOW_STATUS: MethodInfo<SnapshotResponse, SnapshotResponse> = method("Status");
-/** Takes `{"force":true}` or `{}`, and returns a {@link Promotion} or a {@link PromotionRefusal}. Needs the root role. */
+/**
+ * Takes `{"force":true}` or `{}`, and returns a {@link Promotion} or a {@link PromotionRefusal}. Needs the root role.
+ */
 export const FOLLOW_PROMOTE: MethodInfo<SnapshotResponse, SnapshotResponse> = method("Promote");
 /** Makes a stopped follower set its copy aside and restart. Returns `{}`. Needs the root role. */
 export const FOLLOW_RESET: MethodInfo<SnapshotResponse, SnapshotResponse> = method("Reset");

@@ -1,4 +1,7 @@
-/** Texts of refusals are those of Go's protojson: test/real/http-surface.test.ts and test/real/parity.test.ts compare them with a real etcd's. */
+/**
+ * Texts of refusals are those of Go's protojson: test/real/http-surface.test.ts and test/real/parity.test.ts compare
+ * them with a real etcd's.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cpuMs } from "../../test/support/cpu-time.ts";

@@ -1,10 +1,11 @@
 /**
- * Reads protobuf's JSON mapping as Go's protojson does, with unknown fields passed over: what etcd's gateway takes for a message. Either name of a field,
- * integers as numbers or text, either alphabet of base64, enums by name or number. Refusals have protojson's words and positions, since clients of the
- * gateway see them: `proto: (line 1:8): invalid value for bytes field key: "!!"`.
+ * Reads protobuf's JSON mapping as Go's protojson does, with unknown fields passed over: what etcd's gateway takes for
+ * a message. Either name of a field, integers as numbers or text, either alphabet of base64, enums by name or number.
+ * Refusals have protojson's words and positions, since clients of the gateway see them: `proto: (line 1:8): invalid
+ * value for bytes field key: "!!"`.
  *
- * Fields are read in the order of the text, so that of several faults the first is told. The text is held as one character per byte: columns count
- * characters of UTF-8, and what is not UTF-8 is noticed where it stands.
+ * Fields are read in the order of the text, so that of several faults the first is told. The text is held as one
+ * character per byte: columns count characters of UTF-8, and what is not UTF-8 is noticed where it stands.
  */
 import { latin1, latin1Bytes, utf8Text, utf8TextStrict } from "../base/bytes.ts";
 import { goQuote } from "../base/go/go-quote.ts";
@@ -20,8 +21,8 @@ const NESTING_MAX = 1000;
 const SLICE_BYTES = 16_384;
 
 /**
- * Reads the message that one JSON value stands for, and stops now and then for others to get their turn: a request of megabytes may hold a million
- * messages. Throws ProtoError.
+ * Reads the message that one JSON value stands for, and stops now and then for others to get their turn: a request of
+ * megabytes may hold a million messages. Throws ProtoError.
  * Precondition: `json` has the grammar of JSON (api/http/json-scanner.ts), though strings may hold anything.
  */
 export function readJsonMessage<M extends object>(codec: MessageCodec<M>, json: Uint8Array): Generator<void, M, void> {
@@ -130,7 +131,9 @@ class JsonReader {
     } while (depth > 0);
   }
 
-  /** The next character that is not white space or punctuation between values: where those belong was checked before. */
+  /**
+   * The next character that is not white space or punctuation between values: where those belong was checked before.
+   */
   #peek(): string {
     while (" \n\r\t,:".includes(this.#text[this.#at]!)) this.#at++;
     return this.#text[this.#at]!;
@@ -258,7 +261,10 @@ function integer(field: FieldInfo, text: string): number | bigint | undefined {
   return field.big ? value : Number(value);
 }
 
-/** A JSON number and the end of its token. Text may go on behind it: protojson reads one token of it (`"7, or so"` is 7). */
+/**
+ * A JSON number and the end of its token. Text may go on behind it: protojson reads one token of it (`"7, or so"` is
+ * 7).
+ */
 const NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE](?=.)([+-](?=.))?(\d*))?(?![-+.\w])/s;
 const DIGITS_MAX = 20;
 

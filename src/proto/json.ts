@@ -1,7 +1,7 @@
 /**
- * protobuf's JSON mapping over the tables of generated code, in the dialect of etcd's gateway (grpc-gateway JSONPb with UseProtoNames and
- * DiscardUnknown): proto field names, unpopulated fields left out, 64-bit integers as text, bytes as base64, enums by name.
- * The way back is json-reader.ts.
+ * protobuf's JSON mapping over the tables of generated code, in the dialect of etcd's gateway (grpc-gateway JSONPb with
+ * UseProtoNames and DiscardUnknown): proto field names, unpopulated fields left out, 64-bit integers as text, bytes as
+ * base64, enums by name. The way back is json-reader.ts.
  */
 import { unreachable } from "../base/assert.ts";
 import { base64 } from "./base64.ts";
@@ -10,7 +10,10 @@ import { exactInt64 } from "./writer.ts";
 
 type Properties = Record<string, unknown>;
 
-/** The text, without white space. Not by `JSON.stringify`: its search for characters to escape in base64 took almost half of a list's time. */
+/**
+ * The text, without white space. Not by `JSON.stringify`: its search for characters to escape in base64 took almost
+ * half of a list's time.
+ */
 export function messageJsonText(fields: readonly FieldInfo[], message: object): string {
   let members = "";
   for (const field of fields) {

@@ -1,7 +1,11 @@
-/** What generated code offers: the codec of a message, and tables that describe messages, enums and services to code that walks them. */
+/**
+ * What generated code offers: the codec of a message, and tables that describe messages, enums and services to code
+ * that walks them.
+ */
 
 /**
- * Any subset of a message's fields, at every level: what encode takes. Fields that are absent or undefined count as zero.
+ * Any subset of a message's fields, at every level: what encode takes. Fields that are absent or undefined count as
+ * zero.
  */
 export type Init<M> = { readonly [K in keyof M]?: InitValue<M[K]> | undefined };
 type InitValue<V> = V extends Uint8Array
@@ -20,16 +24,24 @@ export interface MessageCodec<M extends object> {
   readonly typeName: string;
   /** In the order of declaration, which is the order in which Go prints them. */
   readonly fields: readonly FieldInfo[];
-  /** A message with every field set: to the given value, else to its zero. All messages of a kind have one object shape. */
+  /**
+   * A message with every field set: to the given value, else to its zero. All messages of a kind have one object shape.
+   */
   create(init?: Fields<M>): M;
   /** Exactly the message's bytes, yours alone; possibly a view into a larger buffer (slab.ts). */
   encode(message: M | Init<M>): Uint8Array;
   sizeOf(message: M | Init<M>): number;
   /** Writes the message at `at` and returns the offset after it. There must be room for {@link sizeOf} bytes. */
   write(message: M | Init<M>, into: Uint8Array, at: number): number;
-  /** Reads bytes[start, end). Fields of type bytes are views into the input. Unknown fields are passed over. Throws ProtoError. */
+  /**
+   * Reads bytes[start, end). Fields of type bytes are views into the input. Unknown fields are passed over. Throws
+   * ProtoError.
+   */
   decode(bytes: Uint8Array, start?: number, end?: number): M;
-  /** protobuf's JSON mapping with proto field names, zero fields omitted, 64-bit numbers as text, bytes as base64, enums by name. */
+  /**
+   * protobuf's JSON mapping with proto field names, zero fields omitted, 64-bit numbers as text, bytes as base64, enums
+   * by name.
+   */
   toJson(message: M): JsonObject;
 }
 

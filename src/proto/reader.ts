@@ -1,6 +1,7 @@
 /**
- * Reads protobuf's wire format from a byte array. Source: "Encoding" (protobuf.dev); strictness as google.golang.org/protobuf:
- * varints of at most ten bytes, field numbers 1..2^29-1, valid UTF-8 in strings, matched groups.
+ * Reads protobuf's wire format from a byte array. Source: "Encoding" (protobuf.dev); strictness as
+ * google.golang.org/protobuf: varints of at most ten bytes, field numbers 1..2^29-1, valid UTF-8 in strings, matched
+ * groups.
  *
  *   message  := (tag value)*          tag := varint(field number << 3 | wire type)
  *   value    := varint                wire type 0
@@ -9,7 +10,8 @@
  *            |  (tag value)* end tag  wire types 3 and 4
  *            |  4 bytes               wire type 5
  *
- * Invariant: start <= at <= end <= bytes.length; `end` is the end of the innermost message, so nothing reads beyond its message.
+ * Invariant: start <= at <= end <= bytes.length; `end` is the end of the innermost message, so nothing reads beyond its
+ * message.
  */
 import { EMPTY_BYTES, utf8TextStrict } from "../base/bytes.ts";
 import { ProtoError } from "./proto-error.ts";
@@ -17,7 +19,10 @@ import { signedWord, unsignedWord } from "./word.ts";
 
 /** How deeply messages may nest: bounds the stack against hostile input. */
 export const NESTING_MAX = 1000;
-/** Limits of Go's protowire within an unknown group. They must be the same here: etcd keeps such fields in the requests that it proposes. */
+/**
+ * Limits of Go's protowire within an unknown group. They must be the same here: etcd keeps such fields in the requests
+ * that it proposes.
+ */
 const GROUP_NESTING_MAX = 10_001;
 const GROUP_FIELD_NUMBER_MAX = 2 ** 31 - 1;
 

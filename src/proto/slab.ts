@@ -1,8 +1,8 @@
 /**
- * Room for encoded messages. V8 keeps the memory of typed arrays above 64 bytes outside of its heap and such an array costs 0.6 us to make;
- * a view into a larger array costs 0.05 us (bench/proto.ts), so middling messages are carved from a shared slab, like Node's Buffer pool.
- * Each view's bytes are its own: nothing hands them out twice. A view that lives on keeps its slab of 64 KiB alive, so what is kept
- * for long and alone should be copied.
+ * Room for encoded messages. V8 keeps the memory of typed arrays above 64 bytes outside of its heap and such an array
+ * costs 0.6 us to make; a view into a larger array costs 0.05 us (bench/proto.ts), so middling messages are carved from
+ * a shared slab, like Node's Buffer pool. Each view's bytes are its own: nothing hands them out twice. A view that
+ * lives on keeps its slab of 64 KiB alive, so what is kept for long and alone should be copied.
  */
 import { ByteSlab } from "../base/memory/byte-slab.ts";
 
@@ -18,14 +18,18 @@ export function allocate(size: number): Uint8Array {
 }
 
 /**
- * As {@link allocate}, for a request, of which there will be views: the first view of an array in V8's heap moves its memory out, which costs 0.7 us.
- * The slabs are small: a request may wait for as long as its client likes, and be the last of its slab (ADR 0053).
+ * As {@link allocate}, for a request, of which there will be views: the first view of an array in V8's heap moves its
+ * memory out, which costs 0.7 us. The slabs are small: a request may wait for as long as its client likes, and be the
+ * last of its slab (ADR 0053).
  */
 export function allocateForRequest(size: number): Uint8Array {
   return requestSlab.take(size);
 }
 
-/** As {@link allocateForRequest}, for the log: thousands of entries stay in memory, and among reads each would keep a slab of its own. */
+/**
+ * As {@link allocateForRequest}, for the log: thousands of entries stay in memory, and among reads each would keep a
+ * slab of its own.
+ */
 export function allocateForEntry(size: number): Uint8Array {
   return entrySlab.take(size);
 }

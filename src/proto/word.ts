@@ -1,6 +1,6 @@
 /**
- * One 64-bit word seen as two 32-bit halves or as a bigint, without bigint arithmetic. Scratch memory only: every use writes before it reads,
- * and nothing is kept between two calls.
+ * One 64-bit word seen as two 32-bit halves or as a bigint, without bigint arithmetic. Scratch memory only: every use
+ * writes before it reads, and nothing is kept between two calls.
  */
 
 const word = new ArrayBuffer(8);
@@ -13,7 +13,10 @@ unsigned[0] = 1n;
 const LOW = halves[0] === 1 ? 0 : 1;
 const HIGH = 1 - LOW;
 
-/** Sets the word to the value modulo 2^64 (two's complement for negative values); read it with {@link wordLow} and {@link wordHigh}. */
+/**
+ * Sets the word to the value modulo 2^64 (two's complement for negative values); read it with {@link wordLow} and
+ * {@link wordHigh}.
+ */
 export function setWord(value: bigint): void {
   unsigned[0] = value;
 }

@@ -1,13 +1,14 @@
 /**
- * Writes protobuf's wire format from the back to the front: each function writes the bytes that end just before `at` and returns where they
- * start. A message is then written in one pass over an array of exactly its size, since the length of a nested message is known when its
- * front is reached. With forward writing every level would size its children again (quadratic for nested transactions).
+ * Writes protobuf's wire format from the back to the front: each function writes the bytes that end just before `at`
+ * and returns where they start. A message is then written in one pass over an array of exactly its size, since the
+ * length of a nested message is known when its front is reached. With forward writing every level would size its
+ * children again (quadratic for nested transactions).
  */
 import { setWord, wordHigh, wordLow } from "./word.ts";
 
 /**
- * Bytes of a varint for 0 <= value < 2^32: one for every seven bits begun. Without branches, as V8 throws the code of all callers away when a
- * branch is taken for the first time, such as by the first index of three bytes.
+ * Bytes of a varint for 0 <= value < 2^32: one for every seven bits begun. Without branches, as V8 throws the code of
+ * all callers away when a branch is taken for the first time, such as by the first index of three bytes.
  */
 export function sizeOfUint32(value: number): number {
   return (352 - 9 * Math.clz32(value)) >>> 6;
@@ -78,8 +79,8 @@ export function putUint32(into: Uint8Array, at: number, value: number): number {
 }
 
 /**
- * A varint of an integer before `at`; negative ones as two's complement of 64 bits. The greatest int64, 2^63-1, is 2^63 as a double, which
- * would come out as the least one: it is written as what it was.
+ * A varint of an integer before `at`; negative ones as two's complement of 64 bits. The greatest int64, 2^63-1, is 2^63
+ * as a double, which would come out as the least one: it is written as what it was.
  */
 export function putInt64(into: Uint8Array, at: number, value: number): number {
   if (value >= 0 && value < 4294967296) return putUint32(into, at, value);

@@ -1,5 +1,6 @@
 /**
- * What a call to the cluster takes over from the call of a client that it serves: the token, the wish for a leader, the deadline and its end.
+ * What a call to the cluster takes over from the call of a client that it serves: the token, the wish for a leader, the
+ * deadline and its end.
  *
  *   const scope = CallScope.of(call);
  *   const stop = scope.onCancel(() => upstreamCall.cancel());
@@ -52,7 +53,9 @@ export class CallScope {
     return this.#call?.cancelled === true;
   }
 
-  /** Calls back once when the client has gone or its deadline passed (at once if it has); returns what takes that back. */
+  /**
+   * Calls back once when the client has gone or its deadline passed (at once if it has); returns what takes that back.
+   */
   onCancel(callback: () => void): () => void {
     if (this.#call?.cancelled === false) return whenCancelled(this.#call, callback);
     if (this.cancelled) callback();

@@ -1,4 +1,7 @@
-/** What the proxy holds for a client while the cluster works, for the budget of all clients (ADR 0053). The fixed sizes were measured on Node 20; the numbers of copies are estimates. */
+/**
+ * What the proxy holds for a client while the cluster works, for the budget of all clients (ADR 0053). The fixed sizes
+ * were measured on Node 20; the numbers of copies are estimates.
+ */
 import type { ServerCall } from "../net/transport/grpc/server-call.ts";
 import type { WatchCreateRequest } from "../proto/generated/rpc.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Clients with the same token and the same wish for a leader share a link to the cluster. It is made for the first of them and forgotten with the
- * last.
+ * Clients with the same token and the same wish for a leader share a link to the cluster. It is made for the first of
+ * them and forgotten with the last.
  */
 import { CallScope } from "./call-scope.ts";
 

@@ -1,6 +1,7 @@
 /**
- * A stream to the cluster that several clients of the proxy share. While somebody needs it, it is opened again when it breaks; a refusal by the
- * cluster's word ends it for good, but that of a learner, or of a member without a leader, where there are other endpoints.
+ * A stream to the cluster that several clients of the proxy share. While somebody needs it, it is opened again when it
+ * breaks; a refusal by the cluster's word ends it for good, but that of a learner, or of a member without a leader,
+ * where there are other endpoints.
  */
 import { GrpcCode } from "../base/errors/grpc-code.ts";
 import { errorOfStatus } from "../client/errors.ts";
@@ -27,7 +28,10 @@ export interface StreamOptions {
   /** The pause before it is opened again begins with the first and doubles up to the second, until a message comes. */
   readonly retryMinMs: number;
   readonly retryMaxMs: number;
-  /** Also if its clients require no leader, it asks for one. After as many refusals as there are endpoints it does without, until it next breaks. */
+  /**
+   * Also if its clients require no leader, it asks for one. After as many refusals as there are endpoints it does
+   * without, until it next breaks.
+   */
   readonly prefersLeader?: boolean;
 }
 
@@ -68,7 +72,10 @@ export class SharedStream {
     this.#noLeaderRefusals = 0;
   }
 
-  /** Sends when the stream is open. Otherwise the message is dropped, and the stream opened: `onOpen` asks for everything anew. */
+  /**
+   * Sends when the stream is open. Otherwise the message is dropped, and the stream opened: `onOpen` asks for
+   * everything anew.
+   */
   send(message: Uint8Array): void {
     this.wake();
     this.#call?.send(message);

@@ -1,6 +1,7 @@
 /**
- * The requests of one stream that are not answered yet. When there are many, the client is given no further window until all are. What is left of its
- * window lets in tens of thousands more, so they count for the budget of all clients (ADR 0053).
+ * The requests of one stream that are not answered yet. When there are many, the client is given no further window
+ * until all are. What is left of its window lets in tens of thousands more, so they count for the budget of all clients
+ * (ADR 0053).
  */
 import type { ServerCall } from "../net/transport/grpc/server-call.ts";
 import { UPSTREAM_CALL_BYTES } from "./held-bytes.ts";

@@ -1,6 +1,7 @@
 /**
- * The cluster behind the proxy: calls go round its endpoints. A call that certainly did not reach a server, or reached a learner, is made again on another one, and so is a
- * range that a member cannot serve now; any other failure is the client's to judge, with the status that the server gave.
+ * The cluster behind the proxy: calls go round its endpoints. A call that certainly did not reach a server, or reached
+ * a learner, is made again on another one, and so is a range that a member cannot serve now; any other failure is the
+ * client's to judge, with the status that the server gave.
  */
 
 import { GrpcCode } from "../base/errors/grpc-code.ts";

@@ -119,8 +119,8 @@ function decide(witnesses: readonly Witness[], comparisons: readonly Comparison[
 }
 
 /**
- * A later term proves a log to be newer only while every voter keeps its entries. Once one has lost some, a leader can be
- * elected without a committed entry, and its log would win although it lacks an acknowledged write.
+ * A later term proves a log to be newer only while every voter keeps its entries. Once one has lost some, a leader can
+ * be elected without a committed entry, and its log would win although it lacks an acknowledged write.
  */
 function replacedEntry(holder: Witness, other: Witness): string | undefined {
   const committed = [...holder.runs.flatMap(committedEnds), ...(holder.applied?.term ? [holder.applied] : [])];

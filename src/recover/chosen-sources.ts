@@ -1,4 +1,6 @@
-/** Prepares the sources of a recovery for its plan: leaves out those that a majority contradicts, and lends databases. */
+/**
+ * Prepares the sources of a recovery for its plan: leaves out those that a majority contradicts, and lends databases.
+ */
 import { goQuote } from "../base/go/go-quote.ts";
 import { type LossReport, NO_LOSS } from "../offline/salvage/loss-report.ts";
 import { keysWrittenBy } from "../offline/salvage/safe-entries.ts";

@@ -42,7 +42,9 @@ export interface RecoveryPlan {
   readonly findings?: readonly string[];
 }
 
-/** Of equally new sources, the first intact one wins. Throws ToolError if the directories belong to different clusters. */
+/**
+ * Of equally new sources, the first intact one wins. Throws ToolError if the directories belong to different clusters.
+ */
 export function planRecovery(directories: readonly MemberFiles[], archive?: ArchiveSource): RecoveryPlan {
   requireOneCluster(directories);
   const sources: readonly SourceState[] = archive?.state === undefined ? directories : [...directories, archive.state];

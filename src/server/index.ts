@@ -6,7 +6,8 @@
  *   ...                                             // etcd.clientUrl
  *   await etcd.close();                             // stops it and removes the temporary folder
  *
- * Everything that the program's flags say can be said in `config`, but for the log, which goes to `logger`. With TLS, and a certificate made on the spot:
+ * Everything that the program's flags say can be said in `config`, but for the log, which goes to `logger`. With TLS,
+ * and a certificate made on the spot:
  *
  *   const clientTls = { autoTls: true };
  *   await startEtcd({ config: { clientTls, listenClientUrls: [hostUrl("https", "127.0.0.1:0")] } });
@@ -44,7 +45,10 @@ export type {
 export { DEFAULT_SERVER_CONFIG } from "./config/default-config.ts";
 export type { PartialServerConfig, StartEtcdOptions } from "./config/start-options.ts";
 
-/** For a folder that goes with the member: nothing in it has to outlast a power failure, and many such members share the memory of a process. */
+/**
+ * For a folder that goes with the member: nothing in it has to outlast a power failure, and many such members share the
+ * memory of a process.
+ */
 const TEMPORARY: Partial<ServerConfig> = { unsafeNoFsync: true, backendCacheBytes: 16 << 20 };
 
 /** A member that serves. */
@@ -53,7 +57,10 @@ export interface Etcd {
   readonly clientUrl: string;
   readonly port: number;
   readonly dataDir: string;
-  /** Resolves to the reason when the member has ended by itself: its disk failed, or its cluster removed it. It listens no more then. */
+  /**
+   * Resolves to the reason when the member has ended by itself: its disk failed, or its cluster removed it. It listens
+   * no more then.
+   */
   readonly ended: Promise<Error>;
   /** Stops the member. */
   close(): Promise<void>;
@@ -61,7 +68,10 @@ export interface Etcd {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Starts a member of a cluster of one. Resolves when it serves clients. Rejects with an error that names what does not fit. */
+/**
+ * Starts a member of a cluster of one. Resolves when it serves clients. Rejects with an error that names what does not
+ * fit.
+ */
 export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
   const given = givenSettings(options);
   const keptDir = options.dataDir ?? given.dataDir;
@@ -105,7 +115,8 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
       await server.close().catch(() => undefined);
       return reason;
     });
-    // Clients take the members' own URLs as endpoints, and which port it got was not known when the member told the cluster of itself.
+    // Clients take the members' own URLs as endpoints, and which port it got was not known when the member told the
+    // cluster of itself.
     const isPortUnknown = config.advertiseClientUrls.some((advertised) => advertised.port === "0");
     if (isPortUnknown && !(await publish(server.running.member, [url]))) throw await ended;
     return { clientUrl: url, port, dataDir, ended, close, [Symbol.asyncDispose]: close };

@@ -20,7 +20,9 @@ import { joinPath } from "../io/join-path.ts";
 import type { Logger } from "../io/logger.ts";
 import { BoltLockedError } from "./bolt/errors.ts";
 
-/** The file that a restore keeps in the data directory until it has succeeded (`offline/snapshot/restore-staging.ts`). */
+/**
+ * The file that a restore keeps in the data directory until it has succeeded (`offline/snapshot/restore-staging.ts`).
+ */
 export const RESTORE_MARK = "restore.unfinished";
 
 export interface DataDir {
@@ -54,7 +56,8 @@ export async function prepareDataDir(
   logger: Logger,
   haveWal = false,
 ): Promise<void> {
-  // The first start may have been cut short between making a folder and making it durable. (The folder of the log may be somebody else's work.)
+  // The first start may have been cut short between making a folder and making it durable. (The folder of the log may
+  // be somebody else's work.)
   for (const path of [dirs.root, dirs.member, dirs.snap]) {
     try {
       await makeDurableDirectory(fileSystem, path, !haveWal);
@@ -90,16 +93,16 @@ async function recoverDisplaced(fileSystem: FileSystem, path: string): Promise<v
 }
 
 /**
- * Removes what a crash left of a database that was being received, or of a snapshot. Only the process that has locked the present database may: for any
- * other one those files may still be in use.
+ * Removes what a crash left of a database that was being received, or of a snapshot. Only the process that has locked
+ * the present database may: for any other one those files may still be in use.
  */
 export async function removeUnfinished(fileSystem: FileSystem, dirs: DataDir): Promise<void> {
   await removeFilesNamed(fileSystem, dirs.snap, (name) => name.startsWith("tmp") || name.endsWith(".snap.tmp"));
 }
 
 /**
- * Makes a folder whose name, and those of the parents that were missing, outlast a power failure. One at a time: a kill leaves only the deepest
- * one in doubt. `always`: that one is synced too, though it is there already.
+ * Makes a folder whose name, and those of the parents that were missing, outlast a power failure. One at a time: a kill
+ * leaves only the deepest one in doubt. `always`: that one is synced too, though it is there already.
  */
 export async function makeDurableDirectory(fileSystem: FileSystem, path: string, always = false): Promise<void> {
   const isMissing = (await fileSystem.stat(path)) === undefined;

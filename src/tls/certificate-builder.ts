@@ -1,5 +1,6 @@
 /**
- * Makes X.509 v3 certificates (RFC 5280, 4.1) with node:crypto's signatures: what --auto-tls presents, and what tests need.
+ * Makes X.509 v3 certificates (RFC 5280, 4.1) with node:crypto's signatures: what --auto-tls presents, and what tests
+ * need.
  *
  * ```
  * Certificate = SEQ { tbs, algorithm, BIT STRING signature }

@@ -1,5 +1,6 @@
 /**
- * What a certificate allows (RFC 5280, 4.1 and 4.2), for `go-trust.ts`. node:crypto parses it too, and checks its signature, but tells only a part of this.
+ * What a certificate allows (RFC 5280, 4.1 and 4.2), for `go-trust.ts`. node:crypto parses it too, and checks its
+ * signature, but tells only a part of this.
  *
  * ```
  * tbs       = SEQ { [0] version (absent in version 1), serial, algorithm, issuer, validity, subject, public key, [3] SEQ OF extension }
@@ -60,7 +61,10 @@ const EXTENSIONS_TAG = 0xa3;
 /** In the first byte of a key usage. */
 const KEY_CERT_SIGN = 0x04;
 
-/** Of a certificate in DER or PEM. Undefined when it is malformed, or has terms that are not read here: constraints, an unknown critical extension. */
+/**
+ * Of a certificate in DER or PEM. Undefined when it is malformed, or has terms that are not read here: constraints, an
+ * unknown critical extension.
+ */
 export function certificateTerms(encoded: Uint8Array | string): CertificateTerms | undefined {
   try {
     return termsOf(new X509Certificate(encoded));

@@ -1,6 +1,6 @@
 /**
- * Go's names of TLS cipher suites (crypto/tls) and what OpenSSL calls them. Go does not let TLS 1.3 suites be chosen: they are accepted and
- * change nothing. Suites that this OpenSSL does not have cannot be offered.
+ * Go's names of TLS cipher suites (crypto/tls) and what OpenSSL calls them. Go does not let TLS 1.3 suites be chosen:
+ * they are accepted and change nothing. Suites that this OpenSSL does not have cannot be offered.
  */
 import { getCiphers } from "node:tls";
 
@@ -31,7 +31,9 @@ const TLS12: Readonly<Record<string, string>> = {
   TLS_ECDHE_ECDSA_WITH_RC4_128_SHA: "ECDHE-ECDSA-RC4-SHA",
 };
 
-/** Offered when nothing is chosen, as by Go: the platform's own list also has suites that a stolen key opens afterwards. */
+/**
+ * Offered when nothing is chosen, as by Go: the platform's own list also has suites that a stolen key opens afterwards.
+ */
 const DEFAULT = [
   "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
   "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",

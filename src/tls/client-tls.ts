@@ -1,5 +1,6 @@
 /**
- * TLS from the flags --cert, --key, --cacert of etcdctl, and their like of discovery. Source of behaviour: client/v3/config.go (newTLSConfig), client/pkg/transport (TLSInfo).
+ * TLS from the flags --cert, --key, --cacert of etcdctl, and their like of discovery. Source of behaviour:
+ * client/v3/config.go (newTLSConfig), client/pkg/transport (TLSInfo).
  */
 
 import { createSecureContext, type PeerCertificate, type SecureContext } from "node:tls";
@@ -50,7 +51,8 @@ export function clientTls(flags: ClientTlsFlags, clock: Pick<Clock, "wallNow">, 
       const own: Pick<DialTls, "cert"> = pair.current();
       return own.cert;
     },
-    // One for all connections: the machine's authorities take tens of milliseconds to parse, and a check has up to a thousand clients.
+    // One for all connections: the machine's authorities take tens of milliseconds to parse, and a check has up to a
+    // thousand clients.
     get secureContext() {
       const own = pair.current();
       // Go trusts whatever is in the file, roots or not.
@@ -73,7 +75,10 @@ function authorities(path: string, clock: Pick<Clock, "wallNow">, policy?: Secon
   return { ca: [pem], secondOpinion: permittedGoTrust(policy, pemCertificates(pem), "server", clock) };
 }
 
-/** Node takes the common name where a certificate has no alternative names; Go does not, since anybody may have got it signed. */
+/**
+ * Node takes the common name where a certificate has no alternative names; Go does not, since anybody may have got it
+ * signed.
+ */
 function refuseName(host: string, { subjectaltname }: PeerCertificate): Error | undefined {
   const listed = alternativeNames(subjectaltname);
   return matchesHost(listed, host) ? undefined : new Error(hostMismatch(listed, host));

@@ -1,6 +1,7 @@
 /**
- * Files that are read again when they change. They are asked about before each TLS handshake, synchronously: a few stat(2) calls, some ten
- * microseconds beside a handshake's millisecond; no watcher that could miss a rename or a mounted secret's swapped link.
+ * Files that are read again when they change. They are asked about before each TLS handshake, synchronously: a few
+ * stat(2) calls, some ten microseconds beside a handshake's millisecond; no watcher that could miss a rename or a
+ * mounted secret's swapped link.
  */
 import { readFileSync, statSync } from "node:fs";
 import { readErrorText } from "../io/node/file-error.ts";

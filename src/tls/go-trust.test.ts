@@ -1,4 +1,7 @@
-/** Certificates that OpenSSL refuses, between a listener and those who dial it. Random chains are compared with Go in `test/real/go-trust.test.ts`. */
+/**
+ * Certificates that OpenSSL refuses, between a listener and those who dial it. Random chains are compared with Go in
+ * `test/real/go-trust.test.ts`.
+ */
 import assert from "node:assert/strict";
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
 import { once } from "node:events";

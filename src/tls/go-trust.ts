@@ -1,9 +1,9 @@
 /**
- * Chains of certificates that Go's crypto/x509 trusts, asked about those that OpenSSL has refused (ADR 0048). Go finds an issuer by its name and signature
- * alone, and does not look at the key usage of the last certificate.
+ * Chains of certificates that Go's crypto/x509 trusts, asked about those that OpenSSL has refused (ADR 0048). Go finds
+ * an issuer by its name and signature alone, and does not look at the key usage of the last certificate.
  *
- * Invariant: nothing is trusted that Go refuses (`test/real/go-trust.test.ts`), but for a valid path that it misses within its limit of signature checks.
- * Less is: no constraints on names or policies, no RSA below 2048 bits.
+ * Invariant: nothing is trusted that Go refuses (`test/real/go-trust.test.ts`), but for a valid path that it misses
+ * within its limit of signature checks. Less is: no constraints on names or policies, no RSA below 2048 bits.
  */
 import type { Clock } from "../io/clock.ts";
 import { type SecondOpinion, secondOpinionOf } from "../net/transport/socket/second-opinion.ts";

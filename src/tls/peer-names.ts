@@ -23,7 +23,10 @@ export const SYSTEM_DNS: Dns = {
   addresses: hostAddresses,
 };
 
-/** The refusal of a verified certificate that carries none of the allowed names; undefined when allowed, or when all are. */
+/**
+ * The refusal of a verified certificate that carries none of the allowed names; undefined when allowed, or when all
+ * are.
+ */
 export function refuseNames(
   certificate: X509Certificate,
   allowed: { readonly allowedCNs: readonly string[]; readonly allowedHostnames: readonly string[] },
@@ -38,8 +41,8 @@ export function refuseNames(
 }
 
 /**
- * Whether a peer connects from a host that its certificate names: by IP entries, else by what DNS says of the names. A certificate without
- * alternative names passes. Resolves to the refusal; rejects if Node cannot print the names.
+ * Whether a peer connects from a host that its certificate names: by IP entries, else by what DNS says of the names. A
+ * certificate without alternative names passes. Resolves to the refusal; rejects if Node cannot print the names.
  */
 export async function refuseAddress(
   certificate: X509Certificate,

@@ -1,10 +1,13 @@
-/** PEM files as Go reads them, and what one that should hold a certificate or a key lacks, in Go's words (crypto/tls X509KeyPair), which say more than OpenSSL's. */
+/**
+ * PEM files as Go reads them, and what one that should hold a certificate or a key lacks, in Go's words (crypto/tls
+ * X509KeyPair), which say more than OpenSSL's.
+ */
 
 import { DerTag, readDer } from "../codec/der.ts";
 
 /**
- * For Go a block begins a line, so a `#` before it takes it out of use. Beyond Go, what only slipped before it does no harm: spaces, a byte
- * order mark (read as Latin-1 or UTF-8), the end line of a file without a last newline.
+ * For Go a block begins a line, so a `#` before it takes it out of use. Beyond Go, what only slipped before it does no
+ * harm: spaces, a byte order mark (read as Latin-1 or UTF-8), the end line of a file without a last newline.
  */
 const BLOCK =
   /-----BEGIN(?<=(?:^|-----)(?:\xef\xbb\xbf)?\s*-----BEGIN) ([A-Z0-9 ]+)-----([^-]*(?:-(?!----)[^-]*)*)-----END \1-----/gm;
@@ -14,8 +17,8 @@ const FIELD = /^[^:\n]+:.*$/gm;
 const BASE64 = /^[A-Za-z0-9+/]+=*$/;
 
 /**
- * A PEM text such that OpenSSL finds what Go finds: its whole blocks and nothing else. OpenSSL stops at empty lines, fields and broken blocks,
- * which Go passes over. Keys that a passphrase encrypts need their fields.
+ * A PEM text such that OpenSSL finds what Go finds: its whole blocks and nothing else. OpenSSL stops at empty lines,
+ * fields and broken blocks, which Go passes over. Keys that a passphrase encrypts need their fields.
  */
 export function plainPem(pem: string): string {
   const blocks = Array.from(pem.matchAll(BLOCK), ([block, label, body]) => {
@@ -61,7 +64,10 @@ export function missingBlock(pem: string, wanted: "certificate" | "key"): string
   return `tls: failed to find ${block} in ${wanted} input after skipping PEM blocks of the following types: [${types.join(" ")}]`;
 }
 
-/** A CA file, after {@link plainPem}: there etcd takes certificates under OpenSSL's other labels too, which it passes over in a certificate file. */
+/**
+ * A CA file, after {@link plainPem}: there etcd takes certificates under OpenSSL's other labels too, which it passes
+ * over in a certificate file.
+ */
 export function plainAuthorities(pem: string): string {
   return pem.replace(BLOCK, (block, label: string, body: string) => {
     if (label !== "TRUSTED CERTIFICATE" && label !== "X509 CERTIFICATE") return block;

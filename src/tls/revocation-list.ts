@@ -6,8 +6,9 @@
  * tbs             = SEQ { [version], algorithm, issuer, thisUpdate, [nextUpdate], [SEQ OF SEQ { serial, date, ... }], [[0] extensions] }
  * ```
  *
- * As in etcd (client/pkg/transport, checkCRL) a listed serial is refused whoever issued it, and neither the list's signature nor its dates are
- * looked at: the file is the operator's word. PEM is taken too, with any number of lists; etcd takes DER only.
+ * As in etcd (client/pkg/transport, checkCRL) a listed serial is refused whoever issued it, and neither the list's
+ * signature nor its dates are looked at: the file is the operator's word. PEM is taken too, with any number of lists;
+ * etcd takes DER only.
  */
 
 import { DerTag, readDer } from "../codec/der.ts";

@@ -1,4 +1,7 @@
-/** Node never frees the issuers that are read of a connection: a client that connects again and again must not have them read each time. */
+/**
+ * Node never frees the issuers that are read of a connection: a client that connects again and again must not have them
+ * read each time.
+ */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,7 +1,8 @@
 /**
- * Whether a client comes with an issuer that is revoked. Node never frees issuers that were read, some 9 KB each (ADR 0048), so a certificate whose
- * issuers have passed is remembered. That lets nobody else in: while the files are the same and those issuers valid, its holder could send them again.
- * So is a certificate that keeps being refused. That keeps nobody else out: only the holder of its key gets this far.
+ * Whether a client comes with an issuer that is revoked. Node never frees issuers that were read, some 9 KB each (ADR
+ * 0048), so a certificate whose issuers have passed is remembered. That lets nobody else in: while the files are the
+ * same and those issuers valid, its holder could send them again. So is a certificate that keeps being refused. That
+ * keeps nobody else out: only the holder of its key gets this far.
  */
 import type { Clock } from "../io/clock.ts";
 import type { PeerChain } from "../net/transport/socket/peer-chain.ts";
@@ -10,7 +11,10 @@ import type { RevokedCertificates } from "./tls-material.ts";
 
 /** Some 2 MB. */
 const REMEMBERED_MAX = 10_000;
-/** After so many refusals of a certificate its issuers are read only once a pause: the holder may have got others meanwhile. */
+/**
+ * After so many refusals of a certificate its issuers are read only once a pause: the holder may have got others
+ * meanwhile.
+ */
 const REFUSALS_BEFORE_PAUSES = 3;
 /** Some 3 MB a day. */
 const PAUSE_MS = 300_000;

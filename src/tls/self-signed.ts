@@ -1,6 +1,7 @@
 /**
  * --auto-tls and --peer-auto-tls: a certificate of one's own, made once and kept (etcd client/pkg/transport, SelfCert):
- * `<data dir>/fixtures/{client,peer}/{cert,key}.pem`, ECDSA on P-521, for the hosts of the listen URLs. Whoever wants another one removes the files.
+ * `<data dir>/fixtures/{client,peer}/{cert,key}.pem`, ECDSA on P-521, for the hosts of the listen URLs. Whoever wants
+ * another one removes the files.
  */
 import { mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";

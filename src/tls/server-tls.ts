@@ -128,11 +128,15 @@ export function listenerTls(
   };
 }
 
-/** How to dial with these settings, asked before each connection: the same object until a file changed. Throws TlsSettingsError or TlsFileError. */
+/**
+ * How to dial with these settings, asked before each connection: the same object until a file changed. Throws
+ * TlsSettingsError or TlsFileError.
+ */
 export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialTls {
   if (!hasNoCertificate(settings)) requireConsistent(settings);
   const { files, isSelfSigned, serverName } = settings;
-  // Without files there is nothing to check now, and the list of well-known authorities takes tens of milliseconds to read.
+  // Without files there is nothing to check now, and the list of well-known authorities takes tens of milliseconds to
+  // read.
   const hasFiles = files.certFile !== "" || files.clientCertFile !== "" || files.trustedCaFile !== "";
   let material = hasFiles ? dialMaterial(settings, outside) : undefined;
   const revoked = new RevokedCertificates(files.crlFile, outside.logger);
@@ -147,7 +151,8 @@ export function dialTls(settings: TlsSettings, outside: TlsOutside): () => DialT
       const name = serverName === "" ? host : serverName;
       const listed = alternativeNames(presented.subjectaltname);
       if (!matchesHost(listed, name)) return new Error(hostMismatch(listed, name));
-      // DIVERGES from etcd, which asks the list only about those who connect: a revoked member is not dialed either (ADR 0020).
+      // DIVERGES from etcd, which asks the list only about those who connect: a revoked member is not dialed either
+      // (ADR 0020).
       const refusal = refuseNames(certificate, files) ?? revoked.refuse([certificate]);
       return refusal === undefined ? undefined : new Error(refusal);
     },

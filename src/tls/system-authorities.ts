@@ -1,4 +1,7 @@
-/** The authorities that the machine's administrator trusts, found where Go finds them. Node has its own list, which lacks those of a company. */
+/**
+ * The authorities that the machine's administrator trusts, found where Go finds them. Node has its own list, which
+ * lacks those of a company.
+ */
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -18,7 +21,10 @@ const BUNDLES = [
 /** Every file in them counts: containers get a company's authority mounted there. */
 const FOLDERS = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
-/** Texts in PEM; Node's list where the machine has none. `SSL_CERT_FILE` takes the place of the bundles, `SSL_CERT_DIR` that of the folders. */
+/**
+ * Texts in PEM; Node's list where the machine has none. `SSL_CERT_FILE` takes the place of the bundles, `SSL_CERT_DIR`
+ * that of the folders.
+ */
 export function systemAuthorities(environment: NodeJS.ProcessEnv = process.env): string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: folders } = environment;
   let bundle = "";

@@ -1,6 +1,7 @@
 /**
- * Certificates, keys, CA bundles and revocation lists as they are in their files now. What cannot be used is told and the last good one stays
- * in use; a revocation list that cannot be read lets nobody with a certificate in (etcd reads only certificates again, and the list).
+ * Certificates, keys, CA bundles and revocation lists as they are in their files now. What cannot be used is told and
+ * the last good one stays in use; a revocation list that cannot be read lets nobody with a certificate in (etcd reads
+ * only certificates again, and the list).
  */
 
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
@@ -74,8 +75,8 @@ interface DialMaterial extends WithSecondOpinion {
 }
 
 /**
- * Certificate, key and CAs of the connections that this member dials, parsed once for all of them (parsing an RSA key takes about as long as a
- * handshake); the CRL makes new connections when it changes.
+ * Certificate, key and CAs of the connections that this member dials, parsed once for all of them (parsing an RSA key
+ * takes about as long as a handshake); the CRL makes new connections when it changes.
  */
 export function dialMaterial(settings: TlsSettings, outside: TlsOutside): FollowedValue<DialMaterial> {
   const { files } = settings;

@@ -1,4 +1,7 @@
-/** What is asked of those whom a program dials, which ciphers are used, and what is refused at the start with which words. */
+/**
+ * What is asked of those whom a program dials, which ciphers are used, and what is refused at the start with which
+ * words.
+ */
 import assert from "node:assert/strict";
 import { createPrivateKey } from "node:crypto";
 import { once } from "node:events";

@@ -1,6 +1,6 @@
 /**
- * What a TlsConfig comes to for one kind of listener: with a certificate made by ourselves when asked for, ciphers by OpenSSL's names, versions
- * as Node names them.
+ * What a TlsConfig comes to for one kind of listener: with a certificate made by ourselves when asked for, ciphers by
+ * OpenSSL's names, versions as Node names them.
  */
 import { join } from "node:path";
 import type { SecureVersion } from "node:tls";

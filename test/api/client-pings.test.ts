@@ -1,4 +1,7 @@
-/** Where a client's keepalive pings count against it: in etcd only on connections that grpc-go serves, not on those of Go's HTTP server. */
+/**
+ * Where a client's keepalive pings count against it: in etcd only on connections that grpc-go serves, not on those of
+ * Go's HTTP server.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:http2";

@@ -1,4 +1,7 @@
-/** A request that a member has admitted is applied by all of them, and again at each start: nothing in it may end the program then. */
+/**
+ * A request that a member has admitted is applied by all of them, and again at each start: nothing in it may end the
+ * program then.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

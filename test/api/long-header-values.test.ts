@@ -1,4 +1,7 @@
-/** Anybody may send a megabyte of headers that an answer quotes. Each is twice or four times that here, to be far from the limit either way. */
+/**
+ * Anybody may send a megabyte of headers that an answer quotes. Each is twice or four times that here, to be far from
+ * the limit either way.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HttpRouter } from "../../src/api/http/router.ts";

@@ -15,7 +15,10 @@ import { SKIP_WITHOUT_PROGRAM as skip } from "../support/server-program.ts";
 const known = new CertificateAuthority("known");
 const stranger = new CertificateAuthority("stranger");
 
-/** The check's first line at a server that shows a certificate of `signer` after the first call. Its metrics are empty, which ends the check. */
+/**
+ * The check's first line at a server that shows a certificate of `signer` after the first call. Its metrics are empty,
+ * which ends the check.
+ */
 async function firstLine(
   t: TestContext,
   signer: CertificateAuthority,

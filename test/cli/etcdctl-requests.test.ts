@@ -1,4 +1,7 @@
-/** What `etcdctl` asks of members, where its output does not show that, and what it makes of answers that a healthy cluster of one never gives. */
+/**
+ * What `etcdctl` asks of members, where its output does not show that, and what it makes of answers that a healthy
+ * cluster of one never gives.
+ */
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -48,7 +51,9 @@ function played<Q extends object, R extends object>(info: MethodInfo<Q, R>, ...a
   return { path: info.path, method, requests };
 }
 
-/** A watch that is created, tells of these changes in a message each, and ends for want of a leader or of permission. */
+/**
+ * A watch that is created, tells of these changes in a message each, and ends for want of a leader or of permission.
+ */
 function playedWatch(end: EtcdErrorName, messages: readonly Init<Event>[][] = []) {
   const requests: WatchRequest[] = [];
   const method: GrpcMethod = {

@@ -1,4 +1,7 @@
-/** `etcdctl snapshot save` on a file system that fails as those of a network do, and from a server whose bytes do not arrive as they were. */
+/**
+ * `etcdctl snapshot save` on a file system that fails as those of a network do, and from a server whose bytes do not
+ * arrive as they were.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -18,7 +21,10 @@ import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 
 const OPTIONS = { skip: SKIP_WITHOUT_PROGRAM };
 
-/** Saves a snapshot with a program in which `fault` has changed `fs`; `stale` rejects as NFS does. Asserts that it fails with this text. */
+/**
+ * Saves a snapshot with a program in which `fault` has changed `fs`; `stale` rejects as NFS does. Asserts that it fails
+ * with this text.
+ */
 async function assertRefused(
   t: TestContext,
   fault: string,

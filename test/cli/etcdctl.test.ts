@@ -1,4 +1,7 @@
-/** `etcdctl` where scripts get something wrong: empty variables, odd settings. (Beside the original: `test/real/etcdctl-*.test.ts`.) */
+/**
+ * `etcdctl` where scripts get something wrong: empty variables, odd settings. (Beside the original:
+ * `test/real/etcdctl-*.test.ts`.)
+ */
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

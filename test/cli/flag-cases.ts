@@ -1,6 +1,6 @@
 /**
- * Command lines, environments and files for the server. `test/real/record-flags.ts` runs them with a real etcd and records what it says;
- * `flag-golden.test.ts` compares. In the texts `FILE` stands for the path of the case's file.
+ * Command lines, environments and files for the server. `test/real/record-flags.ts` runs them with a real etcd and
+ * records what it says; `flag-golden.test.ts` compares. In the texts `FILE` stands for the path of the case's file.
  */
 export interface FlagCase {
   readonly args: readonly string[];

@@ -1,4 +1,7 @@
-/** What the server says to flags, environment and files is what a real etcd 3.7.5 says (recorded by test/real/record-flags.ts). */
+/**
+ * What the server says to flags, environment and files is what a real etcd 3.7.5 says (recorded by
+ * test/real/record-flags.ts).
+ */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

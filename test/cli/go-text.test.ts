@@ -1,4 +1,7 @@
-/** Texts that Go makes (URLs, durations, quoted text, zap's lines) are made the same here; recorded from Go 1.26 and zap 1.27. */
+/**
+ * Texts that Go makes (URLs, durations, quoted text, zap's lines) are made the same here; recorded from Go 1.26 and zap
+ * 1.27.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** What `etcd gateway` and `etcd grpc-proxy` say to help and to what they refuse is, byte for byte, what a real etcd 3.7.5 says (test/real/record-proxy.ts). */
+/**
+ * What `etcd gateway` and `etcd grpc-proxy` say to help and to what they refuse is, byte for byte, what a real etcd
+ * 3.7.5 says (test/real/record-proxy.ts).
+ */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** Who brings flags of etcd 3.5, as the manifests of older kubeadm have them, is told their names of today, wherever they stand. */
+/**
+ * Who brings flags of etcd 3.5, as the manifests of older kubeadm have them, is told their names of today, wherever
+ * they stand.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

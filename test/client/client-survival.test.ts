@@ -1,9 +1,10 @@
 /**
- * One client of three members that are restarted and killed, lose their leader and are cut off, again and again, under a writer, a watcher, a
- * lease and locks: no acknowledged write is lost, no event left out or told twice, no lock held twice, and neither handles nor memory grow.
+ * One client of three members that are restarted and killed, lose their leader and are cut off, again and again, under
+ * a writer, a watcher, a lease and locks: no acknowledged write is lost, no event left out or told twice, no lock held
+ * twice, and neither handles nor memory grow.
  *
- * SURVIVAL_ROUNDS=100 for the long form (each round is one restart, one change of leader and one lost endpoint); SURVIVAL_SEED replays the
- * choices of a run.
+ * SURVIVAL_ROUNDS=100 for the long form (each round is one restart, one change of leader and one lost endpoint);
+ * SURVIVAL_SEED replays the choices of a run.
  */
 
 import assert from "node:assert/strict";

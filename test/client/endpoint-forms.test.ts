@@ -1,4 +1,7 @@
-/** An endpoint means the same to the client, the gRPC proxy and discovery as it does to etcdctl, and to all of etcd's programs. */
+/**
+ * An endpoint means the same to the client, the gRPC proxy and discovery as it does to etcdctl, and to all of etcd's
+ * programs.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";

@@ -1,4 +1,6 @@
-/** The Helm guide's commands under a real kubelet, with TLS, users and backups. Each step prints its longest write gap. */
+/**
+ * The Helm guide's commands under a real kubelet, with TLS, users and backups. Each step prints its longest write gap.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";

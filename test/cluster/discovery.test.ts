@@ -1,4 +1,7 @@
-/** Members that find each other: through a discovery service, and through SRV records of a resolver that answers as told. */
+/**
+ * Members that find each other: through a discovery service, and through SRV records of a resolver that answers as
+ * told.
+ */
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,4 +1,7 @@
-/** When a member is ready for a downgrade. That ends by itself once every member runs the release that it leads to (--downgrade-check-time), and not before. */
+/**
+ * When a member is ready for a downgrade. That ends by itself once every member runs the release that it leads to
+ * (--downgrade-check-time), and not before.
+ */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { RequestField } from "../../src/core/apply/raft-request.ts";

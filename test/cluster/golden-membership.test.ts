@@ -1,6 +1,7 @@
 /**
- * Replays what a real etcd had in its log (test/golden/membership-auth.golden.json, recorded by test/real/record-membership-auth.ts)
- * through our membership and alarm state machines, and compares the buckets byte for byte with what etcd wrote.
+ * Replays what a real etcd had in its log (test/golden/membership-auth.golden.json, recorded by
+ * test/real/record-membership-auth.ts) through our membership and alarm state machines, and compares the buckets byte
+ * for byte with what etcd wrote.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

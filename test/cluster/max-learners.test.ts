@@ -1,4 +1,7 @@
-/** Each member judges the addition of a learner by its own --max-learners: one that allows fewer than there are would not know them all. */
+/**
+ * Each member judges the addition of a learner by its own --max-learners: one that allows fewer than there are would
+ * not know them all.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hostUrl } from "../../src/base/go/go-url.ts";

@@ -1,4 +1,7 @@
-/** How a member ends that its cluster has removed, while it serves and when it hears of it only at its next start, and one that failed. */
+/**
+ * How a member ends that its cluster has removed, while it serves and when it hears of it only at its next start, and
+ * one that failed.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

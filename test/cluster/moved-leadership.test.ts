@@ -1,4 +1,7 @@
-/** Who moves the leadership, as the guides to upgrades and downgrades tell, looks into the leader's log for when that began and that it is done. */
+/**
+ * Who moves the leadership, as the guides to upgrades and downgrades tell, looks into the leader's log for when that
+ * began and that it is done.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { idHex } from "../../src/base/bytes.ts";

@@ -1,4 +1,7 @@
-/** What speaks against promoting a member that is no learner: first what its log says, as for a learner, then what it is. */
+/**
+ * What speaks against promoting a member that is no learner: first what its log says, as for a learner, then what it
+ * is.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";

@@ -1,4 +1,7 @@
-/** A name server that does not answer for the members that are down: the others, whose names are known, find each other, and so do their clients. */
+/**
+ * A name server that does not answer for the members that are down: the others, whose names are known, find each other,
+ * and so do their clients.
+ */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { createSocket } from "node:dgram";

@@ -1,4 +1,7 @@
-/** Programs that run as workers of node:cluster, as under pm2: Node gives all that listen on the same address one socket, unless they ask for their own. */
+/**
+ * Programs that run as workers of node:cluster, as under pm2: Node gives all that listen on the same address one
+ * socket, unless they ask for their own.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

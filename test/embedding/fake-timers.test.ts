@@ -1,4 +1,7 @@
-/** Tests of programs that use etcd put fake timers in the place of Node's (Jest, Vitest, node:test), and expect answers all the same. */
+/**
+ * Tests of programs that use etcd put fake timers in the place of Node's (Jest, Vitest, node:test), and expect answers
+ * all the same.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/index.ts";

@@ -14,7 +14,10 @@ import { SKIP_WITHOUT_PROGRAM } from "../support/server-program.ts";
 
 const nodeRequire = createRequire(import.meta.url);
 
-/** That of Jest takes no ES modules (jose), and gives packages another `Object` than their callers have (bcrypt): this one takes no packages at all. */
+/**
+ * That of Jest takes no ES modules (jose), and gives packages another `Object` than their callers have (bcrypt): this
+ * one takes no packages at all.
+ */
 function sandboxRequire(name: string): unknown {
   if (!isBuiltin(name)) throw new Error(`not for the sandbox: ${name}`);
   return name === "node:module" ? { createRequire: () => sandboxRequire } : nodeRequire(name);

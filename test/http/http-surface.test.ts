@@ -1,4 +1,7 @@
-/** A server of ours asked over HTTP/1.1 and HTTP/2: calls and refusals of the gateway, access rules, requests for other protocols. */
+/**
+ * A server of ours asked over HTTP/1.1 and HTTP/2: calls and refusals of the gateway, access rules, requests for other
+ * protocols.
+ */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
-/** The HTTP surface over TLS: h2 by ALPN and HTTP/1.1, client certificates, and what their names do not do at the gateway. */
+/**
+ * The HTTP surface over TLS: h2 by ALPN and HTTP/1.1, client certificates, and what their names do not do at the
+ * gateway.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** What a member holds for its clients is bounded, whatever they do; those that behave are not harmed, and what they held is given back (ADR 0053). */
+/**
+ * What a member holds for its clients is bounded, whatever they do; those that behave are not harmed, and what they
+ * held is given back (ADR 0053).
+ */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { type TestContext, test } from "node:test";

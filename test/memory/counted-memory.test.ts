@@ -1,4 +1,6 @@
-/** What a member counts for a client is about what it keeps for it, also where a few bytes could keep many (ADR 0053). */
+/**
+ * What a member counts for a client is about what it keeps for it, also where a few bytes could keep many (ADR 0053).
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";

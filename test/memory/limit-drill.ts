@@ -432,7 +432,10 @@ export class LimitDrill {
     }
   }
 
-  /** A learner with all the data falls behind twice, and installs the leader's database: to the end, and with a kill. The last step of a drill. */
+  /**
+   * A learner with all the data falls behind twice, and installs the leader's database: to the end, and with a kill.
+   * The last step of a drill.
+   */
   async installSnapshots(): Promise<DrillResult> {
     const cluster = this.#cluster;
     await this.#startFrom("filled");

@@ -1,4 +1,7 @@
-/** What a member has replaced, or needed only for its start, is garbage. The key index is much of its memory: there must not be two. */
+/**
+ * What a member has replaced, or needed only for its start, is garbage. The key index is much of its memory: there must
+ * not be two.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";

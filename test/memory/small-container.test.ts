@@ -1,4 +1,7 @@
-/** Members in containers with little memory: large values do not get them killed, and a member that ran there starts there. */
+/**
+ * Members in containers with little memory: large values do not get them killed, and a member that ran there starts
+ * there.
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { EtcdClient, op } from "../../src/client/index.ts";
@@ -41,7 +44,9 @@ test("members with 320 MiB take 300 MB of writes, and one that missed them catch
   assert.deepEqual(hashes, [hashes[0], hashes[0], hashes[0]]);
 });
 
-/** Has a member with 256 MiB put a key, and list ten values of so many bytes again and again in the same transaction. */
+/**
+ * Has a member with 256 MiB put a key, and list ten values of so many bytes again and again in the same transaction.
+ */
 async function putAndList(t: TestContext, { lists, valueBytes }: { lists: number; valueBytes: number }) {
   const flags = ["--max-txn-ops=10000"];
   const cluster = await ProcessCluster.start(["ours"], { network: new ContainerNetwork(256), flags });

@@ -1,4 +1,7 @@
-/** Calls that have ended must be garbage while they are young: otherwise the heap fills with them until all of it is collected. */
+/**
+ * Calls that have ended must be garbage while they are young: otherwise the heap fills with them until all of it is
+ * collected.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { extname } from "node:path";

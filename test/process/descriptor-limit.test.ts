@@ -1,4 +1,7 @@
-/** Clients that leave their connections open do not use up the descriptors that a member needs for its files: without those it would have to stop. */
+/**
+ * Clients that leave their connections open do not use up the descriptors that a member needs for its files: without
+ * those it would have to stop.
+ */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

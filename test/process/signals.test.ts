@@ -1,4 +1,7 @@
-/** Signals other than SIGTERM and SIGINT: those of log rotation change nothing, and a member does not outlive the terminal that it was started in. */
+/**
+ * Signals other than SIGTERM and SIGINT: those of log rotation change nothing, and a member does not outlive the
+ * terminal that it was started in.
+ */
 
 import assert from "node:assert/strict";
 import { type ChildProcess, type ChildProcessByStdio, spawn, spawnSync } from "node:child_process";

@@ -1,4 +1,7 @@
-/** A member that is told to stop does not wait for clients that would stay for good: it ends their streams with a status that makes them go elsewhere. */
+/**
+ * A member that is told to stop does not wait for clients that would stay for good: it ends their streams with a status
+ * that makes them go elsewhere.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

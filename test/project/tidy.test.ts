@@ -1,6 +1,6 @@
 /**
- * What types cannot see: the one direction of imports, the purity of the deciding layers, file sizes, dead files, what documents name.
- * Works on the sources as text, from the repository root.
+ * What types cannot see: the one direction of imports, the purity of the deciding layers, file sizes, dead files, what
+ * documents name. Works on the sources as text, from the repository root.
  */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
@@ -55,7 +55,10 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   "net/transport": ["socket", "http2", "grpc", "http", "server", "client"],
   "cli/etcdctl": ["terminal", "connection", "arguments", "commands"],
 };
-/** Rooms whose files are one machine in parts: a connection and its calls, raft and its roles. Elsewhere imports make no circle, types included. */
+/**
+ * Rooms whose files are one machine in parts: a connection and its calls, raft and its roles. Elsewhere imports make no
+ * circle, types included.
+ */
 const TIED: readonly string[] = ["core/raft", "core/watch", "net/transport/client", "net/transport/server"];
 const PURE: readonly string[] = ["base", "proto", "codec", "core"];
 /** Runtime packages that a pure layer may import. */

@@ -1,4 +1,6 @@
-/** Random messages of every kind, both ways through our codecs and through @bufbuild/protobuf, in binary and in JSON. */
+/**
+ * Random messages of every kind, both ways through our codecs and through @bufbuild/protobuf, in binary and in JSON.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromBinary, fromJson, type JsonValue, toBinary, toJson } from "@bufbuild/protobuf";

@@ -1,4 +1,7 @@
-/** --dial-keepalive-time, --dial-keepalive-timeout and the time for a connection hold for what the gRPC proxy asks of the cluster for its own sake. */
+/**
+ * --dial-keepalive-time, --dial-keepalive-timeout and the time for a connection hold for what the gRPC proxy asks of
+ * the cluster for its own sake.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcChannel } from "../../src/net/transport/client/grpc-channel.ts";

@@ -1,4 +1,7 @@
-/** Several leasing layers above one member, without proxies around them: how they ask each other for keys, also under load. */
+/**
+ * Several leasing layers above one member, without proxies around them: how they ask each other for keys, also under
+ * load.
+ */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -41,7 +44,10 @@ interface Layer {
   readonly close: () => Promise<void>;
 }
 
-/** A layer as a proxy has it; `backoffMs` -1: without waiting between giving a key up and owning it again. Each of its transactions passes `txnGate`. */
+/**
+ * A layer as a proxy has it; `backoffMs` -1: without waiting between giving a key up and owning it again. Each of its
+ * transactions passes `txnGate`.
+ */
 async function leasingLayer({ backoffMs = -1, txnGate = async (): Promise<void> => {} } = {}): Promise<Layer> {
   const clock = new NodeClock();
   let skippedMs = 0;

@@ -1,4 +1,7 @@
-/** --experimental-leasing-prefix: proxies that read from memory, in front of one member, see each write that was acknowledged by any of them. */
+/**
+ * --experimental-leasing-prefix: proxies that read from memory, in front of one member, see each write that was
+ * acknowledged by any of them.
+ */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { EtcdClient } from "../../src/client/etcd-client.ts";

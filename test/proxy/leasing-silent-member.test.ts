@@ -1,4 +1,6 @@
-/** A proxy with --experimental-leasing-prefix has two ways to one member, and one falls silent as a paused member does. */
+/**
+ * A proxy with --experimental-leasing-prefix has two ways to one member, and one falls silent as a paused member does.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/etcd-client.ts";

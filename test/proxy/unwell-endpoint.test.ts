@@ -1,4 +1,6 @@
-/** The gRPC proxy when one of its endpoints is connected and does not serve: it stops, or is cut off from the others. */
+/**
+ * The gRPC proxy when one of its endpoints is connected and does not serve: it stops, or is cut off from the others.
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";
@@ -16,7 +18,10 @@ const EMPTY = new Uint8Array(0);
 const serves: Member = (call) => call.reply(EMPTY);
 const stops: Member = (call) => call.fail(etcdError("Stopped"));
 
-/** A client that repeats nothing, of a proxy that is connected to all of these. They play the given methods; ranges are served unless given. */
+/**
+ * A client that repeats nothing, of a proxy that is connected to all of these. They play the given methods; ranges are
+ * served unless given.
+ */
 async function clientOf(t: TestContext, members: readonly Member[], paths: readonly string[]): Promise<EtcdClient> {
   const asked = new Set<number>();
   const endpoints: string[] = [];

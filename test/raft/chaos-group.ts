@@ -1,11 +1,11 @@
 /**
- * A group of raft nodes in one process under a seeded sequence of accidents: messages are lost, doubled and reordered, links are
- * cut, nodes crash at any point between Ready and advance() and restart from what they had saved, logs are compacted, the
- * membership changes and leadership moves. Messages travel as bytes, so that nodes share no objects.
+ * A group of raft nodes in one process under a seeded sequence of accidents: messages are lost, doubled and reordered,
+ * links are cut, nodes crash at any point between Ready and advance() and restart from what they had saved, logs are
+ * compacted, the membership changes and leadership moves. Messages travel as bytes, so that nodes share no objects.
  *
- * Checked all along (Raft paper, figure 3): election safety, log matching, leader completeness, state machine safety; and that a
- * read index is never below what was applied anywhere when the read was asked for. At the end the network heals and the group
- * must make progress again.
+ * Checked all along (Raft paper, figure 3): election safety, log matching, leader completeness, state machine safety;
+ * and that a read index is never below what was applied anywhere when the read was asked for. At the end the network
+ * heals and the group must make progress again.
  */
 import assert from "node:assert/strict";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";

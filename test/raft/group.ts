@@ -1,6 +1,6 @@
 /**
- * A group of raft nodes for tests of single claims: synchronous storage, messages delivered in order, links and message types can be
- * switched off. A `Member` alone serves to look at the answers of one node to messages made by hand.
+ * A group of raft nodes for tests of single claims: synchronous storage, messages delivered in order, links and message
+ * types can be switched off. A `Member` alone serves to look at the answers of one node to messages made by hand.
  */
 import assert from "node:assert/strict";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";

@@ -1,6 +1,7 @@
 /**
- * A group of raft nodes under the commands of the interaction tests: messages queue until they are delivered, Ready is handled on
- * command, the state machine appends the payloads of applied entries to a byte string and keeps every version as a snapshot.
+ * A group of raft nodes under the commands of the interaction tests: messages queue until they are delivered, Ready is
+ * handled on command, the state machine appends the payloads of applied entries to a byte string and keeps every
+ * version as a snapshot.
  */
 import assert from "node:assert/strict";
 import { concatBytes, utf8 } from "../../src/base/bytes.ts";

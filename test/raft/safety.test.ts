@@ -1,4 +1,7 @@
-/** Raft's safety under random accidents. RAFT_SEED=n replays one seed of every kind, RAFT_SEEDS=n sets how many there are. */
+/**
+ * Raft's safety under random accidents. RAFT_SEED=n replays one seed of every kind, RAFT_SEEDS=n sets how many there
+ * are.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ChaosGroup } from "./chaos-group.ts";

@@ -1,6 +1,6 @@
 /**
- * Tokens and password hashes that pass between ours and a real etcd: a JWT signed by one is taken by the other, a bcrypt hash made here lets
- * a user in there. Needs the reference etcd.
+ * Tokens and password hashes that pass between ours and a real etcd: a JWT signed by one is taken by the other, a
+ * bcrypt hash made here lets a user in there. Needs the reference etcd.
  */
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";

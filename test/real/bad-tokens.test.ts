@@ -1,6 +1,6 @@
 /**
- * Tokens of every badness, to a real etcd and to ours, by the same key: equal refusals for every kind of call, and both go on. Needs the program
- * etcd (see reference.ts).
+ * Tokens of every badness, to a real etcd and to ours, by the same key: equal refusals for every kind of call, and both
+ * go on. Needs the program etcd (see reference.ts).
  */
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";

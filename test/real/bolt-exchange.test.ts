@@ -1,6 +1,7 @@
 /**
- * Our bolt files in the hands of real bbolt, etcd and their tools, and theirs in ours: the same file goes back and forth.
- * Needs the reference programs, and Go with bbolt 1.5.0 for those that write by bbolt itself (test/real/go/bolt).
+ * Our bolt files in the hands of real bbolt, etcd and their tools, and theirs in ours: the same file goes back and
+ * forth. Needs the reference programs, and Go with bbolt 1.5.0 for those that write by bbolt itself
+ * (test/real/go/bolt).
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync } from "node:fs";

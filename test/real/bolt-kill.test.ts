@@ -1,6 +1,7 @@
 /**
- * A writer is killed (SIGKILL) in its loop of durable commits that reuse pages: every acknowledged batch is there afterwards, whole, and the
- * file is sound. The real file system and real fdatasync; power losses are simulated in storage/bolt/backend-failure.test.ts.
+ * A writer is killed (SIGKILL) in its loop of durable commits that reuse pages: every acknowledged batch is there
+ * afterwards, whole, and the file is sound. The real file system and real fdatasync; power losses are simulated in
+ * storage/bolt/backend-failure.test.ts.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -58,8 +58,9 @@ function checkFiles(dataDir: string): void {
   assert.match(mustRun("bbolt", "check", db), /OK/);
   assert.match(mustRun("etcd-dump-db", "list-bucket", dataDir), /members/);
   mustRun("etcd-dump-db", "iterate-bucket", "--decode", dataDir, "key");
-  // etcd-dump-logs 3.7.1 panics at the first normal entry, also on what etcd itself wrote: raft leaves out the type of such entries and
-  // the tool follows the missing field. It reads the whole log before it lists the entries, so its head proves that it could.
+  // etcd-dump-logs 3.7.1 panics at the first normal entry, also on what etcd itself wrote: raft leaves out the type of
+  // such entries and the tool follows the missing field. It reads the whole log before it lists the entries, so its
+  // head proves that it could.
   const dumped = run([reference("etcd-dump-logs")!, dataDir]);
   assert.match(dumped.stdout, /WAL entries: [1-9]\d*\n/);
   assert.match(mustRun("etcdutl", "snapshot", "status", db, "-w", "json"), /"hash"/);

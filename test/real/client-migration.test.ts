@@ -1,6 +1,6 @@
 /**
- * The program that docs/reference/client.md shows for npm `etcd3` and for this client really runs in both and prints the same. ETCD_TS_ETCD3 names a folder
- * where `npm install etcd3` was run.
+ * The program that docs/reference/client.md shows for npm `etcd3` and for this client really runs in both and prints
+ * the same. ETCD_TS_ETCD3 names a folder where `npm install etcd3` was run.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,9 +1,10 @@
 /**
- * Three members as processes under a steady load, and what a cluster must live through: after every round nothing acknowledged is lost, revisions
- * never go back, histories are linearizable (own checker and porcupine), HashKV is equal, and calls end by their deadline.
+ * Three members as processes under a steady load, and what a cluster must live through: after every round nothing
+ * acknowledged is lost, revisions never go back, histories are linearizable (own checker and porcupine), HashKV is
+ * equal, and calls end by their deadline.
  *
- * CHAOS_ROUNDS (default 2) rounds of each fault; CHAOS_SEED chooses the run and is printed; CHAOS_KIND=real does the same to real etcd, for
- * comparison, and ours,real to a cluster of both. One fault: `--test-name-pattern`.
+ * CHAOS_ROUNDS (default 2) rounds of each fault; CHAOS_SEED chooses the run and is printed; CHAOS_KIND=real does the
+ * same to real etcd, for comparison, and ours,real to a cluster of both. One fault: `--test-name-pattern`.
  */
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";

@@ -1,6 +1,7 @@
 /**
- * Clusters of ours and of real etcd in which one bit of one member's database is flipped: the check at a start, the periodic one and that of
- * compactions find that member, whoever is of which kind and whoever leads, and what the others hold stays what the cluster holds.
+ * Clusters of ours and of real etcd in which one bit of one member's database is flipped: the check at a start, the
+ * periodic one and that of compactions find that member, whoever is of which kind and whoever leads, and what the
+ * others hold stays what the cluster holds.
  *
  * One case is left out: a corrupt leader that is real etcd names a sound follower in its periodic check (ADR 0030).
  */
@@ -65,7 +66,10 @@ async function prepare(cluster: ProcessCluster): Promise<void> {
   await cluster.hashes();
 }
 
-/** The alarm names the victim and stops writes; with the victim's database repaired, all go on with what was there before. */
+/**
+ * The alarm names the victim and stops writes; with the victim's database repaired, all go on with what was there
+ * before.
+ */
 async function findsAndRecovers(cluster: ProcessCluster, victim: ProcessMember): Promise<void> {
   assert.deepEqual(await namedCorrupt(cluster), [victim.name]);
   for (const member of cluster.members) {
@@ -157,7 +161,8 @@ for (const mix of MIXES) {
     skip,
     timeout,
   }, async () => {
-    // The victim ends its compaction last. A check that finds its hash and only one other has no majority, and names nobody.
+    // The victim ends its compaction last. A check that finds its hash and only one other has no majority, and names
+    // nobody.
     let isVictim = false;
     const cluster = await start(["--feature-gates=CompactHashCheck=true", "--compact-hash-check-time=500ms"], () =>
       isVictim ? ["--compaction-batch-limit=1", "--compaction-sleep-interval=500ms"] : [],

@@ -1,6 +1,7 @@
 /**
- * Crashes under a mixed load, again and again: every acknowledged write is there after the restart, revisions never go back, an
- * unacknowledged write happened whole or not at all, and `bbolt check` passes. CRASH_SEED chooses the run; the seed is printed.
+ * Crashes under a mixed load, again and again: every acknowledged write is there after the restart, revisions never go
+ * back, an unacknowledged write happened whole or not at all, and `bbolt check` passes. CRASH_SEED chooses the run; the
+ * seed is printed.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -14,7 +15,10 @@ import { mustRun, OUR_ETCD, startMember } from "./reference.ts";
 
 const seed = freshSeed("CRASH_SEED");
 
-/** What one key may hold: the last acknowledged value, or that of a later write whose outcome is unknown. Undefined: absent. */
+/**
+ * What one key may hold: the last acknowledged value, or that of a later write whose outcome is unknown. Undefined:
+ * absent.
+ */
 interface Expectation {
   certain: string | undefined;
   possible: (string | undefined)[];

@@ -1,4 +1,6 @@
-/** `etcdctl check perf` and `check datascale` beside the original: what they print and how they end; numbers are masked. */
+/**
+ * `etcdctl check perf` and `check datascale` beside the original: what they print and how they end; numbers are masked.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";

@@ -1,6 +1,7 @@
 /**
- * Our etcdctl prints what real etcdctl printed: stdout, stderr and exit code of every invocation of the scenario, byte for byte but for what
- * differs from run to run. The outcomes were recorded by record-etcdctl.ts. Runs against real etcd when it is there, else against ours.
+ * Our etcdctl prints what real etcdctl printed: stdout, stderr and exit code of every invocation of the scenario, byte
+ * for byte but for what differs from run to run. The outcomes were recorded by record-etcdctl.ts. Runs against real
+ * etcd when it is there, else against ours.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -66,7 +66,7 @@ function interrupted(running: Running, signal: NodeJS.Signals = "SIGINT"): Promi
   return running.ended;
 }
 
-// ---- locks and elections ---------------------------------------------------------------------------------------------------
+// ---- locks and elections --------------------------------------------------------------------------------------------
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   test(`lock prints its key and lets go at ${signal}`, { skip, timeout: 60_000 }, async () => {
@@ -170,7 +170,7 @@ test("lock and a signal while its program runs", { skip, timeout: 60_000 }, asyn
   });
 });
 
-// ---- watches ---------------------------------------------------------------------------------------------------------------
+// ---- watches --------------------------------------------------------------------------------------------------------
 
 test("watch prints what changes, in every format, until a signal", { skip, timeout: 60_000 }, async () => {
   for (const format of ["simple", "json", "fields"]) {
@@ -252,7 +252,7 @@ test("watch -i takes watches and progress requests line by line", { skip, timeou
     await same((tool) => tool.run([at, "watch", "-i"], { stdin: `${line}\nwatch never\n` }));
 });
 
-// ---- transactions ----------------------------------------------------------------------------------------------------------
+// ---- transactions ---------------------------------------------------------------------------------------------------
 
 const TRANSACTIONS: readonly string[] = [
   'mod("t") > "0"\n\nput t "new value"\nget t\n\nget t\n\n',
@@ -274,7 +274,7 @@ test("txn -i shows what it waits for and takes it line by line", { skip, timeout
   }
 });
 
-// ---- terminals -------------------------------------------------------------------------------------------------------------
+// ---- terminals ------------------------------------------------------------------------------------------------------
 
 /** On a terminal, answering its questions in turn. What the terminal echoes is part of stdout. */
 async function dialogue(

@@ -1,4 +1,7 @@
-/** `etcdctl make-mirror` beside the original: what arrives in which transactions, how it goes on, is interrupted and refused. */
+/**
+ * `etcdctl make-mirror` beside the original: what arrives in which transactions, how it goes on, is interrupted and
+ * refused.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";

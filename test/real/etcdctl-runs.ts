@@ -1,4 +1,6 @@
-/** Runs the scenario of the golden test with some etcdctl against some server, and masks what differs from run to run. */
+/**
+ * Runs the scenario of the golden test with some etcdctl against some server, and masks what differs from run to run.
+ */
 /* oxlint-disable no-control-regex -- messages are compared as bytes */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -18,8 +20,9 @@ export interface Outcome {
 }
 
 /**
- * Ids come from the peer URL and the cluster's token: one is taken that gives ids of full length, so that masked outputs have one length too, and a
- * member at the end of the order, so that one which is added, whose id comes from the time, stands before it (but for one run in 65,536).
+ * Ids come from the peer URL and the cluster's token: one is taken that gives ids of full length, so that masked
+ * outputs have one length too, and a member at the end of the order, so that one which is added, whose id comes from
+ * the time, stands before it (but for one run in 65,536).
  */
 function tokenOfLongIds(peerUrl: string): string {
   for (let n = 0; ; n++) {

@@ -1,7 +1,7 @@
 /**
- * The invocations of the golden test of etcdctl, in order, on one fresh server: each may build on what earlier ones wrote.
- * Placeholders: {EP} the endpoint, {DEAD} one that nobody listens on, {TMP} a directory, {PEER} a free peer URL, {LEASE}, {MEMBER}, {LEARNER}:
- * what earlier invocations printed.
+ * The invocations of the golden test of etcdctl, in order, on one fresh server: each may build on what earlier ones
+ * wrote. Placeholders: {EP} the endpoint, {DEAD} one that nobody listens on, {TMP} a directory, {PEER} a free peer URL,
+ * {LEASE}, {MEMBER}, {LEARNER}: what earlier invocations printed.
  */
 
 export interface Step {
@@ -38,7 +38,7 @@ function inAllFormats(line: string, flags = ""): void {
   for (const format of FORMATS) run(`${line} -w ${format}${flags}`);
 }
 
-// ---- help, usage and the parser --------------------------------------------------------------------------------------------
+// ---- help, usage and the parser -------------------------------------------------------------------------------------
 
 const COMMANDS = [
   "get", "put", "del", "txn", "compaction", "watch", "lease", "lease grant", "lease revoke", "lease timetolive", "lease list",
@@ -71,7 +71,7 @@ bare(
   "get --limit=99999999999999999999 a", "-w", "help help", "get -wjson --nope",
 ); // biome-ignore format: a list
 
-// ---- arguments that commands refuse ----------------------------------------------------------------------------------------
+// ---- arguments that commands refuse ---------------------------------------------------------------------------------
 
 run(
   "get", "get a b --prefix", "get a --prefix --from-key", "get a --keys-only --count-only", "get a --order=UP", "get a --sort-by=AGE",
@@ -97,7 +97,7 @@ steps.push({ args: ["watch"], env: { ETCDCTL_WATCH_RANGE_END: "z" } });
 steps.push({ args: ["watch", "foo"], env: { ETCDCTL_WATCH_KEY: "foo" } });
 steps.push({ args: ["watch", "foo", "--", "echo", "1"], env: { ETCDCTL_WATCH_KEY: "foo" } });
 
-// ---- keys and values -------------------------------------------------------------------------------------------------------
+// ---- keys and values ------------------------------------------------------------------------------------------------
 
 run(
   "put /registry/pods/default/nginx-pod one",
@@ -138,7 +138,7 @@ run(
   "del /registry/services --prefix",
 );
 
-// ---- transactions ----------------------------------------------------------------------------------------------------------
+// ---- transactions ---------------------------------------------------------------------------------------------------
 
 const TXN = 'mod("a") > "0"\n\nput txn done\nget a\nget / --prefix --limit=1\n\nput txn failed\n\n';
 for (const format of FORMATS) piped(`txn -w ${format}`, TXN);
@@ -157,7 +157,8 @@ for (const wrong of [
   "\nput a 1\nput a 2\n\n\n", "\nget --nope x\n", 'mod("a" ) > "0"\n', "\nget a", "\nput a b c\n\n\n",
 ]) piped("txn", wrong); // biome-ignore format: a list
 
-// Spaces matter around an operator only; what a put without a value reads is left of stdin after the lines were buffered.
+// Spaces matter around an operator only; what a put without a value reads is left of stdin after the lines were
+// buffered.
 for (const lines of [
   '  mod("a") > "0"  \n\nget a\n\n\n', 'mod("a")>"0"\n\n\n\n', 'mod("a") >"0"\n\n\n\n', 'mod("a") > "-1"\r\n\r\nget a\r\n\r\n\r\n',
   "val(`a`) = `x`\n\nget a\n\n\n", "val('a') = 'x'\n\n\n\n", 'mod("a\\x00") = "0"\n\n\n\n', "\nput a\n\nput b 3\n\n", '\nput "a\n\n\n',
@@ -165,7 +166,7 @@ for (const lines of [
   "\nget a --consistency=s --sort-by=KEY --order=DESCEND\n\n\n", "\ndel\n\n\n", "\nget\n\n\n", "\nput a b --prev-kv --ignore-lease\n\n\n",
 ]) piped("txn", lines); // biome-ignore format: a list
 
-// ---- numbers, words and flags at their edges -----------------------------------------------------------------------------------
+// ---- numbers, words and flags at their edges ------------------------------------------------------------------------
 
 run(
   "get a --limit=+1", "get a --limit=0x1", "get a --limit=1_0", "get a --limit=-1", "get a --limit=9223372036854775808", "get a --rev=-5",
@@ -190,7 +191,7 @@ bare(
 steps.push({ args: ["get", "a"], env: { ETCDCTL_ENDPOINTS: "{DEAD}" } });
 steps.push({ args: ["get", "a"], env: { ETCDCTL_DEBUG: "1", ETCDCTL_COMMAND_TIMEOUT: "90s" } });
 
-// ---- watch -----------------------------------------------------------------------------------------------------------------
+// ---- watch ----------------------------------------------------------------------------------------------------------
 
 piped("watch -i", "nope\n\nwatch\n");
 piped("watch -i", "watch foo bar --prefix\n");
@@ -199,7 +200,7 @@ piped("watch -i", "watch --nope foo\n");
 run("compaction 8", "compaction 8", "compaction 9999", "compaction 10 --physical", "get a --rev=3", "watch a --rev=2");
 for (const format of FORMATS) run(`watch a --rev=2 -w ${format}`);
 
-// ---- leases ----------------------------------------------------------------------------------------------------------------
+// ---- leases ---------------------------------------------------------------------------------------------------------
 
 run(
   "lease list",
@@ -236,12 +237,12 @@ run(
   "lease revoke {LEASE} -w json",
 );
 
-// ---- locks and elections -----------------------------------------------------------------------------------------------------
+// ---- locks and elections --------------------------------------------------------------------------------------------
 
 run("lock l echo held", "lock l sh -c exit\t3".replace("\t", " "), "lock l /nonexistent", "lock l nonexistent-program");
 steps.push({ args: ["lock", "l", "--", "sh", "-c", "exit 3"] });
 
-// ---- the cluster -------------------------------------------------------------------------------------------------------------
+// ---- the cluster ----------------------------------------------------------------------------------------------------
 
 steps.push({ args: ["member", "list"], capture: { name: "MEMBER", pattern: "^([0-9a-f]+)," } });
 inAllFormats("member list");
@@ -304,7 +305,7 @@ run(
 run("downgrade cancel", "downgrade enable 9.9.9", "downgrade cancel -w fields");
 run("snapshot save {TMP}/snap.db", "snapshot save {TMP}/none/snap.db", "snapshot save {TMP}");
 
-// ---- dead endpoints ----------------------------------------------------------------------------------------------------------
+// ---- dead endpoints -------------------------------------------------------------------------------------------------
 
 for (const line of ["get a", "put a b", "del a", "member list", "lease grant 1", "lease revoke 1", "compaction 1", "alarm list", "endpoint health",
   "endpoint status", "endpoint hashkv", "defrag", "move-leader 1", "user list --user=a:b", "endpoint health --cluster", "auth status",
@@ -320,7 +321,7 @@ bare("--endpoints={DEAD},{EP} snapshot save {TMP}/two.db", "--endpoints=127.0.0.
 run("--insecure-transport=false --command-timeout=300ms get a", "--endpoints=https://{EP} --command-timeout=3s get a");
 bare("--endpoints={EP} --endpoints={DEAD} --command-timeout=1s get a");
 
-// ---- authentication ----------------------------------------------------------------------------------------------------------
+// ---- authentication -------------------------------------------------------------------------------------------------
 
 run(
   "auth status",

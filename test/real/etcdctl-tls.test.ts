@@ -189,7 +189,7 @@ test("environment variables name the files too", { skip }, async () => {
   assert.equal(ours.stdout, "OK\n");
 });
 
-// ---- SRV records -----------------------------------------------------------------------------------------------------------
+// ---- SRV records ----------------------------------------------------------------------------------------------------
 
 /** The system's resolver file is ours in a mount namespace of the program alone. */
 const RESOLVER = "127.0.53.99";

@@ -1,5 +1,6 @@
 /**
- * Our etcdutl beside the real one, on files of both: standard output, error texts and exit statuses are compared byte for byte (log lines and
+ * Our etcdutl beside the real one, on files of both: standard output, error texts and exit statuses are compared byte
+ * for byte (log lines and
  * usage of the memory map aside); what is restored starts under both etcds.
  */
 
@@ -143,7 +144,8 @@ const COMMANDS: readonly string[] = [
   "snapshot restore FILE --data-dir OUT --name other",
   "snapshot restore FILE --data-dir OUT --initial-cluster other=http://localhost:2380",
   "snapshot restore FILE --data-dir OUT --initial-cluster nourl",
-  "snapshot restore FILE --data-dir OUT --initial-cluster default=http://localhost:1", // with two URLs the original names them in random order
+  // with two URLs the original names them in random order
+  "snapshot restore FILE --data-dir OUT --initial-cluster default=http://localhost:1",
   "snapshot restore FILE --data-dir OUT --initial-advertise-peer-urls http://localhost:1",
   "snapshot restore FILE --data-dir OUT --initial-advertise-peer-urls localhost:1",
   "snapshot restore FILE --data-dir OUT --bump-revision 5",

@@ -1,6 +1,6 @@
 /**
- * `etcd gateway`, real and ours, in front of real etcd and ours: etcdctl gets the same through it, and the log tells the same of members that go
- * away and come back.
+ * `etcd gateway`, real and ours, in front of real etcd and ours: etcdctl gets the same through it, and the log tells
+ * the same of members that go away and come back.
  */
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -1,6 +1,7 @@
 /**
- * Programs with etcd's own Go client: its locks, elections, transactions in memory, queues, watches and service names come to the same on real etcd and
- * on ours, and go on while members of ours restart. Needs Go; the comparison needs real etcd.
+ * Programs with etcd's own Go client: its locks, elections, transactions in memory, queues, watches and service names
+ * come to the same on real etcd and on ours, and go on while members of ours restart. Needs Go; the comparison needs
+ * real etcd.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,7 @@
-/** Random chains of certificates, judged by our second opinion and by Go's crypto/x509. `SEED` repeats a run, `CHAINS` sets its length. */
+/**
+ * Random chains of certificates, judged by our second opinion and by Go's crypto/x509. `SEED` repeats a run, `CHAINS`
+ * sets its length.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -22,7 +25,10 @@ import { absent, repository, run } from "./reference.ts";
 
 const SEED = freshSeed();
 const CHAINS = Number(process.env["CHAINS"] ?? 3000);
-/** No verdict: Go goes in circles on a surplus self-signed certificate with the name and key of the leaf, and misses a valid path (seed 499387). */
+/**
+ * No verdict: Go goes in circles on a surplus self-signed certificate with the name and key of the leaf, and misses a
+ * valid path (seed 499387).
+ */
 const GAVE_UP = "signature check attempts limit reached";
 /** So few that names and keys meet by chance. */
 const NAMES = ["a", "b", "c", "d"];

@@ -1,6 +1,6 @@
 /**
- * `etcd grpc-proxy`, real and ours, in front of real etcd and ours: the same etcdctl commands give the same output through each, watches of many
- * etcdctl share one watch at the cluster, and TLS and users pass through.
+ * `etcd grpc-proxy`, real and ours, in front of real etcd and ours: the same etcdctl commands give the same output
+ * through each, watches of many etcdctl share one watch at the cluster, and TLS and users pass through.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -78,7 +78,10 @@ async function inSetting(
   }
 }
 
-/** Leases get names in the order in which they appear. The numbers of a header go first: one of them may have as many digits as a lease. */
+/**
+ * Leases get names in the order in which they appear. The numbers of a header go first: one of them may have as many
+ * digits as a lease.
+ */
 function normal(text: string, leases: Map<string, string>, endpoint: string): string {
   let plain = text
     .replaceAll(endpoint, "PROXY")

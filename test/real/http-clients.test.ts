@@ -1,6 +1,7 @@
 /**
- * The gateway as browsers and curl use it: fetch, streams and WebSockets of a headless Chromium from a page of another origin, curl over each
- * version of HTTP, with and without TLS. Skipped where the programs are absent (Debian's chromium-headless-shell or chromium; curl).
+ * The gateway as browsers and curl use it: fetch, streams and WebSockets of a headless Chromium from a page of another
+ * origin, curl over each version of HTTP, with and without TLS. Skipped where the programs are absent (Debian's
+ * chromium-headless-shell or chromium; curl).
  */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";

@@ -1,6 +1,6 @@
 /**
- * The same HTTP requests to a real etcd and to ours: equal status, headers and bodies. Needs the program etcd (see reference.ts).
- * Bodies are compared as JSON: the real gateway puts spaces behind commas at the whim of its build.
+ * The same HTTP requests to a real etcd and to ours: equal status, headers and bodies. Needs the program etcd (see
+ * reference.ts). Bodies are compared as JSON: the real gateway puts spaces behind commas at the whim of its build.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
- * jetcd, the Java client, and the HTTP/2 of netty below it: one program (`java/Jetcd.java`) told the same by real etcd and by ours. Needs Java
- * and Maven, and a network or Maven's cache for the jars of `java/pom.xml`; skipped with the reason where one is absent.
+ * jetcd, the Java client, and the HTTP/2 of netty below it: one program (`java/Jetcd.java`) told the same by real etcd
+ * and by ours. Needs Java and Maven, and a network or Maven's cache for the jars of `java/pom.xml`; skipped with the
+ * reason where one is absent.
  */
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";

@@ -1,6 +1,6 @@
 /**
- * Random KV requests to a real etcd and to our store: equal response bytes, equal errors, equal hashes, over compactions. Needs the
- * program etcd (see reference.ts). Replay: SEED=<number>.
+ * Random KV requests to a real etcd and to our store: equal response bytes, equal errors, equal hashes, over
+ * compactions. Needs the program etcd (see reference.ts). Replay: SEED=<number>.
  */
 
 import assert from "node:assert/strict";

@@ -1,4 +1,7 @@
-/** A large database may need more heap than Node takes by itself: the program then gives itself more, as the same process. */
+/**
+ * A large database may need more heap than Node takes by itself: the program then gives itself more, as the same
+ * process.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, truncateSync } from "node:fs";
 import { totalmem } from "node:os";

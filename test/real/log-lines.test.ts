@@ -1,4 +1,7 @@
-/** Log lines that operators' scripts wait for and count: those of a start, a stop, a restart and of starts that fail, beside etcd's. */
+/**
+ * Log lines that operators' scripts wait for and count: those of a start, a stop, a restart and of starts that fail,
+ * beside etcd's.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";

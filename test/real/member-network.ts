@@ -1,9 +1,10 @@
 /**
- * Where members of a test cluster live: free ports of 127.0.0.1, or network namespaces of their own on one bridge, where the way from one
- * member to another can be cut in one direction.
+ * Where members of a test cluster live: free ports of 127.0.0.1, or network namespaces of their own on one bridge,
+ * where the way from one member to another can be cut in one direction.
  *
- * A cut is a permanent neighbour entry with the address of no network card: packets of one member to another leave and reach nobody, those of
- * the other direction arrive, the sender sees no error. It needs neither iptables nor a queueing discipline, only `ip` and the rights of root.
+ * A cut is a permanent neighbour entry with the address of no network card: packets of one member to another leave and
+ * reach nobody, those of the other direction arrive, the sender sees no error. It needs neither iptables nor a queueing
+ * discipline, only `ip` and the rights of root.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { freePort } from "../support/free-port.ts";

@@ -1,6 +1,6 @@
 /**
- * Situations that random requests do not reach, side by side with a real etcd: leases that end, locks and elections that are waited for, learners, a full
- * quota, downgrades, large events. Needs the program etcd (see reference.ts).
+ * Situations that random requests do not reach, side by side with a real etcd: leases that end, locks and elections
+ * that are waited for, learners, a full quota, downgrades, large events. Needs the program etcd (see reference.ts).
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -174,7 +174,8 @@ situation("a member without its majority", [], async (calls) => {
 });
 
 situation("a full quota", ["--quota-backend-bytes=3000000"], async (calls) => {
-  // How many fit depends on how each lays out its pages. The last ones are small: they fit until the file is larger than the quota, and nothing does after them.
+  // How many fit depends on how each lays out its pages. The last ones are small: they fit until the file is larger
+  // than the quota, and nothing does after them.
   await calls.twins.both(async (twin) => {
     for (let count = 0; ; count++) {
       const request = rpc.PutRequest.encode({ key: utf8("k"), value: new Uint8Array(count < 3 ? 600_000 : 1300) });

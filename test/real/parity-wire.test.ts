@@ -1,5 +1,6 @@
 /**
- * gRPC calls that no client library sends, to a real etcd and to ours: equal headers, messages and trailers. Needs the program etcd (see reference.ts).
+ * gRPC calls that no client library sends, to a real etcd and to ours: equal headers, messages and trailers. Needs the
+ * program etcd (see reference.ts).
  */
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -1,6 +1,7 @@
 /**
- * Random requests of every kind, one after the other, to a real etcd and to ours: equal answers, over restarts and with data directories that change hands.
- * Needs the program etcd (see reference.ts). Replay: SEED=<number>; more: PARITY_STEPS=<number> for each run, which then takes as long as it takes.
+ * Random requests of every kind, one after the other, to a real etcd and to ours: equal answers, over restarts and with
+ * data directories that change hands. Needs the program etcd (see reference.ts). Replay: SEED=<number>; more:
+ * PARITY_STEPS=<number> for each run, which then takes as long as it takes.
  */
 import assert from "node:assert/strict";
 import test from "node:test";

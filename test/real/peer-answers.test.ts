@@ -1,6 +1,6 @@
 /**
- * The same requests on the peer URL of a real member and of one of ours get the same answers, and our questions are understood by a real one.
- * Needs etcd and etcdctl in $ETCD_TS_REFERENCE (default $HOME/.cache/etcd-ts-reference).
+ * The same requests on the peer URL of a real member and of one of ours get the same answers, and our questions are
+ * understood by a real one. Needs etcd and etcdctl in $ETCD_TS_REFERENCE (default $HOME/.cache/etcd-ts-reference).
  */
 import assert from "node:assert/strict";
 import { request } from "node:http";

@@ -1,6 +1,6 @@
 /**
- * A cluster of members that are processes, ours or real etcd, driven without ever holding this process's event loop: clients of the same
- * process go on meanwhile.
+ * A cluster of members that are processes, ours or real etcd, driven without ever holding this process's event loop:
+ * clients of the same process go on meanwhile.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs";

@@ -1,7 +1,7 @@
 /**
- * Prometheus beside the metrics page: its server scrapes a single member and a cluster of three and evaluates the alert rules of contrib/,
- * promtool reads the page and the rules. Needs the programs prometheus and promtool in the PATH (Debian's package prometheus); skipped
- * where they are absent.
+ * Prometheus beside the metrics page: its server scrapes a single member and a cluster of three and evaluates the alert
+ * rules of contrib/, promtool reads the page and the rules. Needs the programs prometheus and promtool in the PATH
+ * (Debian's package prometheus); skipped where they are absent.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,6 +1,7 @@
 /**
- * Python's clients: aetcd over gRPC's C core, etcd3gw over the JSON gateway. One program (`python/clients.py`) told the same by real etcd and by
- * ours. Skipped with the reason where the python3 of the PATH lacks them: `pip install aetcd etcd3gw`.
+ * Python's clients: aetcd over gRPC's C core, etcd3gw over the JSON gateway. One program (`python/clients.py`) told the
+ * same by real etcd and by ours. Skipped with the reason where the python3 of the PATH lacks them: `pip install aetcd
+ * etcd3gw`.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

@@ -3,8 +3,8 @@
  *
  *   ETCD_TS_REFERENCE=<folder with the program etcd> node --import tsx test/real/record-flags.ts
  *
- * Of refused cases it keeps the exit status, the first line that is not JSON (up to what depends on Go) and the log lines without time and
- * caller; of accepted ones the fields of "starting an etcd server", after which etcd is stopped.
+ * Of refused cases it keeps the exit status, the first line that is not JSON (up to what depends on Go) and the log
+ * lines without time and caller; of accepted ones the fields of "starting an etcd server", after which etcd is stopped.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

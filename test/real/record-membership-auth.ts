@@ -1,11 +1,13 @@
 /**
- * Records test/golden/membership-auth.golden.json: what a real etcd wrote while its members, alarms and auth data changed.
+ * Records test/golden/membership-auth.golden.json: what a real etcd wrote while its members, alarms and auth data
+ * changed.
  *
  * usage: node --import tsx test/real/record-membership-auth.ts
  * Needs etcd, etcdctl and bbolt in $ETCD_TS_REFERENCE (default $HOME/.cache/etcd-ts-reference).
  *
- * The file holds the WAL entries of the first member in order (type 0 = InternalRaftRequest, 1 = ConfChange), the small buckets after the
- * last of them and the newest .snap file, everything in hex. Tests replay the entries and compare buckets byte for byte.
+ * The file holds the WAL entries of the first member in order (type 0 = InternalRaftRequest, 1 = ConfChange), the small
+ * buckets after the last of them and the newest .snap file, everything in hex. Tests replay the entries and compare
+ * buckets byte for byte.
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

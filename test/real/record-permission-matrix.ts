@@ -1,5 +1,6 @@
 /**
- * Records test/golden/permission-matrix.golden.json from the real etcd: `node --import tsx test/real/record-permission-matrix.ts`.
+ * Records test/golden/permission-matrix.golden.json from the real etcd: `node --import tsx
+ * test/real/record-permission-matrix.ts`.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

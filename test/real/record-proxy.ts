@@ -3,8 +3,8 @@
  *
  *   ETCD_TS_REFERENCE=<folder with the program etcd> node --import tsx test/real/record-proxy.ts
  *
- * Of each it keeps the exit status, stdout, the text on stderr that is no log line, and the log lines without time and caller. The resolver of
- * the machine, which Go names in its texts, is left out.
+ * Of each it keeps the exit status, stdout, the text on stderr that is no log line, and the log lines without time and
+ * caller. The resolver of the machine, which Go names in its texts, is left out.
  */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,7 @@
 /**
- * A running cluster of real etcd is replaced member by member by ours while a writer and a watcher go on, and then back: on the same data
- * directories, and by removing and adding members. ROLLING_KINDS=real,real replaces real etcd by itself, to see which errors are its own.
+ * A running cluster of real etcd is replaced member by member by ours while a writer and a watcher go on, and then
+ * back: on the same data directories, and by removing and adding members. ROLLING_KINDS=real,real replaces real etcd by
+ * itself, to see which errors are its own.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,7 +22,10 @@ const skip = missing("etcd");
 const timeout = 240_000;
 const PREFIX = "rolling/";
 
-/** What etcd itself answers while a member goes and a leader changes, and what a broken connection looks like to grpc-js. */
+/**
+ * What etcd itself answers while a member goes and a leader changes, and what a broken connection looks like to
+ * grpc-js.
+ */
 const ETCDS_OWN = [
   /^14 (No connection established|Connection dropped|read ECONNRESET|connect ECONNREFUSED|The server is shutting down)/,
   /^14 (etcdserver: leader changed|etcdserver: server stopped|etcdserver: request timed out)/,

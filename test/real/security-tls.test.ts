@@ -1,6 +1,6 @@
 /**
- * TLS with the real programs: etcdctl (Go's TLS client) against our listeners, and a cluster whose members, ours and real ones, know each other by
- * certificates.
+ * TLS with the real programs: etcdctl (Go's TLS client) against our listeners, and a cluster whose members, ours and
+ * real ones, know each other by certificates.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";

@@ -1,4 +1,7 @@
-/** Runs one scenario with the original program and with ours, talking to each while it runs, so that the two can be compared. */
+/**
+ * Runs one scenario with the original program and with ours, talking to each while it runs, so that the two can be
+ * compared.
+ */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";

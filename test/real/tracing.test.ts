@@ -1,6 +1,6 @@
 /**
- * The same calls to a real etcd and to ours, each in a trace of its own: a collector gets equal spans from both (names, kinds, parents,
- * attributes, events, status, scopes, resource). Needs the program etcd (see reference.ts).
+ * The same calls to a real etcd and to ours, each in a trace of its own: a collector gets equal spans from both (names,
+ * kinds, parents, attributes, events, status, scopes, resource). Needs the program etcd (see reference.ts).
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -70,8 +70,8 @@ function unary(path: string, request: Uint8Array, options: CallOptions = {}): St
 }
 
 /**
- * Sends the messages one after the other, each once an answer to the one before is there. Then: cancels; half-closes and waits; half-closes and
- * cancels soon after the answer.
+ * Sends the messages one after the other, each once an answer to the one before is there. Then: cancels; half-closes
+ * and waits; half-closes and cancels soon after the answer.
  */
 function stream(path: string, messages: readonly Uint8Array[], ending: "cancel" | "half-close" | "both"): Step["run"] {
   return ({ channel, metadata }) =>

@@ -1,6 +1,6 @@
 /**
- * The transport under grpc-go, as etcd's own programs bring it: etcdctl and benchmark against a server whose handlers answer
- * with canned messages. What is tested is the conversation, not the answers.
+ * The transport under grpc-go, as etcd's own programs bring it: etcdctl and benchmark against a server whose handlers
+ * answer with canned messages. What is tested is the conversation, not the answers.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,7 @@
-/** The conformance suite h2spec against the transport with a plain HTTP handler: RFC 9113 and RFC 7541. Needs the h2spec program. */
+/**
+ * The conformance suite h2spec against the transport with a plain HTTP handler: RFC 9113 and RFC 7541. Needs the h2spec
+ * program.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";

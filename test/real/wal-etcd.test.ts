@@ -1,6 +1,7 @@
 /**
- * Our log beside etcd's: theirs read and continued by us, ours read, continued and repaired by them, and locks seen. Needs Go (and the modules of the
- * reference programs in its cache) for etcd's own WAL package, and real etcd and etcd-dump-logs.
+ * Our log beside etcd's: theirs read and continued by us, ours read, continued and repaired by them, and locks seen.
+ * Needs Go (and the modules of the reference programs in its cache) for etcd's own WAL package, and real etcd and
+ * etcd-dump-logs.
  */
 
 import assert from "node:assert/strict";
@@ -153,7 +154,8 @@ describe("etcd's WAL package", { skip: noGo }, () => {
     const directory = join(folder.path, "unnamed");
     const wal = await Wal.create(optionsOf(directory, 3000), METADATA);
     t.mock.method(fileSystem, "rename", () => Promise.reject(new Error("killed")));
-    // With the next segment ready, the cut comes at the same entry in every run, and so both heads have the same length.
+    // With the next segment ready, the cut comes at the same entry in every run, and so both heads have the same
+    // length.
     await until(() => readdirSync(directory).some((name) => name.endsWith(".tmp")));
     await pause(300);
     await assert.rejects(async () => {

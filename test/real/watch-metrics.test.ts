@@ -1,6 +1,6 @@
 /**
- * Watches and keepalives that end in every way, on a real etcd and on ours: equal counts of calls by their code, of streams and of watches.
- * Needs the program etcd (see reference.ts).
+ * Watches and keepalives that end in every way, on a real etcd and on ours: equal counts of calls by their code, of
+ * streams and of watches. Needs the program etcd (see reference.ts).
  */
 import assert from "node:assert/strict";
 import test from "node:test";

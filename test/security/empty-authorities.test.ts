@@ -1,6 +1,6 @@
 /**
- * An empty file of authorities (a secret that was not filled, a download that failed) vouches for nobody. Without a file, the machine's authorities
- * vouch. Node would take its own list in both cases.
+ * An empty file of authorities (a secret that was not filled, a download that failed) vouches for nobody. Without a
+ * file, the machine's authorities vouch. Node would take its own list in both cases.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -22,7 +22,9 @@ const KNOWN_TO_MACHINE = { SSL_CERT_FILE: "ca.pem" };
 const KNOWN_TO_NODE_TOO = { ...KNOWN_TO_MACHINE, NODE_OPTIONS: "--use-openssl-ca" };
 const ETCDCTL = join(repository, "dist/cli/etcdctl.js");
 
-/** Whether a program talks to a server of the authority `ca.pem`. It runs in a folder with that file and `empty.pem`. */
+/**
+ * Whether a program talks to a server of the authority `ca.pem`. It runs in a folder with that file and `empty.pem`.
+ */
 async function believes(
   program: (url: string) => readonly string[],
   env: NodeJS.ProcessEnv = KNOWN_TO_NODE_TOO,

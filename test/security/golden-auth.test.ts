@@ -1,6 +1,6 @@
 /**
- * Replays the auth requests that a real etcd had in its log (test/golden/membership-auth.golden.json) and compares the buckets auth,
- * authUsers and authRoles byte for byte with what etcd wrote.
+ * Replays the auth requests that a real etcd had in its log (test/golden/membership-auth.golden.json) and compares the
+ * buckets auth, authUsers and authRoles byte for byte with what etcd wrote.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

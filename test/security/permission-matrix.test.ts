@@ -1,6 +1,6 @@
 /**
- * Every RPC by every kind of caller gives what a real etcd 3.7.5 gave (test/golden/permission-matrix.golden.json, recorded by
- * test/real/record-permission-matrix.ts): the code and the text.
+ * Every RPC by every kind of caller gives what a real etcd 3.7.5 gave (test/golden/permission-matrix.golden.json,
+ * recorded by test/real/record-permission-matrix.ts): the code and the text.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

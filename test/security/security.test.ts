@@ -6,7 +6,8 @@
  *   (3.3, CVE-2018-16886) a common name is no user through the gateway, nor without --client-cert-auth
  *   passwords, hashes and tokens in no log line and no error
  *
- * Silent and slow handshakes (GHSA-6vch-q96h-7gc3), half-sent heads and floods: src/net/transport/server/{tls,http,abuse}.test.ts.
+ * Silent and slow handshakes (GHSA-6vch-q96h-7gc3), half-sent heads and floods:
+ * src/net/transport/server/{tls,http,abuse}.test.ts.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,9 +1,11 @@
 /**
- * Users of a simulated cluster, who call its gRPC methods with tokens, and an administrator who gives and takes permissions and passwords. Each round of the
- * administrator has a role and a key of its own, so that a request that was given up and takes effect late brings back nothing.
+ * Users of a simulated cluster, who call its gRPC methods with tokens, and an administrator who gives and takes
+ * permissions and passwords. Each round of the administrator has a role and a key of its own, so that a request that
+ * was given up and takes effect late brings back nothing.
  *
- * Checked is what every answer says about real time: after an answered revocation no write and no linearizable read of that key succeeds on any member;
- * between an answered grant and the revocation none is denied; who was given nothing gets nothing; a password that was replaced opens no session.
+ * Checked is what every answer says about real time: after an answered revocation no write and no linearizable read of
+ * that key succeeds on any member; between an answered grant and the revocation none is denied; who was given nothing
+ * gets nothing; a password that was replaced opens no session.
  */
 import { utf8 } from "../../src/base/bytes.ts";
 import { PermissionType } from "../../src/proto/generated/auth.ts";
@@ -288,7 +290,10 @@ class Session {
     return answer;
   }
 
-  /** An administrator's request that was answered with success; one that was refused for its token did nothing and is made again. */
+  /**
+   * An administrator's request that was answered with success; one that was refused for its token did nothing and is
+   * made again.
+   */
   async did(path: string, request: Uint8Array): Promise<boolean> {
     for (let attempt = 0; attempt < 8; attempt++) {
       const answer = await this.call(`${AUTH}/${path}`, request);

@@ -1,6 +1,6 @@
 /**
- * Users, roles, passwords and tokens under faults: what an answer to one client says holds for the others on every member from then on. SIM_SEED and
- * SIM_SEEDS choose the runs. Each planted bug must be found.
+ * Users, roles, passwords and tokens under faults: what an answer to one client says holds for the others on every
+ * member from then on. SIM_SEED and SIM_SEEDS choose the runs. Each planted bug must be found.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
-/** Backups as operators use them: `etcdctl snapshot save` from a cluster in whatever state, `etcdutl snapshot restore` on the disk of a new member. */
+/**
+ * Backups as operators use them: `etcdctl snapshot save` from a cluster in whatever state, `etcdutl snapshot restore`
+ * on the disk of a new member.
+ */
 
 import { concatBytes } from "../../src/base/bytes.ts";
 import { restoreSnapshot } from "../../src/offline/snapshot/snapshot-restore.ts";

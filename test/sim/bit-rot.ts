@@ -17,7 +17,9 @@ function databaseBytes(disk: SimulatedDisk): Uint8Array {
   }
 }
 
-/** Turns one bit of one of the two meta pages over, the newer one as often as not; false when they are not both sound. */
+/**
+ * Turns one bit of one of the two meta pages over, the newer one as often as not; false when they are not both sound.
+ */
 export function damageMetaPage(disk: SimulatedDisk, random: SeededRandom): boolean {
   const bytes = databaseBytes(disk);
   for (const slot of [0, 1])

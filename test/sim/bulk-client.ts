@@ -1,6 +1,7 @@
 /**
- * A client with many keys, under a lease or without one, that takes them away at once: by a deletion, by a transaction with a condition on all of them, or with
- * their lease. A member needs many turns for that, so that anything may happen in the middle of it. Reads meanwhile see all keys or none.
+ * A client with many keys, under a lease or without one, that takes them away at once: by a deletion, by a transaction
+ * with a condition on all of them, or with their lease. A member needs many turns for that, so that anything may happen
+ * in the middle of it. Reads meanwhile see all keys or none.
  */
 import { latin1, utf8, utf8Text } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
@@ -73,7 +74,10 @@ export class BulkClient {
     return nodes.length === 0 ? undefined : nodes[this.#random.integer(nodes.length)]!;
   }
 
-  /** Goes on with `next` after the answer, or without one when it takes too long. `before` is the newest revision that was known when the call began. */
+  /**
+   * Goes on with `next` after the answer, or without one when it takes too long. `before` is the newest revision that
+   * was known when the call began.
+   */
   #call(
     field: RequestField,
     request: Uint8Array,

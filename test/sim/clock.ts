@@ -1,8 +1,9 @@
 /**
- * Virtual time. Nothing happens but what is in the queue, in the order of (time, order of asking), so a run depends on its seed alone.
+ * Virtual time. Nothing happens but what is in the queue, in the order of (time, order of asking), so a run depends on
+ * its seed alone.
  *
- * Between two events all promise jobs run to their end: an event's consequences are complete before the next event. For this the queue is drained with
- * real `setImmediate` turns, which cost no virtual time.
+ * Between two events all promise jobs run to their end: an event's consequences are complete before the next event. For
+ * this the queue is drained with real `setImmediate` turns, which cost no virtual time.
  *
  * Example: `clock.setTimer(10_000, f); await clock.run(10_000)` calls f after no time at all.
  */
@@ -128,8 +129,8 @@ export class SimulatedClock implements Clock {
   }
 
   /**
-   * Handles events until none is left or `goOn` says no. It is asked before each event, once the consequences of the one before are complete; what it throws
-   * ends the run.
+   * Handles events until none is left or `goOn` says no. It is asked before each event, once the consequences of the
+   * one before are complete; what it throws ends the run.
    */
   runWhile(goOn: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {

@@ -1,4 +1,7 @@
-/** Requests while the leadership changes hands, and the versions of a cluster: single situations that the random runs came upon. */
+/**
+ * Requests while the leadership changes hands, and the versions of a cluster: single situations that the random runs
+ * came upon.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DowngradeAction } from "../../src/proto/generated/rpc.ts";

@@ -1,7 +1,7 @@
 /**
- * Twenty seconds of simulation: clusters of one to five whole members from as many seeds as fit. SIM_SEED sets the first one (default: always the
- * same, so that a change is judged by the same runs; "random" looks for new ones), SIM_SECONDS the time.
- * A failure prints its seed; `npm run sim -- --once --seed N --members M` replays it.
+ * Twenty seconds of simulation: clusters of one to five whole members from as many seeds as fit. SIM_SEED sets the
+ * first one (default: always the same, so that a change is judged by the same runs; "random" looks for new ones),
+ * SIM_SECONDS the time. A failure prints its seed; `npm run sim -- --once --seed N --members M` replays it.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,6 @@
 /**
- * A cluster of simulated members under checkers, and what a fault injector may do to it. Everything follows from one seed.
+ * A cluster of simulated members under checkers, and what a fault injector may do to it. Everything follows from one
+ * seed.
  */
 import { memberId } from "../../src/core/membership/member.ts";
 import { FileError } from "../../src/io/file-system.ts";
@@ -213,7 +214,10 @@ export class SimulatedCluster {
     return { rate, wallOffsetMs: this.random.integer(2000) - 1000, workMs };
   }
 
-  /** Stops a member gracefully: its process goes on. That must not take long, and leave no file open. Settles never when it is lost meanwhile. */
+  /**
+   * Stops a member gracefully: its process goes on. That must not take long, and leave no file open. Settles never when
+   * it is lost meanwhile.
+   */
   async stop(node: SimulatedNode): Promise<void> {
     const { process, disk, name } = node;
     const overdue = this.world.setTimer(STOP_MS, () => {

@@ -1,6 +1,7 @@
 /**
- * A bit of a value turns over in the database of one member of a cluster that goes on under faults. Each of the checks finds it and names that member;
- * none ever names another one, also while some members cannot be asked. SIM_SEED and SIM_SEEDS choose the runs.
+ * A bit of a value turns over in the database of one member of a cluster that goes on under faults. Each of the checks
+ * finds it and names that member; none ever names another one, also while some members cannot be asked. SIM_SEED and
+ * SIM_SEEDS choose the runs.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -131,7 +132,8 @@ for (const check of ["periodic", "compaction"] as const)
         rot.work();
         await rot.run(8000);
         rot.nemesis.calm();
-        // Hashes of compactions live in memory: one that started again has none of those before, and once the alarm is raised nobody compacts.
+        // Hashes of compactions live in memory: one that started again has none of those before, and once the alarm is
+        // raised nobody compacts.
         const mayBeUnknown = check === "compaction" && !isCalm;
         const isNamed = (node: SimulatedNode): boolean => alarmed(node).includes(rot.id);
         const isRaised = (node: SimulatedNode): boolean =>

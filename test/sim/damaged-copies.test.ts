@@ -1,4 +1,7 @@
-/** A member's disk has damaged its database, which the member does not notice: it has the pages in memory. Copies of that file must not pass for good. */
+/**
+ * A member's disk has damaged its database, which the member does not notice: it has the pages in memory. Copies of
+ * that file must not pass for good.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkSame, fallBehind, laggingFollower, SNAPSHOTS } from "./lagging-follower.ts";

@@ -1,6 +1,7 @@
 /**
- * A cluster that is lost, and the one that goes on from what is left: from the disk of one member (--force-new-cluster), or from a backup (`etcdutl snapshot
- * restore`). The second one has checkers of its own, which know what the first one held; new clients use it under all kinds of harm.
+ * A cluster that is lost, and the one that goes on from what is left: from the disk of one member
+ * (--force-new-cluster), or from a backup (`etcdutl snapshot restore`). The second one has checkers of its own, which
+ * know what the first one held; new clients use it under all kinds of harm.
  */
 // Loaded by the server when it is wanted: that would take time that is not simulated.
 import "../../src/server/member/bootstrap/force-new-cluster.ts";
@@ -73,7 +74,8 @@ export async function restoreBackup({ seed, durationMs }: DisasterOptions): Prom
     config: variantOf(seed),
     plant: ({ member }) => {
       const { revision, compactRevision } = member.state.store;
-      // Clients of the lost cluster know later revisions than the backup holds: their watches must end, not pass over what comes.
+      // Clients of the lost cluster know later revisions than the backup holds: their watches must end, not pass over
+      // what comes.
       cluster.findings.check(
         revisionBump === 0 || revision === 1 || compactRevision > lost.revisions.newest,
         () => `${member.config.name} goes on from ${lost.revisions.newest}, which clients know, at ${compactRevision}`,

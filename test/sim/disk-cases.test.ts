@@ -154,7 +154,8 @@ test("members whose logs are all slow keep their leader, so leases expire, until
 });
 
 test("a leader is elected though each write of the log takes longer than an election timeout", async () => {
-  // Elections are given up after 500 to 1000 ms. One of three members needs two writes in a row: the candidate's, then a voter's.
+  // Elections are given up after 500 to 1000 ms. One of three members needs two writes in a row: the candidate's, then
+  // a voter's.
   for (const { members, stallMs } of [
     { members: 1, stallMs: 1100 },
     { members: 3, stallMs: 550 },

@@ -1,9 +1,9 @@
 /**
- * The bytes of one simulated file: what was written, and what of it power loss would leave. Sparse: pages never written take no memory, so a
- * preallocated WAL segment of 64 MB costs nothing.
+ * The bytes of one simulated file: what was written, and what of it power loss would leave. Sparse: pages never written
+ * take no memory, so a preallocated WAL segment of 64 MB costs nothing.
  *
- * Durability is kept by sector of 512 bytes. A sector that was written since it was last synced has an undo copy of what is on the platter;
- * power loss takes it back or not, sector by sector, by the dice.
+ * Durability is kept by sector of 512 bytes. A sector that was written since it was last synced has an undo copy of
+ * what is on the platter; power loss takes it back or not, sector by sector, by the dice.
  */
 import type { SeededRandom } from "./random.ts";
 
@@ -153,7 +153,9 @@ export class DiskContent {
     if (platter !== undefined) platter[position % SECTOR_BYTES]! ^= mask;
   }
 
-  /** What the next process finds. Without power loss: all that was written, and no more of it is durable than before. */
+  /**
+   * What the next process finds. Without power loss: all that was written, and no more of it is durable than before.
+   */
   afterCrash(
     random: SeededRandom,
     options: { readonly powerLoss: boolean; readonly tornSectors: boolean },
@@ -178,7 +180,8 @@ export class DiskContent {
       }
       after.#putSector(sector, old);
     }
-    // The length goes with the file's other data: it is the old one, the new one, or one in between of a file that grew piece by piece.
+    // The length goes with the file's other data: it is the old one, the new one, or one in between of a file that grew
+    // piece by piece.
     if (this.#size !== this.#durableSize) {
       const low = Math.min(this.#size, this.#durableSize);
       const high = Math.max(this.#size, this.#durableSize);

@@ -1,6 +1,6 @@
 /**
- * One member on a disk that fails, stalls, fills and rots. Whatever happens: acknowledged writes stay, damage is named and not written over, a full disk
- * refuses writes and nothing else.
+ * One member on a disk that fails, stalls, fills and rots. Whatever happens: acknowledged writes stay, damage is named
+ * and not written over, a full disk refuses writes and nothing else.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
-/** An open file of a simulated disk. What is written is visible at once, and durable when the sync that began after it has ended. */
+/**
+ * An open file of a simulated disk. What is written is visible at once, and durable when the sync that began after it
+ * has ended.
+ */
 import assert from "node:assert/strict";
 import { type File, FileError } from "../../src/io/file-system.ts";
 import { DiskContent, SECTOR_BYTES } from "./disk-content.ts";

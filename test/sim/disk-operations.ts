@@ -1,6 +1,7 @@
 /**
- * When the operations of a simulated disk begin and end, and which of them go wrong. Each acts at once and completes through the clock's queue after its
- * latency, so a seed replays a run exactly. Once the disk is dead they never settle, as those of a process that is gone.
+ * When the operations of a simulated disk begin and end, and which of them go wrong. Each acts at once and completes
+ * through the clock's queue after its latency, so a seed replays a run exactly. Once the disk is dead they never
+ * settle, as those of a process that is gone.
  */
 import type { Clock } from "../../src/io/clock.ts";
 import { FileError } from "../../src/io/file-system.ts";
@@ -99,8 +100,8 @@ export class DiskOperations {
   }
 
   /**
-   * `begin` acts at once and returns what completes it after the latency. A fault fails it instead; `failed` then does what a failing operation leaves
-   * behind.
+   * `begin` acts at once and returns what completes it after the latency. A fault fails it instead; `failed` then does
+   * what a failing operation leaves behind.
    */
   run<T>(kind: DiskOperation, path: string, begin: () => () => T, failed?: () => void): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -142,8 +143,8 @@ export class DiskOperations {
   }
 
   /**
-   * As {@link run}, but done when it returns. False when it cannot be: a crash or a stall waits for it, and takes the operation that
-   * follows in its place.
+   * As {@link run}, but done when it returns. False when it cannot be: a crash or a stall waits for it, and takes the
+   * operation that follows in its place.
    */
   runNow(kind: DiskOperation, path: string, act: () => void, failed: () => void): boolean {
     if (this.#isDead || this.#crashPoint?.operation === this.#count + 1) return false;

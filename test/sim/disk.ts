@@ -1,12 +1,13 @@
 /**
- * A disk in memory, driven by a seed and virtual time: keeps what was synced, loses what was not by the dice, fills, fails, stalls and rots.
+ * A disk in memory, driven by a seed and virtual time: keeps what was synced, loses what was not by the dice, fills,
+ * fails, stalls and rots.
  *
- * - A write is visible at once and durable when the sync that began after it has ended; writevDurable syncs what it writes, and all that was written before by
- *   way of the same open file.
- * - Names (create, rename, remove) are durable after syncDirectory of their folder. After power loss a prefix of the others is kept, in their
- *   order, as a journalling file system does.
- * - After {@link SimulatedDisk.crash} the disk is dead: its operations never settle, as those of a process that is gone. The returned disk is
- *   what the next process finds.
+ * - A write is visible at once and durable when the sync that began after it has ended; writevDurable syncs what it
+ *   writes, and all that was written before by way of the same open file.
+ * - Names (create, rename, remove) are durable after syncDirectory of their folder. After power loss a prefix of the
+ *   others is kept, in their order, as a journalling file system does.
+ * - After {@link SimulatedDisk.crash} the disk is dead: its operations never settle, as those of a process that is
+ *   gone. The returned disk is what the next process finds.
  * - Sectors arrive whole or not, which etcd's log relies on, unless `tornSectors` is set.
  */
 import type { Clock } from "../../src/io/clock.ts";
@@ -80,7 +81,10 @@ export class SimulatedDisk implements FileSystem {
     return this.#operations.count;
   }
 
-  /** Of the files that are open, each as often as it is; by the name that it was opened with. `named`: without those that were removed or replaced since. */
+  /**
+   * Of the files that are open, each as often as it is; by the name that it was opened with. `named`: without those
+   * that were removed or replaced since.
+   */
   openPaths(which: "all" | "named"): string[] {
     const found: string[] = [];
     for (const [{ path }, node] of this.#openFiles) if (which === "all" || isBelow(this.#root, node)) found.push(path);
@@ -132,8 +136,8 @@ export class SimulatedDisk implements FileSystem {
   }
 
   /**
-   * Ends this disk and gives the one that is found afterwards. Without power loss (kill -9) all that was written is there, and what of it was not durable
-   * can still be lost by the next crash.
+   * Ends this disk and gives the one that is found afterwards. Without power loss (kill -9) all that was written is
+   * there, and what of it was not durable can still be lost by the next crash.
    */
   crash(options: { readonly powerLoss?: boolean; readonly clock?: Pick<Clock, "setTimer"> } = {}): SimulatedDisk {
     const powerLoss = options.powerLoss ?? true;

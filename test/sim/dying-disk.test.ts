@@ -1,6 +1,6 @@
 /**
- * A member within a program that outlives it, on a disk that fails at each operation of a start, a short script and a stop in turn. The member must give back
- * every file and timer, or the program could neither start it again nor end.
+ * A member within a program that outlives it, on a disk that fails at each operation of a start, a short script and a
+ * stop in turn. The member must give back every file and timer, or the program could neither start it again nor end.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

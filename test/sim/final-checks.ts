@@ -1,4 +1,7 @@
-/** What must hold once the harm is over: all members are there again, in the same state, and nobody waits for what will not come. */
+/**
+ * What must hold once the harm is over: all members are there again, in the same state, and nobody waits for what will
+ * not come.
+ */
 import { EtcdError } from "../../src/base/errors/etcd-error.ts";
 import { versionText } from "../../src/base/text/semver.ts";
 import { SERVER_MINOR_VERSION } from "../../src/core/version/server-version.ts";
@@ -23,7 +26,10 @@ const VERSIONS_MS = 30_000;
 /** A lease lives on for up to its time to live at each change of the leader, and is revoked at a limited rate. */
 const LEASES_MS = 23_000;
 
-/** It was removed, and has started again, before it had heard of any member: it has nobody to ask. The operator wipes it (docs/guide/runbook.md). */
+/**
+ * It was removed, and has started again, before it had heard of any member: it has nobody to ask. The operator wipes it
+ * (docs/guide/runbook.md).
+ */
 function isRemovedUnaware({ running }: SimulatedNode, leader: SimulatedNode): boolean {
   if (running === undefined || running.member.state.cluster.members().length > 0) return false;
   return leader.running!.member.state.cluster.isRemoved(running.member.memberId);
@@ -62,7 +68,8 @@ export async function settle(cluster: SimulatedCluster, nemesis: Nemesis): Promi
       // A successor has no place while the member that it is to replace is listed.
       if (listed === undefined || (node.lives === 0 && listed.clientURLs.length > 0)) cluster.forget(node);
       else if (isRemovedUnaware(node, leader)) cluster.forget(node);
-      // Added by a request whose answer was lost with the process that was asked: the operator sees it in the list, and starts it.
+      // Added by a request whose answer was lost with the process that was asked: the operator sees it in the list, and
+      // starts it.
       else if (node.lives === 0) cluster.start(node);
     }
     // A change that waited for a leader may be on its way yet.
@@ -136,8 +143,8 @@ async function checkHashes(cluster: SimulatedCluster): Promise<void> {
       cluster.findings.check(isSame, () => `hashes at revision ${revision}: ${texts.join("; ")}`);
       return;
     }
-    // A compaction went through in between: leases end, and databases that outgrew their quota are cared for. If it was one of the newest revision, some know
-    // that one's hash from before it.
+    // A compaction went through in between: leases end, and databases that outgrew their quota are cared for. If it was
+    // one of the newest revision, some know that one's hash from before it.
     await put(cluster, cluster.leader!, "one more", "revision").catch((error: unknown) => {
       // The quota may be reached just now; the room keeper sees to that.
       if (!(error instanceof EtcdError && error.kind === "NoSpace")) throw error;
@@ -150,7 +157,8 @@ async function checkHashes(cluster: SimulatedCluster): Promise<void> {
 export async function checkWatches(cluster: SimulatedCluster, watches: readonly WatchClient[]): Promise<void> {
   const caughtUp = (): boolean => watches.every((watch) => watch.nextRevision > cluster.revisions.newest);
   const where = (): string => watches.map(({ nextRevision }) => nextRevision).join();
-  // On the busiest machine an event takes 14 ms, and thousands may be left, also for other watchers that are served first. They must not stand still.
+  // On the busiest machine an event takes 14 ms, and thousands may be left, also for other watchers that are served
+  // first. They must not stand still.
   for (let before = where(); !(await cluster.runUntil(caughtUp, 60_000)); before = where())
     if (where() === before) throw new Violation(`watches stand at ${before}, the store at ${cluster.revisions.newest}`);
 }

@@ -1,6 +1,7 @@
 /**
- * A new cluster whose members lose their power together, at one disk operation or another of their first start: it comes up when they are started again. `npm test` tries
- * some of the operations; SIM_EVERY=1 tries all, SIM_SEED another run of the dice that say what was written.
+ * A new cluster whose members lose their power together, at one disk operation or another of their first start: it
+ * comes up when they are started again. `npm test` tries some of the operations; SIM_EVERY=1 tries all, SIM_SEED
+ * another run of the dice that say what was written.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

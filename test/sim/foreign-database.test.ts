@@ -1,4 +1,7 @@
-/** A database that is ahead of the log and has another history: a backup that was put in its place by hand, or a copy that was made after that of the log. */
+/**
+ * A database that is ahead of the log and has another history: a backup that was put in its place by hand, or a copy
+ * that was made after that of the log.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadConsistentIndex, saveConsistentIndex } from "../../src/core/apply/consistent-index.ts";

@@ -1,4 +1,7 @@
-/** Members whose database is on a disk that stands still while their log, on another one (--wal-dir), is written (ADR 0032). */
+/**
+ * Members whose database is on a disk that stands still while their log, on another one (--wal-dir), is written (ADR
+ * 0032).
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimulatedCluster } from "./cluster.ts";

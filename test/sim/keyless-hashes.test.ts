@@ -1,4 +1,7 @@
-/** A revision at which no key exists has one hash before it is compacted and another one after, as in etcd. Healthy members must not take that for damage. */
+/**
+ * A revision at which no key exists has one hash before it is compacted and another one after, as in etcd. Healthy
+ * members must not take that for damage.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

@@ -1,6 +1,7 @@
 /**
- * A client of the simulated cluster: one call at a time over a few keys, on whichever member it likes, with a patience of its own. Every answer is
- * checked at once against the log of revisions and against real time: what begins after another call has ended sees its effect.
+ * A client of the simulated cluster: one call at a time over a few keys, on whichever member it likes, with a patience
+ * of its own. Every answer is checked at once against the log of revisions and against real time: what begins after
+ * another call has ended sees its effect.
  */
 
 import { latin1, latin1Bytes, utf8, utf8Text } from "../../src/base/bytes.ts";
@@ -68,8 +69,8 @@ export class ClientWorld {
   }
 
   /**
-   * How much too early a lease may end; 0 if all members have one election timeout. A leader that is cut off renews for up to two of its own. Its
-   * successor waits for one of its own, and adds another to all leases (ADR 0031).
+   * How much too early a lease may end; 0 if all members have one election timeout. A leader that is cut off renews for
+   * up to two of its own. Its successor waits for one of its own, and adds another to all leases (ADR 0031).
    */
   get leaseSlackMs(): number {
     return 2 * (Math.max(...this.electionsMs) - Math.min(...this.electionsMs));
@@ -184,7 +185,10 @@ export class KvClient {
     return { key, keys, start: this.#shared.nextOrder(), before: this.#shared.acknowledgedRevision, what };
   }
 
-  /** Calls `done` once, with whether there was an answer in time; late answers are dropped, as those of a connection that is gone. */
+  /**
+   * Calls `done` once, with whether there was an answer in time; late answers are dropped, as those of a connection
+   * that is gone.
+   */
   #patience(node: SimulatedNode, call: Call, body: (settle: (answer: (() => void) | undefined) => void) => void): void {
     const { world } = this.#shared;
     this.#shared.begun(call);
@@ -234,7 +238,10 @@ export class KvClient {
     });
   }
 
-  /** A write that was answered with a revision of its own: it is there, alone, and after all that was answered before it began. */
+  /**
+   * A write that was answered with a revision of its own: it is there, alone, and after all that was answered before it
+   * began.
+   */
   #checkWrite(call: Call, revision: number, written: { readonly isDelete: boolean; readonly value: string }): void {
     const { findings, revisions } = this.#shared;
     findings.check(

@@ -1,6 +1,6 @@
 /**
- * In other runs every fault ends within seconds, so what waits for its end goes unnoticed. Here nobody comes to mend it.
- * SIM_SEED sets the first seed, SIM_SEEDS how many.
+ * In other runs every fault ends within seconds, so what waits for its end goes unnoticed. Here nobody comes to mend
+ * it. SIM_SEED sets the first seed, SIM_SEEDS how many.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -71,7 +71,10 @@ async function serve(cluster: SimulatedCluster, nodes: readonly SimulatedNode[])
   return answers === nodes.length;
 }
 
-/** Each of these is done to another member, mostly to the one that leads then. The others, one more than those, must serve. */
+/**
+ * Each of these is done to another member, mostly to the one that leads then. The others, one more than those, must
+ * serve.
+ */
 function checkMajorityServes(seed: number, harms: readonly string[]): Promise<void> {
   // Without the pre-vote a member that hears nobody deposes every leader, as in etcd.
   const config = { ...variantOf(seed), preVote: true, quotaBackendBytes: -1 };

@@ -1,4 +1,6 @@
-/** Leases while leadership changes or stands still: none ends early, and none is renewed by a member that leads no more. */
+/**
+ * Leases while leadership changes or stands still: none ends early, and none is renewed by a member that leads no more.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdError } from "../../src/base/errors/etcd-error.ts";

@@ -1,4 +1,6 @@
-/** One life of a lone member that runs the script: from its start to the end of the script, or to its death on the way. */
+/**
+ * One life of a lone member that runs the script: from its start to the end of the script, or to its death on the way.
+ */
 import assert from "node:assert/strict";
 import type { SimulatedClock } from "./clock.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -11,7 +13,9 @@ export class MemberEndedError extends Error {
   }
 }
 
-/** One life: starts, finds out how far the state has come (`from` -1), runs the rest. Returns the request it began with. */
+/**
+ * One life: starts, finds out how far the state has come (`from` -1), runs the rest. Returns the request it began with.
+ */
 export async function runLife(
   node: SimulatedNode,
   script: readonly Step[],

@@ -1,6 +1,6 @@
 /**
- * An operator wipes, unmounts and returns volumes, moves the clock both ways and restores again and again. Every restore
- * gives the end of the true line or refuses. `SEED=N` replays one run, and `SEEDS=N` makes that many.
+ * An operator wipes, unmounts and returns volumes, moves the clock both ways and restores again and again. Every
+ * restore gives the end of the true line or refuses. `SEED=N` replays one run, and `SEEDS=N` makes that many.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,10 +1,13 @@
 /**
- * Is a history of calls to one key linearizable? Wing and Gong's search with Lowe's memory of visited states ("Testing for linearizability", 2017;
- * the algorithm of porcupine). It knows nothing of revisions but what the calls returned, so it checks the other checkers.
+ * Is a history of calls to one key linearizable? Wing and Gong's search with Lowe's memory of visited states ("Testing
+ * for linearizability", 2017; the algorithm of porcupine). It knows nothing of revisions but what the calls returned,
+ * so it checks the other checkers.
  *
- * A call takes effect at one moment between its start and its end; one without an outcome at some moment after its start, or never.
+ * A call takes effect at one moment between its start and its end; one without an outcome at some moment after its
+ * start, or never.
  *
- * Worked example: put(1) 0..10, get->none 5..6, get->1 7..8 is linearizable (get, put, get); with the gets exchanged it is not.
+ * Worked example: put(1) 0..10, get->none 5..6, get->1 7..8 is linearizable (get, put, get); with the gets exchanged it
+ * is not.
  */
 
 export type KeyCall =
@@ -97,7 +100,10 @@ function hasOrder(history: readonly TimedCall[], initial: string | undefined): b
   return left === 0;
 }
 
-/** Without the calls that need not have happened: they have no outcome, and nobody saw what they wrote. Each would double the search. */
+/**
+ * Without the calls that need not have happened: they have no outcome, and nobody saw what they wrote. Each would
+ * double the search.
+ */
 function withoutIdle(history: readonly TimedCall[]): TimedCall[] {
   const seen = new Set<string | undefined>();
   for (const { call } of history) {

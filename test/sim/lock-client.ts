@@ -1,6 +1,6 @@
 /**
- * A client that takes locks and wins elections through any member, and keeps its lease for as long as it likes. Two that hold the same one are a finding, and so
- * is one that waits on when all others have gone.
+ * A client that takes locks and wins elections through any member, and keeps its lease for as long as it likes. Two
+ * that hold the same one are a finding, and so is one that waits on when all others have gone.
  */
 import { utf8 } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
@@ -14,7 +14,10 @@ import type { SimulatedNode } from "./node.ts";
 import type { SeededRandom } from "./random.ts";
 import { SlowCall } from "./slow-call.ts";
 
-/** An answer may be under way when its member learns that the lease of whom it is for has ended; it cannot be taken back. */
+/**
+ * An answer may be under way when its member learns that the lease of whom it is for has ended; it cannot be taken
+ * back.
+ */
 const ANSWER_MS = 500;
 
 interface Kind {
@@ -139,8 +142,8 @@ export class LockClients {
   }
 
   /**
-   * Resolves with the answer; with undefined when there is none: an error, a member that is gone, or no more patience. `answered` is given the
-   * revision that the member had {@link ANSWER_MS} before.
+   * Resolves with the answer; with undefined when there is none: an error, a member that is gone, or no more patience.
+   * `answered` is given the revision that the member had {@link ANSWER_MS} before.
    */
   #call(path: string, request: Uint8Array, answered: (knownRevision: number) => void): Promise<Uint8Array | undefined> {
     const node = this.#member();

@@ -1,4 +1,7 @@
-/** A member without peers, in a world of its own. It takes snapshots and commits often, so that a short script has several of each. */
+/**
+ * A member without peers, in a world of its own. It takes snapshots and commits often, so that a short script has
+ * several of each.
+ */
 import type { MemberConfig } from "../../src/server/config/member-config.ts";
 import { SimulatedClock } from "./clock.ts";
 import { LogRing, SimulatedNode } from "./node.ts";

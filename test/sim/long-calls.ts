@@ -1,7 +1,7 @@
 /**
- * Calls that are under way while other things happen to their member: lists of megabytes, backups, hashes, compactions that wait for their end. Clients take
- * them slowly, and some give up. Each gets an answer as long as its member goes on, and the answer is checked against the log of revisions; an error must
- * be one that etcd has a name for.
+ * Calls that are under way while other things happen to their member: lists of megabytes, backups, hashes, compactions
+ * that wait for their end. Clients take them slowly, and some give up. Each gets an answer as long as its member goes
+ * on, and the answer is checked against the log of revisions; an error must be one that etcd has a name for.
  */
 import { concatBytes, latin1, utf8 } from "../../src/base/bytes.ts";
 import { GrpcCode as Code, type GrpcCode } from "../../src/base/errors/grpc-code.ts";

@@ -35,13 +35,17 @@ export class MemberChanges {
     });
   }
 
-  /** The disk of a member is lost for good. It is removed, and comes back under its name with an empty disk, as a new member. */
+  /**
+   * The disk of a member is lost for good. It is removed, and comes back under its name with an empty disk, as a new
+   * member.
+   */
   async replace(): Promise<void> {
     const { cluster, random, any, isActive } = this.#tools;
     const lost = cluster.nodes[random.integer(cluster.nodes.length)]!;
     const id = this.#memberOf(lost)?.id;
     const voters = any()?.running?.member.state.cluster.votingMembers() ?? [];
-    // The others must be able to decide without it. Until a new voter has published itself, a crash may make a majority forget that it was added.
+    // The others must be able to decide without it. Until a new voter has published itself, a crash may make a majority
+    // forget that it was added.
     const isBearable = voters.length >= 3 && voters.every(({ clientURLs }) => clientURLs.length > 0);
     if (this.#replacing || this.#removing || id === undefined || !isBearable) return;
     this.#replacing = true;
@@ -68,8 +72,8 @@ export class MemberChanges {
     try {
       await running.cluster.addMember(createMember({ id, peerURLs: node.peerUrls, isLearner }));
     } catch (error) {
-      // Whether it was added is not known. One that is listed as started is the member that it is to replace: whoever said that it was gone had not heard of
-      // it yet.
+      // Whether it was added is not known. One that is listed as started is the member that it is to replace: whoever
+      // said that it was gone had not heard of it yet.
       const listed = this.#memberOf(node);
       if (listed?.clientURLs.length !== 0) cluster.forget(node);
       if (listed === undefined && node.lives === 0) this.#setAside.push(node);
@@ -107,7 +111,10 @@ export class MemberChanges {
     for (const { id, peerURLs } of service?.members() ?? []) service!.updateMember(id, peerURLs).catch(ignore);
   }
 
-  /** Those that were added through a member that was lost before it could say so, and never started. Nor was one that they are to replace. */
+  /**
+   * Those that were added through a member that was lost before it could say so, and never started. Nor was one that
+   * they are to replace.
+   */
   startAwaited(): void {
     const { cluster } = this.#tools;
     const isAwaited = (node: SimulatedNode): boolean =>

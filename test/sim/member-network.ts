@@ -1,9 +1,10 @@
 /**
- * The simulated network as one life of a member sees it. Members share nothing: every message crosses as the bytes of the raftpb codec, databases of
- * snapshots as copied pieces.
+ * The simulated network as one life of a member sees it. Members share nothing: every message crosses as the bytes of
+ * the raftpb codec, databases of snapshots as copied pieces.
  *
- * What a real transport does is kept: messages to members it does not know are dropped, unless they connected before (they say where they are);
- * those of removed members are refused, a lost connection is reported to raft as unreachable, and the receiver of a snapshot stores the database before it sees the message.
+ * What a real transport does is kept: messages to members it does not know are dropped, unless they connected before
+ * (they say where they are); those of removed members are refused, a lost connection is reported to raft as
+ * unreachable, and the receiver of a snapshot stores the database before it sees the message.
  */
 import { type Message, Message as MessageCodec, MessageType } from "../../src/core/raft/types.ts";
 import { sleep } from "../../src/io/clock.ts";

@@ -1,4 +1,7 @@
-/** Members of a cluster whose data directories are moved away while they run (ADR 0047). With real files: `test/storage/removed-data-dir.test.ts`. */
+/**
+ * Members of a cluster whose data directories are moved away while they run (ADR 0047). With real files:
+ * `test/storage/removed-data-dir.test.ts`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DATA_DIR_LOOK_MS } from "../../src/server/member/upkeep/data-dir-watch.ts";

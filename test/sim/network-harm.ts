@@ -1,4 +1,6 @@
-/** What goes wrong between members: links that carry nothing, in one direction or both, and bad weather on all of them. */
+/**
+ * What goes wrong between members: links that carry nothing, in one direction or both, and bad weather on all of them.
+ */
 import type { HarmTools } from "./harm-tools.ts";
 import type { SimulatedNode } from "./node.ts";
 

@@ -1,6 +1,6 @@
 /**
- * The network between simulated members: packets that are lost, sent twice, delayed, reordered and cut off, in one direction or both. What members
- * say through it is in `member-network.ts` and `peer-requests.ts`.
+ * The network between simulated members: packets that are lost, sent twice, delayed, reordered and cut off, in one
+ * direction or both. What members say through it is in `member-network.ts` and `peer-requests.ts`.
  */
 import type { SimulatedClock } from "./clock.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -112,7 +112,9 @@ export class SimulatedNetwork {
     return Math.max(this.#healedMs.get(`${a}>${b}`) ?? 0, this.#healedMs.get(`${b}>${a}`) ?? 0);
   }
 
-  /** Brings `deliver` to the other end, or not, or, if it may be, twice. `lost` is called when the sender may notice. */
+  /**
+   * Brings `deliver` to the other end, or not, or, if it may be, twice. `lost` is called when the sender may notice.
+   */
   carry(
     from: string,
     to: string,

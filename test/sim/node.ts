@@ -1,8 +1,9 @@
 /**
- * One simulated member over all its lives: the real `MemberLoop` and `runMember` on a simulated process, disk and, in a cluster, network.
+ * One simulated member over all its lives: the real `MemberLoop` and `runMember` on a simulated process, disk and, in a
+ * cluster, network.
  *
- * A life begins with {@link SimulatedNode.start} and ends with {@link SimulatedNode.kill} (power loss or kill -9), or by itself when the member
- * says that it cannot go on. The disk is what lives are connected by.
+ * A life begins with {@link SimulatedNode.start} and ends with {@link SimulatedNode.kill} (power loss or kill -9), or
+ * by itself when the member says that it cannot go on. The disk is what lives are connected by.
  */
 
 import { hostUrl } from "../../src/base/go/go-url.ts";
@@ -238,7 +239,10 @@ export class SimulatedNode {
     return new RingLogger(this.#log, this.#world, this.name, {});
   }
 
-  /** Starts the process. Rejects with what the member says when it refuses to start; never settles when it is killed before. */
+  /**
+   * Starts the process. Rejects with what the member says when it refuses to start; never settles when it is killed
+   * before.
+   */
   async start(options: StartOptions = {}): Promise<RunningMember> {
     if (!this.#isVacant) throw new Error(`${this.name} runs already`);
     this.#isVacant = false;
@@ -340,7 +344,10 @@ export class SimulatedNode {
     return before;
   }
 
-  /** Stops the member gracefully, as a program does that runs the server as a library: the process goes on, and may start it again. */
+  /**
+   * Stops the member gracefully, as a program does that runs the server as a library: the process goes on, and may
+   * start it again.
+   */
   async stopInProcess(): Promise<void> {
     const { running, process } = this;
     this.#isStopping = true;

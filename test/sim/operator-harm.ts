@@ -19,7 +19,10 @@ export class OperatorHarm {
     leader.running!.member.transferLeader(target.running!.member.memberId);
   }
 
-  /** An operator asks whoever leads to hand over, again and again, to members of its list: also to those that are down or cut off. */
+  /**
+   * An operator asks whoever leads to hand over, again and again, to members of its list: also to those that are down
+   * or cut off.
+   */
   insist(times: number): void {
     for (const { running } of this.#tools.cluster.alive) {
       const member = running!.member;

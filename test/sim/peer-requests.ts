@@ -72,8 +72,9 @@ export class SimulatedRequests implements PeerRequests {
             members: peer.members(),
           }));
           const self = members.find((each) => each.peerURLs.join() === this.#node.peerUrls.join());
-          // One that lags names a member that had this address before: one that was started (src/net/peer/join-cluster.ts), or one that the others refuse. The
-          // operator would have to start again with an empty disk.
+          // One that lags names a member that had this address before: one that was started
+          // (src/net/peer/join-cluster.ts), or one that the others refuse. The operator would have to start again with
+          // an empty disk.
           const isRefused = (id: bigint): boolean =>
             others.some(([, each]) => this.#network.nodeAt(each)?.running?.member.state.cluster.isRemoved(id));
           if (self?.clientURLs.length === 0 && !isRefused(self.id)) return { clusterId, members, localId: self.id };

@@ -1,6 +1,7 @@
 /**
- * Ten classic bugs of servers like this one, put into the running code by the tests of the simulation and taken out again: a simulation that does not find
- * them is worth nothing. Each says which promise it breaks and under which conditions it shows.
+ * Ten classic bugs of servers like this one, put into the running code by the tests of the simulation and taken out
+ * again: a simulation that does not find them is worth nothing. Each says which promise it breaks and under which
+ * conditions it shows.
  */
 import { equalBytes, utf8 } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";

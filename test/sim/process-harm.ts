@@ -22,7 +22,10 @@ export class ProcessHarm {
     });
   }
 
-  /** As a container whose share of the processor is used up. It may be cut off too: a leader then learns late that others have another one. */
+  /**
+   * As a container whose share of the processor is used up. It may be cut off too: a leader then learns late that
+   * others have another one.
+   */
   throttle(node: SimulatedNode, { pauseMs, times }: { pauseMs: number; times: number }): void {
     const { world, network } = this.#tools.cluster;
     const { process } = node;

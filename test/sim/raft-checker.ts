@@ -1,5 +1,6 @@
 /**
- * What Raft promises, checked on everything that the members' nodes hand out (Raft paper, figure 3), over all lives of all members:
+ * What Raft promises, checked on everything that the members' nodes hand out (Raft paper, figure 3), over all lives of
+ * all members:
  *
  * - Election safety: at most one leader in a term.
  * - Log matching: entries with the same index and term are the same, and so are those before them.
@@ -88,7 +89,8 @@ export class RaftChecker {
     const { index: restored } = loadConsistentIndex(member.state.backend);
     member.onApplied.add((index) => {
       if (index < restored) return;
-      // Who joins has the list of members from the others, and comes to the log behind it only where it is added itself (so in etcd).
+      // Who joins has the list of members from the others, and comes to the log behind it only where it is added itself
+      // (so in etcd).
       const { voters, learners } = member.confState;
       if (!voters.includes(member.memberId) && !learners.includes(member.memberId)) return;
       const { store, lessor, cluster, auth, alarms } = member.state;

@@ -1,6 +1,6 @@
 /**
- * Randomness from a seed: sfc32 (Chris Doty-Humphrey's small fast counting generator, PractRand), 128 bits of state, seeded by splitmix32.
- * The same seed gives the same draws on every machine.
+ * Randomness from a seed: sfc32 (Chris Doty-Humphrey's small fast counting generator, PractRand), 128 bits of state,
+ * seeded by splitmix32. The same seed gives the same draws on every machine.
  */
 import { assert } from "../../src/base/assert.ts";
 import type { Random } from "../../src/io/random.ts";

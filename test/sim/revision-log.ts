@@ -1,9 +1,10 @@
 /**
- * The history of the key space as the members made it: the changes of each revision, taken from what the first member that applied it told its watchers.
- * Every other member, and every later life, must make the same changes at the same revision.
+ * The history of the key space as the members made it: the changes of each revision, taken from what the first member
+ * that applied it told its watchers. Every other member, and every later life, must make the same changes at the same
+ * revision.
  *
- * From it follows what a read at a revision must give and what a watch must deliver, so that the answers to clients are checked without knowing
- * which unanswered requests took effect.
+ * From it follows what a read at a revision must give and what a watch must deliver, so that the answers to clients are
+ * checked without knowing which unanswered requests took effect.
  */
 import { itemsOf } from "../../src/base/collections/sequence.ts";
 import type { WatchEvent } from "../../src/core/mvcc/watch-event.ts";
@@ -43,7 +44,10 @@ export class RevisionLog {
     this.onChange = undefined;
   }
 
-  /** Takes over the past of another cluster up to a revision. The next one that is made here may have a higher number than the one behind it. */
+  /**
+   * Takes over the past of another cluster up to a revision. The next one that is made here may have a higher number
+   * than the one behind it.
+   */
   goOnFrom(other: RevisionLog, revision: number, newest: number = revision): void {
     for (const [at, made] of other.#revisions) {
       if (at > revision) continue;

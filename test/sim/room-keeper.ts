@@ -1,6 +1,6 @@
 /**
- * The operator of a cluster whose databases outgrow their quota. Sees the alarm, compacts, defragments each member, and takes the alarm back, whatever else
- * goes wrong meanwhile.
+ * The operator of a cluster whose databases outgrow their quota. Sees the alarm, compacts, defragments each member, and
+ * takes the alarm back, whatever else goes wrong meanwhile.
  */
 import { RequestField } from "../../src/core/apply/raft-request.ts";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest } from "../../src/proto/generated/rpc.ts";
@@ -41,7 +41,8 @@ export class RoomKeeper {
     const member = leader?.running?.member;
     const raised = member?.state.alarms.get(AlarmType.NOSPACE) ?? [];
     if (member === undefined || raised.length === 0) return;
-    // Below the newest one: members remember hashes of what they compacted, and the last check asks for that of the newest.
+    // Below the newest one: members remember hashes of what they compacted, and the last check asks for that of the
+    // newest.
     const revision = member.state.store.revision - 1;
     member.proposer
       .request(RequestField.Compaction, CompactionRequest.encode({ revision, physical: false }))

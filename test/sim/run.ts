@@ -3,8 +3,8 @@
  *
  *     npm run sim -- --seed 1 --hours 0.01 --members 3
  *
- * `--hours` are simulated hours, `--seed` the first seed, `--members` a number or "mixed" (default: one to five). `--once` runs that seed alone and prints more. Exit code 1 and the
- * seed on the first failure.
+ * `--hours` are simulated hours, `--seed` the first seed, `--members` a number or "mixed" (default: one to five).
+ * `--once` runs that seed alone and prints more. Exit code 1 and the seed on the first failure.
  */
 import { parseArgs } from "node:util";
 import { mixedMembers, runScenario, type ScenarioResult, SimulationFailure } from "./scenario.ts";

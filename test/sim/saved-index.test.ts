@@ -1,4 +1,6 @@
-/** Starts from saved indexes that are current, stale, damaged and foreign: each ends as a start that reads everything. */
+/**
+ * Starts from saved indexes that are current, stale, damaged and foreign: each ends as a start that reads everything.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

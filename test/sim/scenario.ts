@@ -1,4 +1,7 @@
-/** One run of the simulation from a seed: a cluster, clients, harm, and in the end the checks of what must hold once the harm is over. */
+/**
+ * One run of the simulation from a seed: a cluster, clients, harm, and in the end the checks of what must hold once the
+ * harm is over.
+ */
 
 import { LOOKS_MAX } from "../../src/core/watch/watch-hub.ts";
 import type { AutoCompactionPolicy } from "../../src/server/config/compaction-policy.ts";
@@ -99,8 +102,9 @@ export function runScenario(options: ScenarioOptions): Promise<ScenarioResult> {
 }
 
 /**
- * Settings that decide which way a member takes after it was away. With few entries kept it comes back by snapshot; with many by the log, which loses its
- * uncommitted end. With the initial check it waits for all others before it votes. Some databases outgrow their quota.
+ * Settings that decide which way a member takes after it was away. With few entries kept it comes back by snapshot;
+ * with many by the log, which loses its uncommitted end. With the initial check it waits for all others before it
+ * votes. Some databases outgrow their quota.
  */
 export function variantOf(seed: number): Partial<MemberConfig> {
   const random = new SeededRandom(seed);

@@ -1,6 +1,7 @@
 /**
- * A fixed script of requests for one member, and what its state must be after each: the states of a run without faults. Requests are proposed in
- * order, several at a time, so after a crash the state must be one of those, at or behind the last acknowledged one.
+ * A fixed script of requests for one member, and what its state must be after each: the states of a run without faults.
+ * Requests are proposed in order, several at a time, so after a crash the state must be one of those, at or behind the
+ * last acknowledged one.
  */
 import assert from "node:assert/strict";
 import { utf8 } from "../../src/base/bytes.ts";
@@ -127,7 +128,10 @@ export interface ScriptProgress {
   answered: number;
 }
 
-/** Runs the script from a request on, up to `concurrent` at a time. Resolves when all were answered and the work beside them has ended. */
+/**
+ * Runs the script from a request on, up to `concurrent` at a time. Resolves when all were answered and the work beside
+ * them has ended.
+ */
 export async function runScript(
   running: RunningMember,
   script: readonly Step[],

@@ -57,7 +57,10 @@ export async function grant(cluster: SimulatedCluster, node: SimulatedNode, id: 
   await cluster.await(node.running!.member.proposer.request(RequestField.LeaseGrant, request), 1000, "a grant");
 }
 
-/** Just ahead of what the leader proposes next, the lease is revoked and granted again for 60 s: through "the leader", or else a follower. */
+/**
+ * Just ahead of what the leader proposes next, the lease is revoked and granted again for 60 s: through "the leader",
+ * or else a follower.
+ */
 export function grantAgainBeforeNextProposal(t: TestContext, leader: SimulatedNode, id: bigint, way: string): void {
   const { node, proposer } = leader.running!.member;
   const requests = [

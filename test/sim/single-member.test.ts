@@ -1,8 +1,10 @@
 /**
- * One member on the simulated disk: a script of requests, and a crash at its disk operations, one after another. After the restart every
- * acknowledged write is there, nothing that was not asked for is, and the rest of the script ends in the same state as without a crash.
+ * One member on the simulated disk: a script of requests, and a crash at its disk operations, one after another. After
+ * the restart every acknowledged write is there, nothing that was not asked for is, and the rest of the script ends in
+ * the same state as without a crash.
  *
- * SIM_EVERY=1 tries every single operation (default: a sample that differs with SIM_SEED, which is printed), SIM_OPERATION=n that one.
+ * SIM_EVERY=1 tries every single operation (default: a sample that differs with SIM_SEED, which is printed),
+ * SIM_OPERATION=n that one.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

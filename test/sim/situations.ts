@@ -1,6 +1,7 @@
 /**
- * Situations in which a bug shows that random runs meet too seldom. Each leads a cluster there step by step, by who reaches whom, who stands for election and who
- * is lost, so it does not depend on the draws of a seed. A server without the bug comes through all of them.
+ * Situations in which a bug shows that random runs meet too seldom. Each leads a cluster there step by step, by who
+ * reaches whom, who stands for election and who is lost, so it does not depend on the draws of a seed. A server without
+ * the bug comes through all of them.
  */
 import { utf8 } from "../../src/base/bytes.ts";
 import { RequestField } from "../../src/core/apply/raft-request.ts";
@@ -52,10 +53,14 @@ function write(node: SimulatedNode, count: number, valueBytes: number): void {
   }
 }
 
-/** A member votes, is lost before it hears of the leader that it helped to make, comes back, and is asked for its vote in the same term by another one. */
+/**
+ * A member votes, is lost before it hears of the leader that it helped to make, comes back, and is asked for its vote
+ * in the same term by another one.
+ */
 export const askedTwiceForAVote: Situation = async (cluster) => {
   await begin(cluster);
-  // Two candidates may stand at once and take the vote into a later term than the one in which the old leader will ask: then once more.
+  // Two candidates may stand at once and take the vote into a later term than the one in which the old leader will ask:
+  // then once more.
   for (let attempt = 0; attempt < 10; attempt++) if (await isAskedTwice(cluster)) return;
   throw new Error("the situation was not reached: an election that is won in its first term");
 };
@@ -92,7 +97,10 @@ function termOf(node: SimulatedNode): number {
   return node.running!.member.node.basicStatus().hardState.term;
 }
 
-/** A leader is elected with uncommitted entries of an older term, so big that they travel one by one ahead of its own first entry (Raft paper, figure 8). */
+/**
+ * A leader is elected with uncommitted entries of an older term, so big that they travel one by one ahead of its own
+ * first entry (Raft paper, figure 8).
+ */
 export const olderEntriesFirst: Situation = async (cluster) => {
   const { leader, others } = await begin(cluster);
   part(cluster, [leader], [others[0]], [others[1]]);
@@ -107,7 +115,9 @@ export const olderEntriesFirst: Situation = async (cluster) => {
   await cluster.run(1000);
 };
 
-/** A leader that was stopped goes on and is asked for reads, while another one has taken writes that it cannot know of. */
+/**
+ * A leader that was stopped goes on and is asked for reads, while another one has taken writes that it cannot know of.
+ */
 export const readsFromADeposedLeader: Situation = async (cluster) => {
   const { leader, others } = await begin(cluster);
   const { shared, random, network } = cluster;

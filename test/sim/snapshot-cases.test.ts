@@ -30,7 +30,8 @@ test("a follower that loses its power after it has installed a snapshot still ha
 test("a received database takes the place of the old one when the log durably has its snapshot", async () => {
   for (let seed = 1; seed <= 4; seed++) {
     const { cluster, leader, follower } = await laggingFollower(seed);
-    // It is killed before it has synced the commit index without which the snapshot does not count, and loses its power when it has just adopted the database.
+    // It is killed before it has synced the commit index without which the snapshot does not count, and loses its power
+    // when it has just adopted the database.
     follower.disk.inject({ operations: ["datasync"], path: "/wal/", skip: 1, stallMs: 1e6 });
     await cluster.run(2000);
     cluster.crash(follower, false);
@@ -70,7 +71,8 @@ test("a follower that stopped while it saved a snapshot, and then got the entrie
   await cluster.await(follower.stop(), 5000, "the stop");
   leader.running!.member.transferLeader(next.running!.member.memberId);
   assert.ok(await cluster.runUntil(() => next.running!.member.isLeader, 2000));
-  // Just after a start there is no file for a next segment yet, and all the entries would go into the one that has the record.
+  // Just after a start there is no file for a next segment yet, and all the entries would go into the one that has the
+  // record.
   cluster.network.isolate(follower);
   cluster.start(follower);
   await cluster.run(1000);

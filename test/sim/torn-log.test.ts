@@ -1,4 +1,7 @@
-/** A member whose last write has left entries in the log, and not the hard state behind them; or whose log is behind its database. */
+/**
+ * A member whose last write has left entries in the log, and not the hard state behind them; or whose log is behind its
+ * database.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 // Loaded by the server when it is wanted: that would take time that is not simulated.

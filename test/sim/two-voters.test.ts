@@ -42,7 +42,10 @@ test("who is left of two leads again after a power failure at the moment when an
   }
 });
 
-/** The leader is removing a member without any handover. It has just committed that, and its log stands still, or has another fault. */
+/**
+ * The leader is removing a member without any handover. It has just committed that, and its log stands still, or has
+ * another fault.
+ */
 async function stalledRemoval(whom: "leader" | "follower", fault: Partial<DiskFault> = { stallMs: 3000 }) {
   const { cluster, leader } = await clusterOf(2, 1, {}, { busy: false });
   await cluster.run(1000);

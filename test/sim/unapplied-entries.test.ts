@@ -1,4 +1,7 @@
-/** A member whose log has more than it has applied: it neither answers from the state before, nor takes an old entry for a new request. */
+/**
+ * A member whose log has more than it has applied: it neither answers from the state before, nor takes an old entry for
+ * a new request.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../src/base/bytes.ts";

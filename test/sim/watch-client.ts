@@ -1,6 +1,7 @@
 /**
- * A watch of all keys that outlives members: when its member goes away it resumes on another one behind the last revision it knows. What it is sent must be
- * every change, once, in order, all of one revision together, and nothing else; a progress notice promises that nothing before it is missing.
+ * A watch of all keys that outlives members: when its member goes away it resumes on another one behind the last
+ * revision it knows. What it is sent must be every change, once, in order, all of one revision together, and nothing
+ * else; a progress notice promises that nothing before it is missing.
  */
 
 import { concatBytes, END_OF_KEYS, latin1 } from "../../src/base/bytes.ts";
@@ -55,7 +56,10 @@ export class WatchClient implements WatchSignals {
     this.#leave();
   }
 
-  /** Notices when the member is gone; changes it now and then; asks for progress, and has its turn of being told of it unasked. */
+  /**
+   * Notices when the member is gone; changes it now and then; asks for progress, and has its turn of being told of it
+   * unasked.
+   */
   #watchOver(): void {
     if (this.#stopped) return;
     const random = this.#random;

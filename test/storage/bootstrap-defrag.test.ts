@@ -1,4 +1,7 @@
-/** --bootstrap-defrag-threshold-megabytes: a database with that much free space is defragmented at the start, any other is left alone and said so. */
+/**
+ * --bootstrap-defrag-threshold-megabytes: a database with that much free space is defragmented at the start, any other
+ * is left alone and said so.
+ */
 import assert from "node:assert/strict";
 import { statSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,6 @@
-/** Real members on real files: how damage shows, where clients go, `etcdutl verify`, and the commands of the last line. */
+/**
+ * Real members on real files: how damage shows, where clients go, `etcdutl verify`, and the commands of the last line.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import {

@@ -1,6 +1,7 @@
 /**
- * Files of a member that were cut, emptied or overwritten while it was down: the start is refused with one line that names file, place and reason, the
- * program ends with code 1, and no file is written to. (On the simulated disk: `test/sim/disk-faults.test.ts`.)
+ * Files of a member that were cut, emptied or overwritten while it was down: the start is refused with one line that
+ * names file, place and reason, the program ends with code 1, and no file is written to. (On the simulated disk:
+ * `test/sim/disk-faults.test.ts`.)
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -266,7 +267,8 @@ test("a database of a later storage version is refused", async () => {
 test("a first start that ended before anything was in the log is made again", async () => {
   const dataDir = copyOf(await plain);
   for (const path of [DB, "member/wal-mark"]) rmSync(join(dataDir, path));
-  // A new log begins with a checksum, the member's identity and an empty snapshot; a length and padding stand before each.
+  // A new log begins with a checksum, the member's identity and an empty snapshot; a length and padding stand before
+  // each.
   const log = readFileSync(join(dataDir, WAL));
   let end = 0;
   for (let record = 0; record < 3; record++) end += 8 + log.readUInt32LE(end) + (log[end + 7]! & 7);

@@ -1,6 +1,7 @@
 /**
- * A file system that fills while a member runs, a small tmpfs: writes are refused with NOSPACE, reads and watches go on, and when there is space again
- * so do writes; nothing that was acknowledged is lost. (At every operation, on the simulated disk: `test/sim/disk-faults.test.ts`.)
+ * A file system that fills while a member runs, a small tmpfs: writes are refused with NOSPACE, reads and watches go
+ * on, and when there is space again so do writes; nothing that was acknowledged is lost. (At every operation, on the
+ * simulated disk: `test/sim/disk-faults.test.ts`.)
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";

@@ -1,4 +1,7 @@
-/** The log of a member that ran etcd 3.5 holds requests to the store of etcd 2: they are applied where they tell of members, and passed over else. */
+/**
+ * The log of a member that ran etcd 3.5 holds requests to the store of etcd 2: they are applied where they tell of
+ * members, and passed over else.
+ */
 import assert from "node:assert/strict";
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

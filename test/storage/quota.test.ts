@@ -1,4 +1,7 @@
-/** What --quota-backend-bytes keeps out of the log, and the alarm that follows. A disk that is full: `full-disk.test.ts`. */
+/**
+ * What --quota-backend-bytes keeps out of the log, and the alarm that follows. A disk that is full:
+ * `full-disk.test.ts`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmType } from "../../src/proto/generated/rpc.ts";

@@ -1,4 +1,7 @@
-/** The files of a running member are removed, moved or replaced (ADR 0047). In a cluster: `test/sim/moved-data-dir.test.ts`. */
+/**
+ * The files of a running member are removed, moved or replaced (ADR 0047). In a cluster:
+ * `test/sim/moved-data-dir.test.ts`.
+ */
 import assert from "node:assert/strict";
 import { copyFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

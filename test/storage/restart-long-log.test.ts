@@ -1,4 +1,7 @@
-/** A member whose log is longer than what may be committed and not yet applied (5000 entries) comes back: it refuses requests meanwhile, its own too. */
+/**
+ * A member whose log is longer than what may be committed and not yet applied (5000 entries) comes back: it refuses
+ * requests meanwhile, its own too.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -8,7 +8,9 @@ import { type EchoTransport, echoTransport } from "./echo-transport.ts";
 export interface AbusedTransports {
   /** Of all tests, and of the bystander. */
   readonly server: EchoTransport;
-  /** One for a single test. It is closed with the others: a test that failed before its end must not keep the process. */
+  /**
+   * One for a single test. It is closed with the others: a test that failed before its end must not keep the process.
+   */
   readonly startOwn: typeof echoTransport;
 }
 

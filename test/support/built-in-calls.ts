@@ -1,4 +1,7 @@
-/** Counts steps that are taken inside of arrays, maps and sets. Node 20's mocks take no array, and do not put back a method that a symbol names. */
+/**
+ * Counts steps that are taken inside of arrays, maps and sets. Node 20's mocks take no array, and do not put back a
+ * method that a symbol names.
+ */
 
 /** What the method of this prototype returned, call by call, while `work` ran. */
 export function resultsDuring(prototype: object, name: PropertyKey, work: () => void): unknown[] {

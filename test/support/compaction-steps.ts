@@ -7,7 +7,10 @@ import type { Store } from "../../src/core/mvcc/store.ts";
 /** The last entry that a compaction has seen. */
 const seen = new WeakMap<CompactionJob, Uint8Array>();
 
-/** A step of the oldest compaction, or of another one; once the index is done, a batch of so many entries. The last one answers with Done. */
+/**
+ * A step of the oldest compaction, or of another one; once the index is done, a batch of so many entries. The last one
+ * answers with Done.
+ */
 export function compactionStep(
   { backend, compaction }: Store,
   batchLimit: number,

@@ -1,4 +1,7 @@
-/** A TCP proxy that breaks its connections when told, in the middle of whatever they carry: for clients that must live with it. */
+/**
+ * A TCP proxy that breaks its connections when told, in the middle of whatever they carry: for clients that must live
+ * with it.
+ */
 import { connect, createServer, type Server, type Socket } from "node:net";
 
 export class CutProxy {
@@ -57,7 +60,10 @@ export class CutProxy {
     for (const socket of this.#sockets) breakOff(socket);
   }
 
-  /** Carries nothing more on the connections there are, and leaves them open. `answers`: only what comes from the target is held back. */
+  /**
+   * Carries nothing more on the connections there are, and leaves them open. `answers`: only what comes from the target
+   * is held back.
+   */
   freeze(what: "all" | "answers" = "all"): void {
     for (const socket of this.#sockets) {
       if (what === "all" || socket.remotePort === this.#targetPort) socket.unpipe().pause();
@@ -70,7 +76,10 @@ export class CutProxy {
   }
 }
 
-/** Resets a connection. One that is being shut down is closed instead: Node 20 would never let go of it, and the process would spin at its end. */
+/**
+ * Resets a connection. One that is being shut down is closed instead: Node 20 would never let go of it, and the process
+ * would spin at its end.
+ */
 export function breakOff(socket: Socket): void {
   if (socket.writableEnded) socket.destroy();
   else socket.resetAndDestroy();

@@ -1,4 +1,7 @@
-/** A name server on some loopback address that answers SRV and A questions from a table, and says of all else that it is not there. */
+/**
+ * A name server on some loopback address that answers SRV and A questions from a table, and says of all else that it is
+ * not there.
+ */
 import { createSocket } from "node:dgram";
 
 export interface SrvRecord {
@@ -37,8 +40,8 @@ export async function startDnsServer(address: string, records: readonly DnsRecor
 }
 
 /**
- * Header (id, flags, four counts), the question as it came, then answers: name, type, class, time to live, length, and an address or priority, weight, port, target
- * (RFC 1035 section 4.1, RFC 2782).
+ * Header (id, flags, four counts), the question as it came, then answers: name, type, class, time to live, length, and
+ * an address or priority, weight, port, target (RFC 1035 section 4.1, RFC 2782).
  */
 function answer(question: Uint8Array, records: readonly DnsRecord[]): Uint8Array {
   const labels: string[] = [];

@@ -1,4 +1,6 @@
-/** Small gRPC methods of every shape. What a request asks for stands in it as text: numbers with spaces between them. */
+/**
+ * Small gRPC methods of every shape. What a request asks for stands in it as text: numbers with spaces between them.
+ */
 import { etcdError } from "../../src/base/errors/etcd-error.ts";
 import type { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import { ENVELOPE_BYTES, writeEnvelope } from "../../src/codec/grpc/envelope.ts";
@@ -92,7 +94,10 @@ function replyInPieces(call: ServerCall, message: Uint8Array): void {
   more();
 }
 
-/** So many pieces of so many bytes, in the same memory again and again; each is filled with its number. Ends with one byte: how many memories it took. */
+/**
+ * So many pieces of so many bytes, in the same memory again and again; each is filled with its number. Ends with one
+ * byte: how many memories it took.
+ */
 function replyInLentPieces(call: ServerCall, message: Uint8Array): void {
   const [pieces = 0, bytes = 0] = numbers(message);
   const memories = new Set<ArrayBufferLike>();

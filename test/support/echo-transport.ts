@@ -1,4 +1,6 @@
-/** A transport with small gRPC methods and an HTTP handler of every shape, for the tests of both ends of the transport. */
+/**
+ * A transport with small gRPC methods and an HTTP handler of every shape, for the tests of both ends of the transport.
+ */
 import { type LogFields, type Logger, SILENT_LOGGER } from "../../src/io/logger.ts";
 import { NodeClock } from "../../src/io/node/clock.ts";
 import type { ServerCall } from "../../src/net/transport/grpc/server-call.ts";
@@ -39,7 +41,9 @@ export async function echoTransport(
   return { transport, port, open, cancelled, errors };
 }
 
-/** GET /hello, POST /size (counts the body), POST /echo (streams it back), GET /hang, GET /throw; anything else is 404. */
+/**
+ * GET /hello, POST /size (counts the body), POST /echo (streams it back), GET /hang, GET /throw; anything else is 404.
+ */
 function echoHttp(exchange: HttpExchange): void {
   const plain = { "content-type": "text/plain" };
   const serve = async (): Promise<void> => {

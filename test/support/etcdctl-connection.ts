@@ -1,4 +1,7 @@
-/** What etcdctl's connection needs beside its endpoints, for tests: no keepalives, no limits, nobody logged in. And one whose streams are played by hand. */
+/**
+ * What etcdctl's connection needs beside its endpoints, for tests: no keepalives, no limits, nobody logged in. And one
+ * whose streams are played by hand.
+ */
 import { setImmediate as turn } from "node:timers/promises";
 import { GrpcCode } from "../../src/base/errors/grpc-code.ts";
 import type { Connection, ConnectionConfig } from "../../src/cli/etcdctl/connection/connection.ts";

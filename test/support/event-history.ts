@@ -1,4 +1,6 @@
-/** The naive twin of the store's history: all changes in one array, scanned from the front. For tests of the watch hub. */
+/**
+ * The naive twin of the store's history: all changes in one array, scanned from the front. For tests of the watch hub.
+ */
 import { latin1Bytes } from "../../src/base/bytes.ts";
 import type { EventPosition, EventVisitor } from "../../src/core/mvcc/event-scan.ts";
 import type { WatchEvent } from "../../src/core/mvcc/watch-event.ts";
@@ -57,7 +59,10 @@ export class EventHistory implements EventSource {
     return events;
   }
 
-  /** As etcd: keeps the newest version at or below the revision of each live key, and what happened at exactly that revision. */
+  /**
+   * As etcd: keeps the newest version at or below the revision of each live key, and what happened at exactly that
+   * revision.
+   */
   compact(revision: number): void {
     const newest = new Map<string, WatchEvent>();
     for (const event of this.#kept) if (event.modRevision <= revision) newest.set(event.key, event);

@@ -1,4 +1,7 @@
-/** A gRPC call without a connection, a clock whose turns are taken by hand, and a gate that lets everybody in. For tests of services. */
+/**
+ * A gRPC call without a connection, a clock whose turns are taken by hand, and a gate that lets everybody in. For tests
+ * of services.
+ */
 import assert from "node:assert/strict";
 import type { CallGate } from "../../src/api/grpc/call-gate.ts";
 import type { EtcdError } from "../../src/base/errors/etcd-error.ts";
@@ -163,7 +166,9 @@ export class HandClock implements Clock {
   }
 }
 
-/** Admits all; identities are given by `identity`, at once or, with `later`, when the test calls the collected settlers. */
+/**
+ * Admits all; identities are given by `identity`, at once or, with `later`, when the test calls the collected settlers.
+ */
 export class OpenGate implements CallGate {
   identity: AuthInfo | undefined;
   error: EtcdError | undefined;

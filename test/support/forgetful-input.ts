@@ -1,4 +1,7 @@
-/** Input whose bytes are gone as soon as their callback has returned: code that kept a view of lent bytes reads nonsense at once. */
+/**
+ * Input whose bytes are gone as soon as their callback has returned: code that kept a view of lent bytes reads nonsense
+ * at once.
+ */
 import type { Socket } from "node:net";
 import { InputBuffer } from "../../src/net/transport/socket/socket-input.ts";
 

@@ -30,7 +30,10 @@ function oldBytes(): number {
 
 const ROUNDS = 20;
 
-/** Bytes that a round leaves in V8's old generation, on average. What exists before is made old first, as in a program that has run for a while. */
+/**
+ * Bytes that a round leaves in V8's old generation, on average. What exists before is made old first, as in a program
+ * that has run for a while.
+ */
 export async function promotedBytes(round: () => unknown): Promise<number> {
   await round();
   gc();

@@ -1,6 +1,6 @@
 /**
- * An etcd client on @grpc/grpc-js with our message codecs: the transport is an independent implementation, so tests that use it
- * check ours from outside.
+ * An etcd client on @grpc/grpc-js with our message codecs: the transport is an independent implementation, so tests
+ * that use it check ours from outside.
  */
 import { Client, type ClientDuplexStream, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import {

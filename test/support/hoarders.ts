@@ -1,6 +1,6 @@
 /**
- * Clients that make a server hold memory for them: they ask and do not read, begin and do not finish, or ask and go away. The server must have
- * {@link fillForHoarders}' keys.
+ * Clients that make a server hold memory for them: they ask and do not read, begin and do not finish, or ask and go
+ * away. The server must have {@link fillForHoarders}' keys.
  */
 import { gzipSync } from "node:zlib";
 import { utf8 } from "../../src/base/bytes.ts";
@@ -25,7 +25,9 @@ const { range, rangeStream, txn, put } = KVService;
 const { authenticate } = AuthService;
 const { observe } = ElectionService;
 
-/** The key "large" has a megabyte, and there are many keys below "small/". Resolves to what another client's calls need. */
+/**
+ * The key "large" has a megabyte, and there are many keys below "small/". Resolves to what another client's calls need.
+ */
 export async function fillForHoarders(channel: GrpcChannel, hoarder?: Hoarder): Promise<CallOptions> {
   await channel.unary(put.path, put.request.encode({ key: utf8("large"), value: new Uint8Array(MEGABYTE) }));
   for (let first = 0; first < SMALL_KEYS; first += 125) {

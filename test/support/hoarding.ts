@@ -1,4 +1,7 @@
-/** What a client that makes a server hold memory is made of, and how it is run (`hoarders.ts`). It sends a bounded number of requests to a port of this machine. */
+/**
+ * What a client that makes a server hold memory is made of, and how it is run (`hoarders.ts`). It sends a bounded
+ * number of requests to a port of this machine.
+ */
 import { connect, type Socket } from "node:net";
 import { utf8 } from "../../src/base/bytes.ts";
 import { ENVELOPE_BYTES, writeEnvelope } from "../../src/codec/grpc/envelope.ts";
@@ -87,8 +90,8 @@ export function connectionsWith(...parts: (string | Uint8Array)[]): Hoarder["beg
 }
 
 /**
- * Sends requests worth `bytes`, or as many as the server takes. Resolves to the sockets, which stay as they are; the caller destroys them.
- * `isOver` ends it early.
+ * Sends requests worth `bytes`, or as many as the server takes. Resolves to the sockets, which stay as they are; the
+ * caller destroys them. `isOver` ends it early.
  */
 export async function hoard(
   hoarder: Hoarder,

@@ -1,4 +1,6 @@
-/** Keys that exercise the prefixes, heads and size limits of `KeyBlock`. Each function maps a number to a latin1 key. */
+/**
+ * Keys that exercise the prefixes, heads and size limits of `KeyBlock`. Each function maps a number to a latin1 key.
+ */
 const EDGE_BYTES = "\0\x01\x7f\x80\xff";
 
 export const KEY_SHAPES: Readonly<Record<string, (i: number) => string>> = {

@@ -149,7 +149,10 @@ export class RandomRequests {
   }
 }
 
-/** A deletion without an upper bound in a transaction that puts without a value or lease: etcd 3.7.1 panics on some of these. */
+/**
+ * A deletion without an upper bound in a transaction that puts without a value or lease: etcd 3.7.1 panics on some of
+ * these.
+ */
 export function mayCrashEtcd(request: TxnRequest): boolean {
   const text = JSON.stringify(TxnRequest.toJson(request));
   const unbounded = (txn: TxnRequest): boolean =>

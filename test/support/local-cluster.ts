@@ -1,4 +1,7 @@
-/** Members of one cluster in this process, on ports of 127.0.0.1 with folders of their own; each can be stopped and started again. */
+/**
+ * Members of one cluster in this process, on ports of 127.0.0.1 with folders of their own; each can be stopped and
+ * started again.
+ */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 /**
- * The naive twin of the bbolt backend (`storage/bolt`): the semantics of `core/mvcc/backend.ts` in maps and sorted arrays.
- * What `commit()` made durable survives {@link MemoryBackend.crash}; everything later is lost, whole batches at a time.
- * It never commits by itself: tests decide when.
+ * The naive twin of the bbolt backend (`storage/bolt`): the semantics of `core/mvcc/backend.ts` in maps and sorted
+ * arrays. What `commit()` made durable survives {@link MemoryBackend.crash}; everything later is lost, whole batches at
+ * a time. It never commits by itself: tests decide when.
  */
 
 import { compareBytes, latin1, latin1Bytes } from "../../src/base/bytes.ts";

@@ -1,6 +1,7 @@
 /**
- * A disk in memory behind `io.FileSystem` for storage tests: keeps the order of writes and syncs per file, so that a test can build what a
- * power loss leaves behind; fills up; fails on demand. (The simulated cluster has a disk of its own, with stalls and bit flips.)
+ * A disk in memory behind `io.FileSystem` for storage tests: keeps the order of writes and syncs per file, so that a
+ * test can build what a power loss leaves behind; fills up; fails on demand. (The simulated cluster has a disk of its
+ * own, with stalls and bit flips.)
  */
 import { type File, FileError, type FileStat, type FileSystem, type OpenMode } from "../../src/io/file-system.ts";
 import type { Prng } from "./prng.ts";
@@ -269,8 +270,8 @@ function later(): Promise<void> {
 }
 
 /**
- * A file as a power loss after `events` may leave it: all that was synced, and of what came after the last sync any set of sectors, in any
- * order; the length is one of those that the file had since.
+ * A file as a power loss after `events` may leave it: all that was synced, and of what came after the last sync any set
+ * of sectors, in any order; the length is one of those that the file had since.
  */
 export function crashImage(events: readonly DiskEvent[], random: Prng): Uint8Array {
   let bytes = new Uint8Array(0);

@@ -1,4 +1,7 @@
-/** Certificates with any extensions, as people make them with openssl(1): those of `certificate-authority.ts` are always well made. */
+/**
+ * Certificates with any extensions, as people make them with openssl(1): those of `certificate-authority.ts` are always
+ * well made.
+ */
 import { createPublicKey, type KeyObject, sign } from "node:crypto";
 import { utf8 } from "../../src/base/bytes.ts";
 import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "../../src/codec/der.ts";

@@ -1,4 +1,6 @@
-/** Makes a database file look as if bbolt had written it last, for tests that edit its pages as another program would. */
+/**
+ * Makes a database file look as if bbolt had written it last, for tests that edit its pages as another program would.
+ */
 import { decodeMeta, META_BYTES, SEALED_META_BYTES } from "../../src/codec/bolt/meta.ts";
 
 /** Clears the seals of both meta pages, in place. */

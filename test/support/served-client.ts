@@ -1,4 +1,7 @@
-/** One member in this process and a client of it, which the tests of a file share. Both are closed after the last of them. */
+/**
+ * One member in this process and a client of it, which the tests of a file share. Both are closed after the last of
+ * them.
+ */
 import { after } from "node:test";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
 import { type Etcd, startEtcd } from "../../src/server/index.ts";

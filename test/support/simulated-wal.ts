@@ -1,4 +1,6 @@
-/** What tests of the WAL share: a simulated disk for it, on a simulated clock, and short ways to write and read entries. */
+/**
+ * What tests of the WAL share: a simulated disk for it, on a simulated clock, and short ways to write and read entries.
+ */
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -11,7 +11,9 @@ export type FileSystemType = "tmpfs" | "ramfs" | "ext3" | "ext4" | "xfs";
 
 export interface SmallFileSystem {
   readonly path: string;
-  /** Drops all that has not been sent to the disk, and mounts what is left once no file is open. For ext3, ext4 and xfs. */
+  /**
+   * Drops all that has not been sent to the disk, and mounts what is left once no file is open. For ext3, ext4 and xfs.
+   */
   losePower(): Promise<void>;
   remove(): void;
 }

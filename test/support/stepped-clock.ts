@@ -1,4 +1,6 @@
-/** A clock for tests of what happens in which turn: time passes when it is told to, and turns begin one after another. */
+/**
+ * A clock for tests of what happens in which turn: time passes when it is told to, and turns begin one after another.
+ */
 import type { Clock } from "../../src/io/clock.ts";
 
 export interface SteppedClock {

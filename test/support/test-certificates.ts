@@ -1,5 +1,6 @@
 /**
- * Certificates for tests of TLS, valid until 2126 (openssl, prime256v1). The keys are no secret: nothing but these tests uses them.
+ * Certificates for tests of TLS, valid until 2126 (openssl, prime256v1). The keys are no secret: nothing but these
+ * tests uses them.
  */
 
 /** Vouches for the others. */

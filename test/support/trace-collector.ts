@@ -1,6 +1,6 @@
 /**
- * A collector of OpenTelemetry traces: our gRPC server with the one method that exporters call. Messages are read by protobufjs, so what
- * is tested was decoded by code that knows nothing of the encoder.
+ * A collector of OpenTelemetry traces: our gRPC server with the one method that exporters call. Messages are read by
+ * protobufjs, so what is tested was decoded by code that knows nothing of the encoder.
  */
 import { EventEmitter, once } from "node:events";
 import protobuf from "protobufjs";

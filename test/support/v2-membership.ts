@@ -1,4 +1,6 @@
-/** Reads what `encodeV2Membership` writes, and any etcd 3.x, as etcd up to 3.6 does. The server itself never reads it. */
+/**
+ * Reads what `encodeV2Membership` writes, and any etcd 3.x, as etcd up to 3.6 does. The server itself never reads it.
+ */
 
 import { utf8Text } from "../../src/base/bytes.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../src/base/text/big-json.ts";

@@ -1,6 +1,7 @@
 /**
- * etcdserverpb.Auth: switching authentication on and off, logins, users and roles (etcd server/etcdserver/api/v3rpc/auth.go,
- * etcdserver/v3_server.go). All of it goes through the log, reads included. Passwords are replaced by their bcrypt hashes before.
+ * etcdserverpb.Auth: switching authentication on and off, logins, users and roles (etcd
+ * server/etcdserver/api/v3rpc/auth.go, etcdserver/v3_server.go). All of it goes through the log, reads included.
+ * Passwords are replaced by their bcrypt hashes before.
  */
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthResponse } from "../../core/apply/auth-requests.ts";
@@ -17,8 +18,8 @@ export interface AuthServer {
   /** With the present revision of the store. */
   header(): ResponseHeader;
   /**
-   * Proposes one request with the caller's credentials; settles with the response (without a header) when it was applied on this member.
-   * Rejects with an EtcdError: refusals of the state machine, timeouts.
+   * Proposes one request with the caller's credentials; settles with the response (without a header) when it was
+   * applied on this member. Rejects with an EtcdError: refusals of the state machine, timeouts.
    */
   proposeAuth(
     field: RequestField,

@@ -1,6 +1,7 @@
 /**
- * What every call passes before its service sees it (etcd server/etcdserver/api/v3rpc/interceptor.go): learners serve few calls, clients that
- * insist on a leader (`hasleader: true`) are refused without one, the client's API version must be valid, and the caller is identified.
+ * What every call passes before its service sees it (etcd server/etcdserver/api/v3rpc/interceptor.go): learners serve
+ * few calls, clients that insist on a leader (`hasleader: true`) are refused without one, the client's API version must
+ * be valid, and the caller is identified.
  */
 import { latin1Bytes, utf8TextStrict } from "../../base/bytes.ts";
 import { TransientSet } from "../../base/collections/transient-set.ts";
@@ -17,7 +18,10 @@ import { type CallType, ClientVersions } from "./client-versions.ts";
 export interface CallGate {
   /** Undefined when the call may go on. `learnerMay`: a learner serves this call too. */
   admitUnary(call: ServerCall, learnerMay?: boolean): EtcdError | undefined;
-  /** As admitUnary for streams; the gate also fails the stream with NoLeader when the leader stays away (if the client asked for that). */
+  /**
+   * As admitUnary for streams; the gate also fails the stream with NoLeader when the leader stays away (if the client
+   * asked for that).
+   */
   admitStream(call: ServerCall, learnerMay?: boolean): EtcdError | undefined;
   /**
    * Finds out who calls: at once without authentication or with a simple token, later for tokens that must be verified.
@@ -38,7 +42,10 @@ export interface UnaryTiming {
   /** Milliseconds of a monotonic clock. */
   now(): number;
   readonly warningMs: number;
-  /** Called for calls above {@link warningMs}. `request` and `response` are encoded messages; no response after an error. */
+  /**
+   * Called for calls above {@link warningMs}. `request` and `response` are encoded messages; no response after an
+   * error.
+   */
   slow(call: ServerCall, request: Uint8Array, response: Uint8Array | undefined, tookMs: number): void;
 }
 
@@ -117,7 +124,10 @@ export class CallAdmission {
   }
 }
 
-/** The refusal that goes onto the wire for anything thrown: expected ones as they are, damage as Unavailable, the rest with code Unknown and its text. */
+/**
+ * The refusal that goes onto the wire for anything thrown: expected ones as they are, damage as Unavailable, the rest
+ * with code Unknown and its text.
+ */
 export function wireError(error: unknown, method: string = ""): EtcdError {
   if (error instanceof EtcdError) return error;
   const damage = damageOf(error);

@@ -1,6 +1,6 @@
 /**
- * The spans inside of calls, with etcd's names and attributes (server/etcdserver/v3_server.go). Each is undefined when its call is not
- * sampled, and its attributes are then not made.
+ * The spans inside of calls, with etcd's names and attributes (server/etcdserver/v3_server.go). Each is undefined when
+ * its call is not sampled, and its attributes are then not made.
  */
 import { utf8Text } from "../../base/bytes.ts";
 import { isTxnReadonly } from "../../core/kv/txn.ts";

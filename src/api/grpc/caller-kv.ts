@@ -1,6 +1,6 @@
 /**
- * The key space as one caller of the lock and election services uses it. In the call each access becomes a span of its trace, and none begins after its
- * end.
+ * The key space as one caller of the lock and election services uses it. In the call each access becomes a span of its
+ * trace, and none begins after its end.
  */
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { Span } from "../../net/tracing/span.ts";

@@ -1,6 +1,6 @@
 /**
- * Calls counted by the API version that their client names, as etcd_server_client_requests_total does. Clients choose the text, so only
- * so many are told apart; what comes after them counts as one.
+ * Calls counted by the API version that their client names, as etcd_server_client_requests_total does. Clients choose
+ * the text, so only so many are told apart; what comes after them counts as one.
  */
 
 /** Texts that are told apart. A cluster sees a handful. */

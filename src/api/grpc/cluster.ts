@@ -1,5 +1,6 @@
 /**
- * etcdserverpb.Cluster: members (etcd server/etcdserver/api/v3rpc/member.go). Headers of its responses carry no revision.
+ * etcdserverpb.Cluster: members (etcd server/etcdserver/api/v3rpc/member.go). Headers of its responses carry no
+ * revision.
  */
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { createMember, type Member, memberId } from "../../core/membership/member.ts";
@@ -73,7 +74,10 @@ export function clusterMethods(gate: CallGate, server: ClusterServer): Map<strin
   ]);
 }
 
-/** DIVERGES: etcd takes megabytes of them. All are parsed and dialled again every few seconds while their member is away. */
+/**
+ * DIVERGES: etcd takes megabytes of them. All are parsed and dialled again every few seconds while their member is
+ * away.
+ */
 function areExcessive(urls: readonly string[]): boolean {
   return urls.length > PEER_URLS_MAX || urls.some((url) => url.length > URL_LENGTH_MAX);
 }

@@ -1,6 +1,7 @@
 /**
  * v3electionpb.Election: Campaign, Proclaim, Leader, Observe, Resign (etcd server/etcdserver/api/v3election and
- * client/v3/concurrency/election.go). The leader is the oldest key `name/<lease hex>` below `name/`; its value is what it proclaims.
+ * client/v3/concurrency/election.go). The leader is the oldest key `name/<lease hex>` below `name/`; its value is what
+ * it proclaims.
  */
 import { equalBytes, prefixRangeEnd } from "../../base/bytes.ts";
 import { type EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -78,7 +79,9 @@ export function electionMethods(gate: CallGate, kv: LocalKv): Map<string, GrpcMe
   ]);
 }
 
-/** A request that names its leader. Without a lease it gets one of its own, as in etcd, where each call opens a session. */
+/**
+ * A request that names its leader. Without a lease it gets one of its own, as in etcd, where each call opens a session.
+ */
 async function placeOf(kv: CallerKv, leader: LeaderKey | undefined): Promise<Place> {
   if (leader === undefined) throw etcdError("ElectionMissingLeaderKey");
   const lease = await kv.sessionLease(leader.lease);
@@ -121,10 +124,12 @@ async function campaign(
     let present: KeyValue | undefined;
     try {
       await waitDeletes(waiting, prefix, createRevision - 1, scope);
-      // DIVERGES: etcd tells a candidate whose lease ended while it waited that it leads, beside the one that does. Its spans do not know this read.
+      // DIVERGES: etcd tells a candidate whose lease ended while it waited that it leads, beside the one that does. Its
+      // spans do not know this read.
       present = firstKv(await scope.answered(afterwards.range(RangeRequest.create({ key }))));
     } catch (error) {
-      // DIVERGES: after an error etcd leaves the key, which then leads without anybody knowing. One that was there before may be that of the leader.
+      // DIVERGES: after an error etcd leaves the key, which then leads without anybody knowing. One that was there
+      // before may be that of the leader.
       if (entered.isNew || scope.isOver || isStopped(error)) place.giveUp = giveUp;
       throw error;
     }
@@ -219,8 +224,8 @@ class ObserveSink {
 }
 
 /**
- * Sends the leader, then each of its values, then the next leader. Not every value that a leader had before the first read is seen, but
- * always the newest. Ends with OK where etcd's does: when a watch or a read below it fails.
+ * Sends the leader, then each of its values, then the next leader. Not every value that a leader had before the first
+ * read is seen, but always the newest. Ends with OK where etcd's does: when a watch or a read below it fails.
  */
 async function observe(kv: CallerKv, name: Uint8Array, sink: ObserveSink): Promise<void> {
   const { call, scope } = sink;

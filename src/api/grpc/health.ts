@@ -1,6 +1,7 @@
 /**
- * grpc.health.v1.Health: Check, List and Watch of the whole server (service "") (grpc doc/health-checking.md; etcd server/etcdserver/api/v3rpc/health.go).
- * They pass the gate like all calls: a load balancer must not take a learner for a member that serves.
+ * grpc.health.v1.Health: Check, List and Watch of the whole server (service "") (grpc doc/health-checking.md; etcd
+ * server/etcdserver/api/v3rpc/health.go). They pass the gate like all calls: a load balancer must not take a learner
+ * for a member that serves.
  */
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";

@@ -1,6 +1,7 @@
 /**
- * One stream of LeaseKeepAlive. Its requests are answered in order: one for an expired lease holds up the answers behind it until the lease is revoked, as
- * in etcd. DIVERGES: different leases are renewed side by side, or a follower would renew one for each round trip to the leader (ADR 0051).
+ * One stream of LeaseKeepAlive. Its requests are answered in order: one for an expired lease holds up the answers
+ * behind it until the lease is revoked, as in etcd. DIVERGES: different leases are renewed side by side, or a follower
+ * would renew one for each round trip to the leader (ADR 0051).
  */
 
 import { Fifo } from "../../base/collections/fifo.ts";
@@ -46,7 +47,10 @@ export class KeepAliveCall {
   readonly #begun: Renewal[];
   /** Steps are being taken, or will be in the next turn. */
   #busy: boolean;
-  /** Renewals whose caller is being identified, or was refused. No other begins meanwhile: a bad token is verified and logged once. */
+  /**
+   * Renewals whose caller is being identified, or was refused. No other begins meanwhile: a bad token is verified and
+   * logged once.
+   */
   #unidentified: number;
   #halfClosed: boolean;
   #ended: boolean;

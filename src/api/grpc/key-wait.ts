@@ -2,8 +2,8 @@
  * Waiting in line for a key of one's own to be the oldest below a prefix: what locks and elections are made of (etcd
  * client/v3/concurrency/key.go). Each waiter watches only the key just before its own.
  *
- * An async function keeps all that it has seen while it waits, and a value may have a megabyte. So responses and events are looked at in functions that
- * end before the wait (`test/memory/counted-memory.test.ts`).
+ * An async function keeps all that it has seen while it waits, and a value may have a megabyte. So responses and events
+ * are looked at in functions that end before the wait (`test/memory/counted-memory.test.ts`).
  */
 import { concatBytes, EMPTY_BYTES, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
 import { etcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -23,7 +23,10 @@ import {
 import type { CallerKv } from "./caller-kv.ts";
 import type { LocalWatch, LocalWatchRange } from "./local-kv.ts";
 
-/** What a waiting call holds: its watch and promises, and its name in prefixes, keys and the ends of ranges (`test/memory/client-memory.test.ts`). */
+/**
+ * What a waiting call holds: its watch and promises, and its name in prefixes, keys and the ends of ranges
+ * (`test/memory/client-memory.test.ts`).
+ */
 const WAIT_BYTES = 6144;
 const NAME_COPIES = 4;
 
@@ -53,8 +56,9 @@ export class WaitScope {
   }
 
   /**
-   * To be called once the key of a call is written: who went away meanwhile keeps the place in line, as in etcd. The client may be asking for it again already,
-   * and would be told that it has what is free as soon as the key is deleted.
+   * To be called once the key of a call is written: who went away meanwhile keeps the place in line, as in etcd. The
+   * client may be asking for it again already, and would be told that it has what is free as soon as the key is
+   * deleted.
    */
   throwIfOver(): void {
     if (this.isOver) throw etcdError("Canceled");
@@ -116,7 +120,10 @@ export function firstKv(response: RangeResponse | undefined): KeyValue | undefin
   return response?.kvs[0];
 }
 
-/** Returns when no key below the prefix was created at or before the revision. That may take long: `kv` is a lasting one. */
+/**
+ * Returns when no key below the prefix was created at or before the revision. That may take long: `kv` is a lasting
+ * one.
+ */
 export async function waitDeletes(
   kv: CallerKv,
   prefix: Uint8Array,

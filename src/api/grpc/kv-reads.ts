@@ -1,5 +1,6 @@
 /**
- * Range, RangeStream and transactions that only read: they wait for the read index unless they are serializable, and are answered with stored bytes.
+ * Range, RangeStream and transactions that only read: they wait for the read index unless they are serializable, and
+ * are answered with stored bytes.
  * Source of behaviour: etcd server/etcdserver/v3_server.go.
  */
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
@@ -59,7 +60,10 @@ export class KvReads {
     else this.#server.waitRead(serve, call, read.request);
   }
 
-  /** What follows the wait of a read. The caller is identified only then: users and roles may have changed during the wait, and older credentials would be refused. */
+  /**
+   * What follows the wait of a read. The caller is identified only then: users and roles may have changed during the
+   * wait, and older credentials would be refused.
+   */
   #whenReady(
     call: ServerCall,
     span: Span | undefined,

@@ -16,7 +16,10 @@ export interface KvServer {
   readonly store: Store;
   readonly header: ResponseHeaderEncoder;
   readonly txnOpsMax: number;
-  /** Proposes the request's encoded bytes, which this copies or keeps (see `Proposer`); `waiting` is settled once. Throws what admission refuses. With `mayBeLong`, the response is estimated first. */
+  /**
+   * Proposes the request's encoded bytes, which this copies or keeps (see `Proposer`); `waiting` is settled once.
+   * Throws what admission refuses. With `mayBeLong`, the response is estimated first.
+   */
   propose(
     field: RequestField,
     request: Uint8Array,
@@ -24,9 +27,15 @@ export interface KvServer {
     waiting: WaitingCall,
     mayBeLong?: boolean,
   ): void;
-  /** Calls back when a linearizable read may be served and has waited as in {@link waitTurn}, or when its call is cancelled. */
+  /**
+   * Calls back when a linearizable read may be served and has waited as in {@link waitTurn}, or when its call is
+   * cancelled.
+   */
   waitRead(waiter: (error: EtcdError | undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void;
-  /** Calls back at once, or in a later turn when reads have taken enough of this one. Reads of a few keys overtake lists. Large ones also wait while their connection is congested. */
+  /**
+   * Calls back at once, or in a later turn when reads have taken enough of this one. Reads of a few keys overtake
+   * lists. Large ones also wait while their connection is congested.
+   */
   waitTurn(waiter: (error: undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void;
   /** True while the quota and the disk leave room for what the request costs, or {@link propose} will refuse it. */
   hasRoomForPut(request: Uint8Array): boolean;

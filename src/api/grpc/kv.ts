@@ -1,8 +1,9 @@
 /**
- * etcdserverpb.KV: Range, RangeStream, Put, DeleteRange, Txn, Compact (etcd server/etcdserver/api/v3rpc/key.go and v3_server.go).
+ * etcdserverpb.KV: Range, RangeStream, Put, DeleteRange, Txn, Compact (etcd server/etcdserver/api/v3rpc/key.go and
+ * v3_server.go).
  *
- * The hot path: a put is checked on its bytes and proposed as they are; a range is answered with stored bytes (kv-reads.ts). One small
- * object per call waits for the outcome; nothing is awaited.
+ * The hot path: a put is checked on its bytes and proposed as they are; a range is answered with stored bytes
+ * (kv-reads.ts). One small object per call waits for the outcome; nothing is awaited.
  */
 
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
@@ -77,7 +78,10 @@ export function kvMethods(gate: CallGate, server: KvServer): Map<string, GrpcMet
   ]);
 }
 
-/** Admission, then what is to be said of the request whoever calls: etcd refuses in this order. False when the call has failed. */
+/**
+ * Admission, then what is to be said of the request whoever calls: etcd refuses in this order. False when the call has
+ * failed.
+ */
 function isAdmitted(gate: CallGate, call: ServerCall, check?: () => void): boolean {
   const refusal = gate.admitUnary(call);
   if (refusal !== undefined) {

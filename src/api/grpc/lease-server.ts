@@ -23,9 +23,9 @@ export interface LeaseServer {
     call: ServerCall,
   ): Promise<LeaseRevokeResponse>;
   /**
-   * On the leader: makes sure of the leadership, waits until applied when the lease is unknown, checks that the caller may
-   * write the lease's keys, renews (an expired one is LeaseNotFound once it is revoked). Elsewhere: asks the leader. Calls `settle` once,
-   * at once where nothing is to be waited for.
+   * On the leader: makes sure of the leadership, waits until applied when the lease is unknown, checks that the caller
+   * may write the lease's keys, renews (an expired one is LeaseNotFound once it is revoked). Elsewhere: asks the
+   * leader. Calls `settle` once, at once where nothing is to be waited for.
    */
   leaseRenew(id: bigint, identity: AuthInfo | undefined, call: ServerCall, settle: RenewSettle): void;
   /** False while so many wait that a stream is to begin only one at a time. */

@@ -1,7 +1,8 @@
 /**
- * The key space as the lock and election services use it: inside the member, without a connection, with the rights of the caller whom they
- * serve. etcd builds these services on its client library over the same calls (server/etcdserver/api/v3client), so what they
- * fail with reaches the wire with code Unknown and the text of the error.
+ * The key space as the lock and election services use it: inside the member, without a connection, with the rights of
+ * the caller whom they serve. etcd builds these services on its client library over the same calls
+ * (server/etcdserver/api/v3client), so what they fail with reaches the wire with code Unknown and the text of the
+ * error.
  */
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { Span } from "../../net/tracing/span.ts";
@@ -18,8 +19,8 @@ import type {
 } from "../../proto/generated/rpc.ts";
 
 /**
- * All reject with EtcdError. `span` hears of proposals. What waits for a leader is given up once `call` is cancelled; without one it does not depend on a
- * call: cleaning up goes on after a client went away.
+ * All reject with EtcdError. `span` hears of proposals. What waits for a leader is given up once `call` is cancelled;
+ * without one it does not depend on a call: cleaning up goes on after a client went away.
  */
 export interface LocalKv {
   /** Linearizable. */
@@ -35,8 +36,8 @@ export interface LocalKv {
   /** A new lease with an id of the server's choice. */
   leaseGrant(ttlSeconds: number, identity: AuthInfo | undefined, call?: ServerCall): Promise<bigint>;
   /**
-   * The credentials of a caller who was let in, but such that no later change of users or roles makes them too old: a client may wait in line for long. etcd
-   * identifies the caller anew for each access.
+   * The credentials of a caller who was let in, but such that no later change of users or roles makes them too old: a
+   * client may wait in line for long. etcd identifies the caller anew for each access.
    */
   lasting(identity: AuthInfo | undefined): AuthInfo | undefined;
   /** `rangeEnd` empty: the single key. Throws when the caller may not read the range. */
@@ -61,7 +62,10 @@ export interface LocalEvents {
 }
 
 export interface LocalWatch {
-  /** The next events; one call at a time. Rejects when the watch ended: Compacted, Canceled after close(), Stopped with the member. */
+  /**
+   * The next events; one call at a time. Rejects when the watch ended: Compacted, Canceled after close(), Stopped with
+   * the member.
+   */
   next(): Promise<LocalEvents>;
   close(): void;
 }

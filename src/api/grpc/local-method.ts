@@ -1,4 +1,6 @@
-/** Methods of the lock and election services, which etcd builds on its client library: it has a say in how they fail. */
+/**
+ * Methods of the lock and election services, which etcd builds on its client library: it has a say in how they fail.
+ */
 import { EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { NO_MEMORY } from "../../base/errors/memory-refusal.ts";
@@ -10,8 +12,8 @@ import type { LocalKv } from "./local-kv.ts";
 import { unaryMethod } from "./unary-method.ts";
 
 /**
- * The error as the client library inside etcd passes it on. That the member stops keeps its code: etcd cuts the connection of such a call, which
- * clients see as Unavailable too, and ask another member.
+ * The error as the client library inside etcd passes it on. That the member stops keeps its code: etcd cuts the
+ * connection of such a call, which clients see as Unavailable too, and ask another member.
  */
 export function localError<E>(error: E): E | EtcdError {
   if (!(error instanceof EtcdError) || isStopped(error) || error.message === NO_MEMORY.message) return error;

@@ -1,6 +1,6 @@
 /**
- * v3lockpb.Lock: Lock and Unlock (etcd server/etcdserver/api/v3lock and client/v3/concurrency/mutex.go). A lock is the oldest key
- * `name/<lease hex>` below `name/`; it ends with its lease or by Unlock.
+ * v3lockpb.Lock: Lock and Unlock (etcd server/etcdserver/api/v3lock and client/v3/concurrency/mutex.go). A lock is the
+ * oldest key `name/<lease hex>` below `name/`; it ends with its lease or by Unlock.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { etcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -54,7 +54,8 @@ async function lock(request: LockRequest, kv: CallerKv, call: ServerCall, places
       const { createRevision, header } = await scope.answered(creationOf(waiting, key));
       if (createRevision === undefined) break;
       if (createRevision === own) return LockResponse.create({ header, key });
-      // DIVERGES: the key was deleted and written again, maybe behind others. etcd gives the lock to this call, and to the first of those.
+      // DIVERGES: the key was deleted and written again, maybe behind others. etcd gives the lock to this call, and to
+      // the first of those.
       own = createRevision;
     }
     place.giveUp = undefined;

@@ -34,7 +34,10 @@ export interface MaintenanceServer extends SnapshotSource {
   downgrade(action: number, version: string, call: ServerCall): Promise<string>;
 }
 
-/** Each takes a slice of the event loop's turns. A monitor that gives up after seconds and asks again would add one after the other. */
+/**
+ * Each takes a slice of the event loop's turns. A monitor that gives up after seconds and asks again would add one
+ * after the other.
+ */
 const HASHES_MAX = 2;
 /** Pieces of all snapshots that are read and hashed at once. A client that does not read has no place among them. */
 const SNAPSHOT_PIECES_MAX = 4;
@@ -53,7 +56,8 @@ export function maintenanceMethods(gate: CallGate, server: MaintenanceServer): M
       gate.requireUser(identity);
       return { header: server.header(), ...server.status() };
     }),
-    // DIVERGES: a learner can be defragmented too. Its file may be the one that reaches the quota, which stops the writes of the whole cluster.
+    // DIVERGES: a learner can be defragmented too. Its file may be the one that reaches the quota, which stops the
+    // writes of the whole cluster.
     unaryMethod(gate, { ...MaintenanceService.defragment, learnerMay: true }, async (_request, identity, call) => {
       gate.requireAdmin(identity);
       await server.defragment(call);

@@ -1,4 +1,7 @@
-/** Encoded messages that wait, in order. They take about their own bytes: decoded, or each as an array, they could take twenty times as much of the heap. */
+/**
+ * Encoded messages that wait, in order. They take about their own bytes: decoded, or each as an array, they could take
+ * twenty times as much of the heap.
+ */
 import { GrowingBytes } from "../../base/memory/growing-bytes.ts";
 import { writeUint32 } from "../../proto/field.ts";
 import { Reader } from "../../proto/reader.ts";

@@ -1,4 +1,7 @@
-/** Small watch responses gathered into one piece for {@link ServerCall.sendRun}. One serves all calls, one after the other. */
+/**
+ * Small watch responses gathered into one piece for {@link ServerCall.sendRun}. One serves all calls, one after the
+ * other.
+ */
 import { ENVELOPE_BYTES, writeEnvelope } from "../../codec/grpc/envelope.ts";
 import { writeResponse } from "../../core/watch/response-bytes.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";

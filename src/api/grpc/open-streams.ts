@@ -1,6 +1,6 @@
 /**
- * Streams that only their clients end: watches, leases kept alive. A member that stops ends them itself: it would wait for them
- * until its grace period is over.
+ * Streams that only their clients end: watches, leases kept alive. A member that stops ends them itself: it would wait
+ * for them until its grace period is over.
  */
 
 import { TransientSet } from "../../base/collections/transient-set.ts";

@@ -1,6 +1,7 @@
 /**
- * Who stands at which key of a lock or an election, of the calls that this member serves. A client whose call ran out of time asks again with the same lease, and finds
- * the key of its first call: that stays for as long as the second stands there. Calls that went to two members do not know of each other.
+ * Who stands at which key of a lock or an election, of the calls that this member serves. A client whose call ran out
+ * of time asks again with the same lease, and finds the key of its first call: that stays for as long as the second
+ * stands there. Calls that went to two members do not know of each other.
  */
 import { latin1 } from "../../base/bytes.ts";
 

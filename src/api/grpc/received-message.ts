@@ -4,7 +4,9 @@ import { isGathered } from "../../codec/grpc/envelope.ts";
 import { allocateForRequest } from "../../proto/slab.ts";
 import { malformedRequest } from "./malformed-message.ts";
 
-/** A copy from a slab: most messages are small, and an ArrayBuffer of its own for each would cost more than the copy. */
+/**
+ * A copy from a slab: most messages are small, and an ArrayBuffer of its own for each would cost more than the copy.
+ */
 export function copied(message: Uint8Array): Uint8Array {
   if (isGathered(message)) return message;
   const copy = allocateForRequest(message.length);

@@ -1,4 +1,7 @@
-/** One message from any number of pieces, which are not joined. `send` takes them as arguments, of which a call can have some ten thousands. */
+/**
+ * One message from any number of pieces, which are not joined. `send` takes them as arguments, of which a call can have
+ * some ten thousands.
+ */
 import { totalLength } from "../../base/bytes.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 

@@ -1,4 +1,7 @@
-/** The Snapshot call of etcdserverpb.Maintenance: the database file in blobs, then its SHA-256. What `etcdctl snapshot save` writes down. */
+/**
+ * The Snapshot call of etcdserverpb.Maintenance: the database file in blobs, then its SHA-256. What `etcdctl snapshot
+ * save` writes down.
+ */
 import { utf8 } from "../../base/bytes.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { Semaphore } from "../../io/semaphore.ts";
@@ -17,7 +20,9 @@ import { malformedMessage } from "./malformed-message.ts";
 import { decoded } from "./received-message.ts";
 
 export interface SnapshotSource {
-  /** `allocate` gives the memory of its pieces: each is used up when the next one is asked for. Fresh memory without it. */
+  /**
+   * `allocate` gives the memory of its pieces: each is used up when the next one is asked for. Fresh memory without it.
+   */
   snapshot(allocate?: (bytes: number) => Uint8Array): Promise<DatabaseSnapshot>;
 }
 

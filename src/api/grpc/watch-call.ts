@@ -66,7 +66,10 @@ export class WatchCall implements WatchSignals {
   #receivingPaused: boolean;
   #ended: boolean;
   #progressTimer: Timer | undefined;
-  /** Requests that came while the one before them waits for its caller's verification or for memory; undefined when none waits. */
+  /**
+   * Requests that came while the one before them waits for its caller's verification or for memory; undefined when none
+   * waits.
+   */
   #backlog: MessageBacklog | undefined;
   #isVerifying: boolean;
   /** Runs while a request for a watch waits for memory. Later ones wait in the backlog. */
@@ -113,7 +116,10 @@ export class WatchCall implements WatchSignals {
     this.#service.scheduleCatchUp();
   }
 
-  /** Not within a response: that has left the bounded queue, may be a whole revision, and counts only once the call has it (ADR 0053). */
+  /**
+   * Not within a response: that has left the bounded queue, may be a whole revision, and counts only once the call has
+   * it (ADR 0053).
+   */
   get #awaitsDrain(): boolean {
     return this.#stream.blocked && this.#unsent.length === 0;
   }
@@ -125,8 +131,8 @@ export class WatchCall implements WatchSignals {
   }
 
   /**
-   * Sends until the queue is empty, the client is slow or the budget is used up. Returns what it cost: the number of messages, and one more
-   * for every {@link COST_BYTES} of them.
+   * Sends until the queue is empty, the client is slow or the budget is used up. Returns what it cost: the number of
+   * messages, and one more for every {@link COST_BYTES} of them.
    */
   pump(budget: number): number {
     this.#listed = false;
@@ -195,7 +201,10 @@ export class WatchCall implements WatchSignals {
     if (!takesMore) this.#stream.blocked = true;
   }
 
-  /** Replies to requests are queued too: a client that sends requests and reads no replies is not read from. What its requests hold counts as its memory. */
+  /**
+   * Replies to requests are queued too: a client that sends requests and reads no replies is not read from. What its
+   * requests hold counts as its memory.
+   */
   #regulateReceiving(): void {
     this.#charge.set("watches", this.#stream.watcherBytes);
     this.#charge.set("replies", this.#stream.replyBytes);

@@ -36,7 +36,8 @@ export class WatchCaller {
   remember(identity: AuthInfo | undefined): void {
     if (identity === undefined || this.#identity !== undefined) return;
     this.#identity = identity;
-    // DIVERGES: clientv3 puts all its watches on one stream, with the token of the first. Once that has ended, etcd refuses every further watch.
+    // DIVERGES: clientv3 puts all its watches on one stream, with the token of the first. Once that has ended, etcd
+    // refuses every further watch.
     this.#releaseToken = this.#service.gate.holdToken(this.#call);
   }
 

@@ -4,7 +4,9 @@ import type { WatchResponse } from "../../core/watch/watch-response.ts";
 
 const SEND_SECONDS = exponentialBounds(0.001, 2, 14);
 
-/** Seconds that sending took: etcd_debugging_server_watch_send_loop_*. Measured per round of sending, shared out evenly. */
+/**
+ * Seconds that sending took: etcd_debugging_server_watch_send_loop_*. Measured per round of sending, shared out evenly.
+ */
 export class WatchSendSeconds {
   readonly events: Histogram = new Histogram(SEND_SECONDS);
   readonly perEvent: Histogram = new Histogram(SEND_SECONDS);

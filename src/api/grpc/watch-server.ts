@@ -15,6 +15,9 @@ export interface WatchServer {
   readonly fragmentBytesMax: number;
   /** Flag watch-progress-notify-interval. Each stream adds up to a tenth of it. */
   readonly progressIntervalMs: number;
-  /** Undefined when the caller may read the range (always, while authentication is off). Bytes are as the client sent them. */
+  /**
+   * Undefined when the caller may read the range (always, while authentication is off). Bytes are as the client sent
+   * them.
+   */
   checkWatch(identity: AuthInfo | undefined, key: Uint8Array, rangeEnd: Uint8Array): EtcdError | undefined;
 }

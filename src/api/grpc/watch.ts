@@ -1,9 +1,9 @@
 /**
  * etcdserverpb.Watch: one bidirectional stream with many watches (etcd server/etcdserver/api/v3rpc/watch.go).
  *
- * The hub fills the queues of streams while entries are applied; {@link WatchService} empties them into the calls in the next turn of the
- * loop, as fast as each client reads, and drives catching up in slices of about a millisecond. Both are bounded per turn.
- * A few events leave in the turn that applied them.
+ * The hub fills the queues of streams while entries are applied; {@link WatchService} empties them into the calls in
+ * the next turn of the loop, as fast as each client reads, and drives catching up in slices of about a millisecond.
+ * Both are bounded per turn. A few events leave in the turn that applied them.
  *
  * A client that half-closes keeps its watches: the stream ends when the client cancels it.
  */
@@ -31,7 +31,9 @@ const MESSAGES_PER_TURN_MAX = 1000;
 const SHARE_MESSAGES_MIN = 100;
 /** More would noticeably delay the replies of their turn. */
 const FEW_EVENTS_MAX = 16;
-/** Of the slices of one turn, while watchers that are behind are outpaced. Their writers have had as long, or longer. */
+/**
+ * Of the slices of one turn, while watchers that are behind are outpaced. Their writers have had as long, or longer.
+ */
 const CATCH_UP_MS_MAX = 6;
 
 export class WatchService implements WatchCalls {
@@ -95,8 +97,8 @@ export class WatchService implements WatchCalls {
   }
 
   /**
-   * For a server that takes rights away from running watches (etcd does not): asks {@link WatchServer.checkWatch} again for each and
-   * cancels those that are refused. `authRevision` is that of now.
+   * For a server that takes rights away from running watches (etcd does not): asks {@link WatchServer.checkWatch} again
+   * for each and cancels those that are refused. `authRevision` is that of now.
    */
   recheckPermissions(authRevision: number): void {
     for (const call of this.#calls) call.recheckPermissions(authRevision);
@@ -115,7 +117,9 @@ export class WatchService implements WatchCalls {
     if (this.#ready.length + this.#backlogged.length > 0) this.#scheduleFlush();
   }
 
-  /** After a round of applying: a few events leave in this turn, in the same write as the replies to their connection. */
+  /**
+   * After a round of applying: a few events leave in this turn, in the same write as the replies to their connection.
+   */
   flushFew(): void {
     const { pendingEvents } = this.server.hub;
     if (pendingEvents > 0 && pendingEvents <= FEW_EVENTS_MAX) this.flush();

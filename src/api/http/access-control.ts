@@ -1,9 +1,11 @@
 /**
- * What every HTTP request to a client listener passes first (etcd server/embed/serve.go, accessController): old paths are rewritten, hosts
- * that are not listed are refused on plaintext (DNS rebinding, CVE-2018-5702), answers get CORS headers, and OPTIONS is answered.
+ * What every HTTP request to a client listener passes first (etcd server/embed/serve.go, accessController): old paths
+ * are rewritten, hosts that are not listed are refused on plaintext (DNS rebinding, CVE-2018-5702), answers get CORS
+ * headers, and OPTIONS is answered.
  *
- * DIVERGES: while authentication is on, etcd refuses certificates with a common name at the gateway. Here they are treated like those without:
- * the name never counts there (`gateway-call.ts`), so the client is anonymous until it logs in.
+ * DIVERGES: while authentication is on, etcd refuses certificates with a common name at the gateway. Here they are
+ * treated like those without: the name never counts there (`gateway-call.ts`), so the client is anonymous until it logs
+ * in.
  */
 import { splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";

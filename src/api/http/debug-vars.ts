@@ -1,4 +1,7 @@
-/** /debug/vars in the form of Go's expvar: raft's status, the limit of descriptors, the command line, memory as Node counts it, and what is held for clients. */
+/**
+ * /debug/vars in the form of Go's expvar: raft's status, the limit of descriptors, the command line, memory as Node
+ * counts it, and what is held for clients.
+ */
 import { type JsonValue, stringifyBigJson } from "../../base/text/big-json.ts";
 import { isMethod } from "../../net/transport/http/http-answer.ts";
 import type { HttpRouter } from "./router.ts";

@@ -38,7 +38,10 @@ export class GatewayAnswer implements GatewayReceiver {
   #started: boolean;
   /** The answer of a unary call. */
   #answer: readonly Uint8Array[];
-  /** Streams: results that are still being written, with the one that is or was too large to be written at once before them. */
+  /**
+   * Streams: results that are still being written, with the one that is or was too large to be written at once before
+   * them.
+   */
   #unwritten: number;
   #lastWritten: Promise<void>;
 
@@ -110,7 +113,10 @@ export class GatewayAnswer implements GatewayReceiver {
     return !this.#route.serverStreaming && this.#exchange.httpVersion !== "1.0";
   }
 
-  /** DIVERGES: etcd has the whole answer before it sends the head. Here a call that fails later cuts its response short (ADR 0005). */
+  /**
+   * DIVERGES: etcd has the whole answer before it sends the head. Here a call that fails later cuts its response short
+   * (ADR 0005).
+   */
   longAnswer(message: ArrivingMessage): void {
     this.#respondInPieces(message).catch((error: unknown) => this.#lost(error));
   }
@@ -155,7 +161,8 @@ export class GatewayAnswer implements GatewayReceiver {
 
   async #respond(parts: readonly Uint8Array[]): Promise<void> {
     const json = wholeJson(this.#route.response as MessageCodec<object>, parts);
-    // The other requests at hand are read first, and all answers leave in a row: 1.1 to 1.6 times the gets (bench/beside-floods.ts).
+    // The other requests at hand are read first, and all answers leave in a row: 1.1 to 1.6 times the gets
+    // (bench/beside-floods.ts).
     await yieldTurn(this.#clock);
     if (json === undefined) await this.#respondInPieces(ArrivingMessage.of(parts));
     else this.#exchange.respond(200, ANSWERED, json);

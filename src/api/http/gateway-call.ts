@@ -1,5 +1,6 @@
 /**
- * A gRPC call without a connection: feeds a method of the server with messages and hands what it answers to a receiver, in the same turn.
+ * A gRPC call without a connection: feeds a method of the server with messages and hands what it answers to a receiver,
+ * in the same turn.
  */
 import { totalLength } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -22,10 +23,16 @@ export interface GatewayFailure {
 
 /** Who gets the answers. */
 export interface GatewayReceiver {
-  /** One message, in parts. Returns bytes that the receiver keeps until its client takes them; unless the call is unary, it calls {@link GatewayCall.taken} with them later. */
+  /**
+   * One message, in parts. Returns bytes that the receiver keeps until its client takes them; unless the call is unary,
+   * it calls {@link GatewayCall.taken} with them later.
+   */
   message(parts: readonly Uint8Array[]): number;
   readonly takesLongAnswer: boolean;
-  /** In place of `message`: the answer of a unary call, made as fast as it is read. It is broken off if the call ends before. */
+  /**
+   * In place of `message`: the answer of a unary call, made as fast as it is read. It is broken off if the call ends
+   * before.
+   */
   longAnswer(message: ArrivingMessage): void;
   /** The call is over; undefined means OK. Called once. */
   end(failure: GatewayFailure | undefined): void;
@@ -125,7 +132,7 @@ export class GatewayCall implements ServerCall {
     return gatewayMetadata(this.#header, key);
   }
 
-  // ---- driven by the gateway ---------------------------------------------------------------------------------------------
+  // ---- driven by the gateway ----------------------------------------------------------------------------------------
 
   /** Hands the one request of a unary method to it. */
   handle(method: GrpcMethod & { kind: "unary" }, message: Uint8Array): void {
@@ -174,8 +181,8 @@ export class GatewayCall implements ServerCall {
   }
 
   /**
-   * The message that the receiver is being given has to wait as it is, until the result is called. Meanwhile its parts count once for all calls: each
-   * watcher of a large revision has the same ones in its fragments.
+   * The message that the receiver is being given has to wait as it is, until the result is called. Meanwhile its parts
+   * count once for all calls: each watcher of a large revision has the same ones in its fragments.
    */
   share(parts: readonly Uint8Array[]): () => void {
     const bytes = totalLength(parts);
@@ -217,7 +224,7 @@ export class GatewayCall implements ServerCall {
     if (this.#metrics.measuresHandling) stats.observeHandling((this.#clock.now() - this.#startedMs) / 1000);
   }
 
-  // ---- ServerCall ----------------------------------------------------------------------------------------------------------
+  // ---- ServerCall ---------------------------------------------------------------------------------------------------
 
   send(...parts: Uint8Array[]): boolean {
     return this.#finished || this.#handOver(parts);

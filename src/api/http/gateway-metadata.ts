@@ -1,4 +1,7 @@
-/** The metadata and the timeout of a call, from the headers of its HTTP request, by the rules of grpc-gateway (runtime/context.go). */
+/**
+ * The metadata and the timeout of a call, from the headers of its HTTP request, by the rules of grpc-gateway
+ * (runtime/context.go).
+ */
 import { TIMEOUT_UNIT_MS } from "../../codec/grpc/timeout.ts";
 
 /** Headers that pass with the prefix `grpcgateway-`. */
@@ -10,7 +13,10 @@ const PERMANENT_HEADERS: ReadonlySet<string> = new Set(
   ).split(" "),
 );
 
-/** The value of a metadata key: `authorization`, `grpcgateway-<header>` for IANA's permanent headers, else header `grpc-metadata-<key>`. */
+/**
+ * The value of a metadata key: `authorization`, `grpcgateway-<header>` for IANA's permanent headers, else header
+ * `grpc-metadata-<key>`.
+ */
 export function gatewayMetadata(header: (name: string) => string | undefined, key: string): string | undefined {
   let value: string | undefined;
   if (key === "authorization") value = header("authorization");

@@ -1,4 +1,7 @@
-/** The paths of the JSON gateway and the gRPC methods behind them (etcd api/etcdserverpb/rpc.proto, google.api.http options). */
+/**
+ * The paths of the JSON gateway and the gRPC methods behind them (etcd api/etcdserverpb/rpc.proto, google.api.http
+ * options).
+ */
 import { ElectionService } from "../../proto/generated/election.ts";
 import { LockService } from "../../proto/generated/lock.ts";
 import {

@@ -1,10 +1,11 @@
 /**
- * The JSON gateway: POST /v3/... calls the gRPC method of the same server, in process (grpc-gateway v2 as etcd sets it up in
- * server/embed/serve.go). Every answer that etcd gives in JSON has its shape here: proto names, 64-bit integers as text, unpopulated
- * fields left out, errors as google.rpc.Status.
+ * The JSON gateway: POST /v3/... calls the gRPC method of the same server, in process (grpc-gateway v2 as etcd sets it
+ * up in server/embed/serve.go). Every answer that etcd gives in JSON has its shape here: proto names, 64-bit integers
+ * as text, unpopulated fields left out, errors as google.rpc.Status.
  *
- * A unary request is the first JSON value of the body, or an empty message without one; the rest is read and dropped. A bidirectional
- * stream takes one message per value while the body lasts; what is no JSON ends the client's half without a word, as in etcd.
+ * A unary request is the first JSON value of the body, or an empty message without one; the rest is read and dropped. A
+ * bidirectional stream takes one message per value while the body lasts; what is no JSON ends the client's half without
+ * a word, as in etcd.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
@@ -130,7 +131,10 @@ class GatewayRequest {
     await this.#input.discard();
   }
 
-  /** The rest of the body may take long. Neither the message nor the call and its answer are kept for that: they count no more. */
+  /**
+   * The rest of the body may take long. Neither the message nor the call and its answer are kept for that: they count
+   * no more.
+   */
   async #serveFirst(method: GrpcMethod): Promise<void> {
     const timer = this.#options.clock.setTimer(BODY_TIMEOUT_MS, () => this.#exchange.abort());
     let input: InputResult;
@@ -189,7 +193,10 @@ class GatewayRequest {
     return undefined;
   }
 
-  /** Passes on the next value; false when the body ends or cannot be read. A loop in here would keep each message until the next one comes. */
+  /**
+   * Passes on the next value; false when the body ends or cannot be read. A loop in here would keep each message until
+   * the next one comes.
+   */
   async #feed(call: GatewayCall): Promise<boolean> {
     const input = await this.#input.next();
     if (input.kind === "message" && input.bytes.length <= this.#options.messageBytesMax) {

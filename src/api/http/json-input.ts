@@ -1,6 +1,7 @@
 /**
- * Messages from the bodies of gateway requests: the values of a stream of JSON one after the other, each turned into the bytes of its
- * protobuf message. Refusals have the words of Go's encoding/json (not JSON) and protojson (not this message).
+ * Messages from the bodies of gateway requests: the values of a stream of JSON one after the other, each turned into
+ * the bytes of its protobuf message. Refusals have the words of Go's encoding/json (not JSON) and protojson (not this
+ * message).
  */
 import type { Asker } from "../../base/cancellation.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
@@ -50,7 +51,10 @@ export type InputResult =
   /** The value is larger than allowed. */
   | { readonly kind: "oversized" };
 
-/** Reads messages of one type. `next` must be awaited before it is called again. Rejects with what the source rejects with, or with ClientGoneError. */
+/**
+ * Reads messages of one type. `next` must be awaited before it is called again. Rejects with what the source rejects
+ * with, or with ClientGoneError.
+ */
 export class JsonInput {
   readonly #source: AsyncIterator<Uint8Array>;
   readonly #codec: MessageCodec<object>;
@@ -116,7 +120,10 @@ export class JsonInput {
     }
   }
 
-  /** Reads on and on until the source ends, without keeping anything: a client whose body is not read is not heard going away. */
+  /**
+   * Reads on and on until the source ends, without keeping anything: a client whose body is not read is not heard going
+   * away.
+   */
   async discard(): Promise<void> {
     this.#buffer.drop();
     while (!this.#final) {

@@ -1,5 +1,6 @@
 /**
- * The JSON of a large answer, made while the answer arrives: a list is converted a few elements at a time, in slices that do not hold the loop.
+ * The JSON of a large answer, made while the answer arrives: a list is converted a few elements at a time, in slices
+ * that do not hold the loop.
  *
  * Works because responses list their fields in ascending order and the codecs' order is the same.
  */
@@ -42,7 +43,10 @@ export async function* jsonPieces(
   yield conversion.text;
 }
 
-/** Of the fields from the message's position to `end`. Large messages among them, as the lists of a transaction, go the same way. */
+/**
+ * Of the fields from the message's position to `end`. Large messages among them, as the lists of a transaction, go the
+ * same way.
+ */
 async function* objectPieces(
   codec: MessageCodec<object>,
   conversion: Conversion,
@@ -81,7 +85,10 @@ async function* objectPieces(
   conversion.text += `${object.rest()}}`;
 }
 
-/** Behind the first element, and the small ones after it that are at hand. Their message has `left` bytes, which may be more or fewer than `bytes`. */
+/**
+ * Behind the first element, and the small ones after it that are at hand. Their message has `left` bytes, which may be
+ * more or fewer than `bytes`.
+ */
 function endOfElements(bytes: Uint8Array, left: number): number {
   const tag = tagAt(bytes, 0);
   let end = fieldEnd(bytes, 0, left);

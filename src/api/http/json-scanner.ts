@@ -1,6 +1,6 @@
 /**
- * Finds the end of a JSON value in bytes that arrive in pieces, without building it, and names the first byte that cannot be JSON in
- * the words of Go's encoding/json: clients of the gateway see those.
+ * Finds the end of a JSON value in bytes that arrive in pieces, without building it, and names the first byte that
+ * cannot be JSON in the words of Go's encoding/json: clients of the gateway see those.
  *
  * One scanner serves a stream of values, separated by white space or nothing:
  *
@@ -283,7 +283,10 @@ export class JsonScanner {
   }
 }
 
-/** Where a string has its next quote, backslash or control character, or else the end of `bytes`. Most of a large request is such text. */
+/**
+ * Where a string has its next quote, backslash or control character, or else the end of `bytes`. Most of a large
+ * request is such text.
+ */
 function endOfPlainText(bytes: Uint8Array, start: number): number {
   const { length } = bytes;
   for (let at = start; at < length; at++) {

@@ -48,7 +48,9 @@ export class MetricFamilies {
     this.#add({ type: "histogram", name, help, read });
   }
 
-  /** The page, families sorted by name as Go's registry prints them. Families without a sample are left out, as there. */
+  /**
+   * The page, families sorted by name as Go's registry prints them. Families without a sample are left out, as there.
+   */
   text(): string {
     let out = "";
     for (const name of [...this.#families.keys()].sort()) {

@@ -1,4 +1,7 @@
-/** /metrics: the families of the server and of the process, in Prometheus' text format, compressed for clients that accept it (promhttp). */
+/**
+ * /metrics: the families of the server and of the process, in Prometheus' text format, compressed for clients that
+ * accept it (promhttp).
+ */
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { utf8 } from "../../base/bytes.ts";
@@ -8,7 +11,10 @@ import type { HttpExchange, HttpHandler } from "../../net/transport/http/http-ex
 import type { MetricFamilies } from "./metric-families.ts";
 
 const compress = promisify(gzip);
-/** An element `gzip` that has no parameter `q=0` before the next comma. Not by splitting: a megabyte of commas would take half a second. */
+/**
+ * An element `gzip` that has no parameter `q=0` before the next comma. Not by splitting: a megabyte of commas would
+ * take half a second.
+ */
 const ACCEPTS_GZIP = /(?:^|,)\s*gzip\s*(?=[;,]|$)(?![^,]*;\s*q=0(?:\.0*)?\s*(?:[;,]|$))/i;
 
 /** What promhttp counts of itself. */
@@ -27,7 +33,10 @@ interface Page {
   compressed?: Promise<Uint8Array>;
 }
 
-/** A page takes milliseconds. All who have asked by the time it is made get the same one, so no figure is older than its request. */
+/**
+ * A page takes milliseconds. All who have asked by the time it is made get the same one, so no figure is older than its
+ * request.
+ */
 export function metricsHandler(families: MetricFamilies, counters: ScrapeCounters, clock: Clock): HttpHandler {
   let awaited: Promise<Page> | undefined;
   const nextPage = (): Promise<Page> => {

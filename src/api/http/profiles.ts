@@ -1,6 +1,6 @@
 /**
- * /debug/pprof behind --enable-pprof: `profile`, `heap` and `allocs` for `go tool pprof`; `cpuprofile`, `heapprofile` and `snapshot` for the
- * developer tools of a browser.
+ * /debug/pprof behind --enable-pprof: `profile`, `heap` and `allocs` for `go tool pprof`; `cpuprofile`, `heapprofile`
+ * and `snapshot` for the developer tools of a browser.
  */
 import type { Cancellable } from "../../base/cancellation.ts";
 import type { Clock } from "../../io/clock.ts";

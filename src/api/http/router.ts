@@ -1,6 +1,6 @@
 /**
- * Plain HTTP on a listener: exact paths and path prefixes to handlers, with the answers of Go's ServeMux for what is not there and for
- * paths that are not clean.
+ * Plain HTTP on a listener: exact paths and path prefixes to handlers, with the answers of Go's ServeMux for what is
+ * not there and for paths that are not clean.
  */
 import { percentEncoder } from "../../base/text/percent-encoding.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";

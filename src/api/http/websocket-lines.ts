@@ -4,8 +4,8 @@ import { frame, Opcode } from "./websocket-frames.ts";
 
 const LINE_FEED = 10;
 /**
- * Beyond this, a line does not wait for its end. DIVERGES: etcd sends every message as one frame. Here a long list goes in fragments
- * (RFC 6455 section 5.4), so that it is neither held whole nor copied in one turn.
+ * Beyond this, a line does not wait for its end. DIVERGES: etcd sends every message as one frame. Here a long list goes
+ * in fragments (RFC 6455 section 5.4), so that it is neither held whole nor copied in one turn.
  */
 const WAITING_BYTES_MAX = 1024 * 1024;
 

@@ -1,7 +1,8 @@
 /**
- * The gateway over WebSocket, as grpc-websocket-proxy does it for etcd: a connection is one POST request to the path it was opened on. Each
- * message from the client is one line of the body, each line of the answer one text message. Browsers cannot set headers here, so the
- * token comes in `Sec-WebSocket-Protocol: Bearer, <token>` or a cookie `token`.
+ * The gateway over WebSocket, as grpc-websocket-proxy does it for etcd: a connection is one POST request to the path it
+ * was opened on. Each message from the client is one line of the body, each line of the answer one text message.
+ * Browsers cannot set headers here, so the token comes in `Sec-WebSocket-Protocol: Bearer, <token>` or a cookie
+ * `token`.
  */
 import { createHash } from "node:crypto";
 import type { Duplex } from "node:stream";
@@ -191,7 +192,9 @@ class WebSocketExchange implements HttpExchange {
     this.#wakeUp();
   }
 
-  /** A client that reads nothing gets an answer to its newest ping alone, once there is room (RFC 6455 section 5.5.3). */
+  /**
+   * A client that reads nothing gets an answer to its newest ping alone, once there is room (RFC 6455 section 5.5.3).
+   */
   #onPing(payload: Uint8Array): void {
     const isWaiting = this.#ping !== undefined;
     this.#ping = payload;

@@ -1,4 +1,6 @@
-/** Finds out how much of a history is encrypted. A process never changes its recipients, so one object of each tells. */
+/**
+ * Finds out how much of a history is encrypted. A process never changes its recipients, so one object of each tells.
+ */
 import { prefetched } from "../store/object-store.ts";
 import { type Archive, orObjectError, type StoredSegment } from "./archive.ts";
 import { type BaseManifest, ObjectError } from "./envelope.ts";

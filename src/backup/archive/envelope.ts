@@ -32,7 +32,10 @@ export interface Mark extends Point {
 }
 
 export interface RunningTime {
-  /** How long the history had been shipped, by monotonic clocks. Absent in objects of earlier releases, and in snapshots. */
+  /**
+   * How long the history had been shipped, by monotonic clocks. Absent in objects of earlier releases, and in
+   * snapshots.
+   */
   readonly runMs?: number | undefined;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The times at which a standby was not copying from its source. It has caught up since, so the revisions are restorable,
- * but the archive does not know when the source wrote them. The names show where to look (`announcesOutage`).
+ * The times at which a standby was not copying from its source. It has caught up since, so the revisions are
+ * restorable, but the archive does not know when the source wrote them. The names show where to look
+ * (`announcesOutage`).
  */
 import type { Archive } from "./archive.ts";
 import type { History } from "./catalog.ts";

@@ -1,6 +1,6 @@
 /**
- * Relates histories for which no note does: those of earlier releases, and the two kinds of backup of one cluster. Pure.
- * Here a time can rule a claim out, but never makes one certain.
+ * Relates histories for which no note does: those of earlier releases, and the two kinds of backup of one cluster.
+ * Pure. Here a time can rule a claim out, but never makes one certain.
  */
 import { CLOCK_TOLERANCE_MS, comparePositions, type Point } from "../archive/object-names.ts";
 import type { Claim } from "./note.ts";

@@ -1,4 +1,6 @@
-/** Compares a stopped member's damaged files with the state that a restore would give it. It runs in the backup worker. */
+/**
+ * Compares a stopped member's damaged files with the state that a restore would give it. It runs in the backup worker.
+ */
 
 import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
 import { withClosing } from "../../io/closing.ts";
@@ -10,7 +12,9 @@ import type { DataDir } from "../../storage/data-dir.ts";
 import { surveyDatabase } from "../../storage/survey/database-survey.ts";
 import { loadOrigin } from "../lineage/origin.ts";
 
-/** What the files hold and the restore point (`restore-point.ts`) lacks; undefined if nothing. Rejects with FileError. */
+/**
+ * What the files hold and the restore point (`restore-point.ts`) lacks; undefined if nothing. Rejects with FileError.
+ */
 export async function restoreLoss(fileSystem: FileSystem, dirs: DataDir, point: string): Promise<string | undefined> {
   const [history, index] = point.split("/");
   const origin = await loadOrigin(fileSystem, dirs.root);

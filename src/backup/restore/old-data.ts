@@ -1,6 +1,7 @@
 /**
  * The data that a one-step restore finds in the member's directories. It is moved, never deleted, in the layout of a
- * member that rejoins (`server/cluster/join/set-aside.ts`). The folder's name keeps it out of that member's limit on copies.
+ * member that rejoins (`server/cluster/join/set-aside.ts`). The folder's name keeps it out of that member's limit on
+ * copies.
  *
  *   <data>/member        ->  <data>/set-aside/restore-N/member     a data directory that etcdutl can read
  *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/restore-N/

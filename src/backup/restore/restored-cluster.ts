@@ -51,7 +51,9 @@ export function requireSeat(seats: readonly Seat[], { name, listName }: { name: 
   if (!seats.some((seat) => seat.name === name)) refuse(`has no member ${goQuote(name)}`);
 }
 
-/** `contents` is all that decides the restored database, apart from its members. `name` has passed {@link requireSeat}. */
+/**
+ * `contents` is all that decides the restored database, apart from its members. `name` has passed {@link requireSeat}.
+ */
 export function restoredCluster(
   seats: readonly Seat[],
   { name, token, contents }: { readonly name: string; readonly token: string; readonly contents: unknown },

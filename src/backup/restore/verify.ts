@@ -1,4 +1,6 @@
-/** Verifies a history at three levels: the chain is complete, every object is intact, and replay gives the right data. */
+/**
+ * Verifies a history at three levels: the chain is complete, every object is intact, and replay gives the right data.
+ */
 import { withClosing } from "../../io/closing.ts";
 import { type StateDigest, stateDigest } from "../../offline/replay/state-digest.ts";
 import type { ToolEnvironment } from "../../offline/tool-environment.ts";

@@ -1,6 +1,7 @@
 /**
- * Archive URLs: a directory, `file:///dir`, `s3://bucket/prefix?options` and `azblob://container/prefix?options`. `dir`,
- * `file:dir` and `file://./dir` are relative to the working directory. Errors never quote the URL, which may hold a secret.
+ * Archive URLs: a directory, `file:///dir`, `s3://bucket/prefix?options` and `azblob://container/prefix?options`.
+ * `dir`, `file:dir` and `file://./dir` are relative to the working directory. Errors never quote the URL, which may
+ * hold a secret.
  */
 import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";

@@ -20,7 +20,9 @@ const NETWORK_CODES = /^(ECONN(RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET
 
 /** A failure that a later attempt may not have. */
 export interface Transient {
-  /** `busy`: the store says so itself. `unreachable`: the network or a gateway failed. `credentials`: none were issued. */
+  /**
+   * `busy`: the store says so itself. `unreachable`: the network or a gateway failed. `credentials`: none were issued.
+   */
   readonly kind: "busy" | "unreachable" | "credentials";
   readonly retryAfterMs?: number | undefined;
 }

@@ -75,7 +75,8 @@ export class S3Store implements ObjectStore {
       expectContinueHeader: false,
       requestHandler: { ...timeouts, ...agents.store },
     });
-    // The SDK names the operation in the query. S3 does not need that, and some stores, such as Google's, can refuse it.
+    // The SDK names the operation in the query. S3 does not need that, and some stores, such as Google's, can refuse
+    // it.
     if (endpoint)
       client.middlewareStack.add(
         (next) => (args) => {

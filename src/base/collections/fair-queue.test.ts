@@ -17,7 +17,10 @@ test("fairQueue: parties take turns, each with its oldest item that was not dele
   assert.equal(queue.size, 0);
 });
 
-/** The sizes of all Maps and Sets, whenever `run` begins to iterate over one. A new iterator steps over all that was deleted before the first entry. */
+/**
+ * The sizes of all Maps and Sets, whenever `run` begins to iterate over one. A new iterator steps over all that was
+ * deleted before the first entry.
+ */
 function sizesIterated(run: () => void): number {
   let sum = 0;
   const restores = [Map, Set].flatMap(({ prototype }) =>

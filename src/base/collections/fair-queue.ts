@@ -1,4 +1,7 @@
-/** A queue in which parties take turns, each with its own items in order (fair queueing, RFC 970). An item is in it once at most. */
+/**
+ * A queue in which parties take turns, each with its own items in order (fair queueing, RFC 970). An item is in it once
+ * at most.
+ */
 import { TransientMap } from "./transient-map.ts";
 
 export class FairQueue<T> {
@@ -34,7 +37,10 @@ export class FairQueue<T> {
     return this.#takeOldest(items);
   }
 
-  /** Makes room for an item of `party`: takes the oldest one of whoever has most, unless that would leave it with fewer than `party`. */
+  /**
+   * Makes room for an item of `party`: takes the oldest one of whoever has most, unless that would leave it with fewer
+   * than `party`.
+   */
   displaceFor(party: string): T | undefined {
     let most = (this.#parties.get(party)?.size ?? 0) + 1;
     let greediest: TransientMap<T, true> | undefined;

@@ -1,4 +1,7 @@
-/** First in, first out. `Array.shift` moves all other elements of a long array, and an index into one keeps what was taken. */
+/**
+ * First in, first out. `Array.shift` moves all other elements of a long array, and an index into one keeps what was
+ * taken.
+ */
 export class Fifo<Item> {
   #newer: Item[];
   /** The last one is next. */

@@ -1,10 +1,12 @@
 /**
- * A hash table of items by their integer `id`, for ids that count upwards: the streams of a connection, the proposals that wait to be applied. A Map would
- * do, but it allocates a new table again and again while items come and go, and a table that it gave up still points to the next: once one of them is in the
- * old generation, young collections keep everything that was ever in the later ones.
+ * A hash table of items by their integer `id`, for ids that count upwards: the streams of a connection, the proposals
+ * that wait to be applied. A Map would do, but it allocates a new table again and again while items come and go, and a
+ * table that it gave up still points to the next: once one of them is in the old generation, young collections keep
+ * everything that was ever in the later ones.
  *
- * Open addressing with linear probing, at most half full. Consecutive ids leave a slot free between them, so that a search ends there instead of scanning a
- * thousand in a row. A stranger who chooses the ids could make them collide: then each run of 65536 ids begins at a slot that depends on a secret.
+ * Open addressing with linear probing, at most half full. Consecutive ids leave a slot free between them, so that a
+ * search ends there instead of scanning a thousand in a row. A stranger who chooses the ids could make them collide:
+ * then each run of 65536 ids begins at a slot that depends on a secret.
  */
 
 import { filledArray } from "./filled-array.ts";

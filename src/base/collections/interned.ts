@@ -1,6 +1,6 @@
 /**
- * One object in place of many equal ones. What each of a hundred connections holds for itself has left the processor's cache by its next request; what
- * they share is still there (docs/internals/tuning.md).
+ * One object in place of many equal ones. What each of a hundred connections holds for itself has left the processor's
+ * cache by its next request; what they share is still there (docs/internals/tuning.md).
  */
 const ITEMS_MAX = 1024;
 /** Longer ones are not shared: strangers may choose them. */

@@ -1,4 +1,6 @@
-/** A read-only list that may make its items on demand, so that millions of them need no object each. An array is one. */
+/**
+ * A read-only list that may make its items on demand, so that millions of them need no object each. An array is one.
+ */
 export interface Sequence<Item> {
   readonly length: number;
   /** `index` is from 0 to length - 1. Two calls may return equal items that are not the same object. */

@@ -1,6 +1,6 @@
 /**
- * A stable merge sort in slices: positions 0..n-1 are brought into an order without holding the event loop. Bottom-up: runs of 64 are
- * sorted one by one, then merged pair by pair.
+ * A stable merge sort in slices: positions 0..n-1 are brought into an order without holding the event loop. Bottom-up:
+ * runs of 64 are sorted one by one, then merged pair by pair.
  */
 const RUN = 64;
 /** Comparisons for each position of a run; a merge makes one. */

@@ -1,7 +1,8 @@
 /**
- * A map for keys that come and go all the time, such as calls. V8 gives a Map a new table again and again, and each table that it gave up keeps its entries and
- * points to the next. Once one is in the old generation, young collections keep every entry that ever comes later, until the whole heap is collected. So the Map is
- * replaced now and then, which ends that chain. `IdTable` is quicker where items have ids.
+ * A map for keys that come and go all the time, such as calls. V8 gives a Map a new table again and again, and each
+ * table that it gave up keeps its entries and points to the next. Once one is in the old generation, young collections
+ * keep every entry that ever comes later, until the whole heap is collected. So the Map is replaced now and then, which
+ * ends that chain. `IdTable` is quicker where items have ids.
  */
 
 /** Deletions between two replacements, beyond the size: that pays for the copy. */
@@ -10,7 +11,9 @@ const DELETIONS_MIN = 64;
 export class TransientMap<Key, Value> {
   #entries: Map<Key, Value> = new Map();
   #deletions = 0;
-  /** Where the last shift ended. A new iterator would step over all that was deleted: 4 s for shifting 100,000 entries. */
+  /**
+   * Where the last shift ended. A new iterator would step over all that was deleted: 4 s for shifting 100,000 entries.
+   */
   #front: Iterator<[Key, Value]> | undefined;
 
   get size(): number {

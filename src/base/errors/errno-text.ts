@@ -1,4 +1,7 @@
-/** Texts of errno values as Go prints them: what etcd's users look for in answers and logs. A code that is not here stands for itself. */
+/**
+ * Texts of errno values as Go prints them: what etcd's users look for in answers and logs. A code that is not here
+ * stands for itself.
+ */
 export const ERRNO_TEXTS: Readonly<Record<string, string>> = {
   E2BIG: "argument list too long",
   EACCES: "permission denied",

@@ -1,6 +1,7 @@
 /**
- * Expected refusals: etcd's own texts and gRPC codes. Clients map errors by their text (clientv3 rpctypes), so both are contract.
- * Two texts reach the wire with code Unknown although clients know them under another code (see compatibility.md, "error codes").
+ * Expected refusals: etcd's own texts and gRPC codes. Clients map errors by their text (clientv3 rpctypes), so both are
+ * contract. Two texts reach the wire with code Unknown although clients know them under another code (see
+ * compatibility.md, "error codes").
  */
 import { GrpcCode } from "./grpc-code.ts";
 
@@ -170,7 +171,10 @@ export const ETCD_ERRORS: Readonly<Record<EtcdErrorName, ErrorRow>> = {
   ElectionMissingLeaderKey: row(GrpcCode.Unknown, '"leader" field must be provided'),
 };
 
-/** An expected refusal with a gRPC code and etcd's exact message. Compare by `name`d kind, never by text: `error.kind === "Compacted"`. */
+/**
+ * An expected refusal with a gRPC code and etcd's exact message. Compare by `name`d kind, never by text: `error.kind
+ * === "Compacted"`.
+ */
 export class EtcdError extends Error {
   override readonly name = "EtcdError";
   /** Which row of {@link ETCD_ERRORS}; undefined for free texts that etcd passes on as they are. */

@@ -10,7 +10,10 @@ export function ipv4Localhost(host: string): string {
   return host === "localhost" ? "127.0.0.1" : host;
 }
 
-/** What a client names a server by in a TLS handshake: nothing for an address, and no dot behind a full name, which Go's servers refuse. */
+/**
+ * What a client names a server by in a TLS handshake: nothing for an address, and no dot behind a full name, which Go's
+ * servers refuse.
+ */
 export function tlsServerName(host: string): string {
   return /^[\d.]+$|:/.test(host) ? "" : host.replace(/\.+$/, "");
 }

@@ -1,6 +1,7 @@
 /**
- * Durations in Go's text form: `1h2m3.5s`, `300ms`, `10µs`. Source of behaviour: Go's time.ParseDuration and Duration.String.
- * Inside of the server durations are milliseconds in a double; here they are whole nanoseconds in a bigint.
+ * Durations in Go's text form: `1h2m3.5s`, `300ms`, `10µs`. Source of behaviour: Go's time.ParseDuration and
+ * Duration.String. Inside of the server durations are milliseconds in a double; here they are whole nanoseconds in a
+ * bigint.
  */
 import { utf8 } from "../bytes.ts";
 

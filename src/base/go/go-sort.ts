@@ -1,7 +1,8 @@
 /**
- * Sorting with the ties of Go's sort.Sort: a pattern-defeating quicksort, which leaves equal elements in an order of its own. Wherever etcd
- * keeps or shows what it sorted that way, members of one cluster agree only if they leave ties alike. The order is a function of length and
- * comparisons alone. (Source of behaviour: Go's package sort since 1.19; the algorithm is in https://arxiv.org/abs/2106.05123.)
+ * Sorting with the ties of Go's sort.Sort: a pattern-defeating quicksort, which leaves equal elements in an order of
+ * its own. Wherever etcd keeps or shows what it sorted that way, members of one cluster agree only if they leave ties
+ * alike. The order is a function of length and comparisons alone. (Source of behaviour: Go's package sort since 1.19;
+ * the algorithm is in https://arxiv.org/abs/2106.05123.)
  *
  * Up to twelve elements it is insertion sort, which is stable.
  */

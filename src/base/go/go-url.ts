@@ -1,6 +1,7 @@
 /**
- * URLs as Go's net/url reads and prints them, and etcd's rules for lists of them (client/pkg/types/urls.go), with their error texts.
- * The platform's URL class differs in what it takes and in how it prints (it adds slashes, drops default ports), so it is not used.
+ * URLs as Go's net/url reads and prints them, and etcd's rules for lists of them (client/pkg/types/urls.go), with their
+ * error texts. The platform's URL class differs in what it takes and in how it prints (it adds slashes, drops default
+ * ports), so it is not used.
  */
 import { utf8, utf8Text } from "../bytes.ts";
 import { ipRefusal, isIpv4, splitHostPort } from "./go-address.ts";

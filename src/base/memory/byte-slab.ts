@@ -1,7 +1,7 @@
 /**
- * Many short byte arrays cut from shared slabs. A fresh ArrayBuffer costs several hundred nanoseconds and the collector counts it as
- * external memory; a view of a slab costs about a fifth (bench/mvcc.ts). A slab lives as long as any view of it: only for bytes
- * that die together soon, such as the write buffer of the backend.
+ * Many short byte arrays cut from shared slabs. A fresh ArrayBuffer costs several hundred nanoseconds and the collector
+ * counts it as external memory; a view of a slab costs about a fifth (bench/mvcc.ts). A slab lives as long as any view
+ * of it: only for bytes that die together soon, such as the write buffer of the backend.
  */
 import { assert } from "../assert.ts";
 import { unfilledBuffer } from "../platform.ts";

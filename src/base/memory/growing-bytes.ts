@@ -1,4 +1,7 @@
-/** Bytes that arrive in pieces and are read as one array, in linear time however small the pieces are. Views of them stay valid. */
+/**
+ * Bytes that arrive in pieces and are read as one array, in linear time however small the pieces are. Views of them
+ * stay valid.
+ */
 import { EMPTY_BYTES } from "../bytes.ts";
 
 /** Towards an announced length: a megabyte is moved once, and who only announces one gets no memory for it. */
@@ -20,7 +23,10 @@ export class GrowingBytes {
     return this.#dropped + this.#bytes.length + this.#room;
   }
 
-  /** The piece must not change afterwards: a first one is not copied. `announcedBytes`: how many there will be in the end, as far as is known. */
+  /**
+   * The piece must not change afterwards: a first one is not copied. `announcedBytes`: how many there will be in the
+   * end, as far as is known.
+   */
   append(piece: Uint8Array, announcedBytes: number = 0): void {
     const { length } = this.#bytes;
     if (length === 0) {

@@ -1,5 +1,6 @@
 /**
- * Memory for a large message that will become a field of another one: with headroom and tailroom, so that the outer message is made without a copy.
+ * Memory for a large message that will become a field of another one: with headroom and tailroom, so that the outer
+ * message is made without a copy.
  *
  *     | isWrapped: 1 byte | 7 | message | 128 |
  *
@@ -7,7 +8,10 @@
  */
 import { unfilledBuffer } from "../platform.ts";
 
-/** That byte, a tag and the longest length. Less than the head of an HTTP/2 frame, which is how `isGathered` (codec/grpc) tells such memory from lent one. */
+/**
+ * That byte, a tag and the longest length. Less than the head of an HTTP/2 frame, which is how `isGathered`
+ * (codec/grpc) tells such memory from lent one.
+ */
 const HEADROOM_BYTES = 8;
 /** Fields that follow it, with a name or two. */
 const TAILROOM_BYTES = 128;
@@ -19,7 +23,10 @@ export function allocateWithHeadroom(size: number): Uint8Array {
   return memory.subarray(HEADROOM_BYTES, HEADROOM_BYTES + size);
 }
 
-/** The message with so many bytes before and behind it, which the caller writes; undefined when there is no such room, or it is taken. */
+/**
+ * The message with so many bytes before and behind it, which the caller writes; undefined when there is no such room,
+ * or it is taken.
+ */
 export function wrapInPlace(message: Uint8Array, beforeBytes: number, behindBytes: number): Uint8Array | undefined {
   const { byteOffset, length } = message;
   if (byteOffset !== HEADROOM_BYTES || message.buffer.byteLength !== HEADROOM_BYTES + length + TAILROOM_BYTES)

@@ -1,6 +1,6 @@
 /**
- * Memory that long work is done with, for the next such work. V8 collects the whole heap after every 64 MB of fresh memory outside of it.
- * The memory is held weakly: when nobody needs it any more, the next collection takes it.
+ * Memory that long work is done with, for the next such work. V8 collects the whole heap after every 64 MB of fresh
+ * memory outside of it. The memory is held weakly: when nobody needs it any more, the next collection takes it.
  */
 export class SpareMemory {
   readonly #make: (length: number) => Uint8Array;
@@ -30,8 +30,8 @@ export class SpareMemory {
 }
 
 /**
- * Memory that V8 does not count towards its next collection, since it could be shared. Only for work that gives all of it back: what is dropped stays until something
- * else causes a collection.
+ * Memory that V8 does not count towards its next collection, since it could be shared. Only for work that gives all of
+ * it back: what is dropped stays until something else causes a collection.
  */
 export function uncountedMemory(length: number): Uint8Array {
   return new Uint8Array(new SharedArrayBuffer(length));

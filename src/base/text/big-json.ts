@@ -1,12 +1,13 @@
 /**
  * JSON with 64-bit integers, as Go's encoding/json reads and writes it.
  *
- * Member IDs exceed 2^53 and stand as plain numbers in etcd's JSON (bucket `members`, `/members`, ConfChange.context, confState), where
- * JSON.parse would round them. Here an integer outside the safe range becomes a bigint, and a bigint prints as a plain number.
+ * Member IDs exceed 2^53 and stand as plain numbers in etcd's JSON (bucket `members`, `/members`, ConfChange.context,
+ * confState), where JSON.parse would round them. Here an integer outside the safe range becomes a bigint, and a bigint
+ * prints as a plain number.
  *
- * Writing keeps Go's form: no spaces, `<`, `>`, `&`, U+2028 and U+2029 escaped, fields in the order the caller gave; fields that are
- * undefined are left out (Go's omitempty is the caller's choice). Use a Map where keys may look like array indexes: JavaScript objects
- * move those to the front.
+ * Writing keeps Go's form: no spaces, `<`, `>`, `&`, U+2028 and U+2029 escaped, fields in the order the caller gave;
+ * fields that are undefined are left out (Go's omitempty is the caller's choice). Use a Map where keys may look like
+ * array indexes: JavaScript objects move those to the front.
  */
 
 export type JsonValue = null | boolean | number | bigint | string | JsonStructure;

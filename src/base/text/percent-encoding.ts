@@ -1,4 +1,7 @@
-/** `%NN` in paths and in gRPC's status messages. Strangers may send a megabyte of them: no string is made and no function called for each. */
+/**
+ * `%NN` in paths and in gRPC's status messages. Strangers may send a megabyte of them: no string is made and no
+ * function called for each.
+ */
 import { latin1, latin1Bytes, utf8, utf8Text } from "../bytes.ts";
 import { hexValue } from "./hex-value.ts";
 

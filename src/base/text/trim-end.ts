@@ -1,6 +1,7 @@
 /**
- * The text without the characters given at its end. For texts of strangers: `text.replace(/=+$/, "")` looks at a run of the character again from
- * each place in it when something stands behind the run, and 100 KB of them hold the event loop for ten seconds.
+ * The text without the characters given at its end. For texts of strangers: `text.replace(/=+$/, "")` looks at a run of
+ * the character again from each place in it when something stands behind the run, and 100 KB of them hold the event
+ * loop for ten seconds.
  */
 export function trimEnd(text: string, characters: string): string {
   let end = text.length;

@@ -1,6 +1,7 @@
 /**
- * A tree of commands, as data and at run time. A command is found by walking the words of the command line (a unique prefix of a name is enough
- * where the program allows it), its flags are its own, its persistent ones and those of its parents.
+ * A tree of commands, as data and at run time. A command is found by walking the words of the command line (a unique
+ * prefix of a name is enough where the program allows it), its flags are its own, its persistent ones and those of its
+ * parents.
  * Source of behaviour: cobra 1.10.2 (command.go, args.go).
  */
 import { latin1, utf8 } from "../../base/bytes.ts";

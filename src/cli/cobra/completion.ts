@@ -1,6 +1,6 @@
 /**
- * The hidden commands `__complete` and `__completeNoDesc` that shells call: candidates one a line (name, tab, description), then `:` and a
- * directive of bits. Source of behaviour: cobra 1.10.2 (completions.go).
+ * The hidden commands `__complete` and `__completeNoDesc` that shells call: candidates one a line (name, tab,
+ * description), then `:` and a directive of bits. Source of behaviour: cobra 1.10.2 (completions.go).
  */
 import type { Command } from "./command.ts";
 import type { Flag } from "./flag-set.ts";
@@ -49,7 +49,10 @@ function refused(refusal: string): Completion {
   return { directive: "Default", refusal };
 }
 
-/** The flag whose value is being typed: behind `=`, or as a word of its own. No `flag`: the command has none of that name. */
+/**
+ * The flag whose value is being typed: behind `=`, or as a word of its own. No `flag`: the command has none of that
+ * name.
+ */
 function valueAtCursor(
   command: Command,
   previous: string,

@@ -1,7 +1,8 @@
 /**
- * Command-line flags with the semantics of pflag (GNU style): `--name value`, `--name=value`, `-n value`, `-nvalue`, `-n=value`, joined booleans
- * (`-ab`); booleans take a value only after `=`; flags and words may be mixed until `--`. Values are checked as Go's strconv and time packages
- * do, and refusals carry their texts. Source of behaviour: pflag 1.0.10.
+ * Command-line flags with the semantics of pflag (GNU style): `--name value`, `--name=value`, `-n value`, `-nvalue`,
+ * `-n=value`, joined booleans (`-ab`); booleans take a value only after `=`; flags and words may be mixed until `--`.
+ * Values are checked as Go's strconv and time packages do, and refusals carry their texts. Source of behaviour: pflag
+ * 1.0.10.
  */
 import { unreachable } from "../../base/assert.ts";
 import { goDurationText, nsToMs, parseGoDuration } from "../../base/go/go-duration.ts";

@@ -1,6 +1,6 @@
 /**
- * Runs a program built from a {@link ProgramSpec}: finds the command, parses its flags, shows help or a refusal, calls it, and gives the exit
- * code. Source of behaviour: cobra 1.10.2 (Command.ExecuteC), etcd pkg/cobrautl (exit codes).
+ * Runs a program built from a {@link ProgramSpec}: finds the command, parses its flags, shows help or a refusal, calls
+ * it, and gives the exit code. Source of behaviour: cobra 1.10.2 (Command.ExecuteC), etcd pkg/cobrautl (exit codes).
  */
 
 import { ExitCode } from "../../base/errors/exit-code.ts";

@@ -1,4 +1,7 @@
-/** Usage and help texts of commands in cobra's layout. Source of behaviour: cobra 1.10.2 (default usage and help), pflag 1.0.10 (FlagUsages). */
+/**
+ * Usage and help texts of commands in cobra's layout. Source of behaviour: cobra 1.10.2 (default usage and help), pflag
+ * 1.0.10 (FlagUsages).
+ */
 import { goQuote } from "../../base/go/go-quote.ts";
 import type { Command } from "./command.ts";
 import type { Flag } from "./flag-set.ts";

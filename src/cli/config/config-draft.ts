@@ -1,4 +1,7 @@
-/** Settings as they were given, before they are checked: what flags and files both lead to. Mutable, and only seen inside of this folder. */
+/**
+ * Settings as they were given, before they are checked: what flags and files both lead to. Mutable, and only seen
+ * inside of this folder.
+ */
 
 import { goDurationText } from "../../base/go/go-duration.ts";
 import type { GoUrl } from "../../base/go/go-url.ts";

@@ -7,8 +7,8 @@ import { diskAdvice } from "../failure/system-advice.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
 
 /**
- * Says whether the directory is new and which files in it are none of etcd's. False, with a fatal line, when no member can start there: it
- * cannot be listed, or the proxy of etcd's releases before 3.6 lived in it.
+ * Says whether the directory is new and which files in it are none of etcd's. False, with a fatal line, when no member
+ * can start there: it cannot be listed, or the proxy of etcd's releases before 3.6 lived in it.
  */
 export function inspectDataDir(dir: string, logger: ServerLogger): boolean {
   let names: string[] = [];

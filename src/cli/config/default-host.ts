@@ -1,5 +1,6 @@
 /**
- * The machine's address on its default route: what is advertised when listeners bind to 0.0.0.0 and nothing is advertised by name.
+ * The machine's address on its default route: what is advertised when listeners bind to 0.0.0.0 and nothing is
+ * advertised by name.
  * Source of behaviour: etcd pkg/netutil.GetDefaultHost (which asks netlink; here the same tables are read from /proc).
  */
 
@@ -32,7 +33,9 @@ export function defaultHost(sources: HostSources): DefaultHost {
   return { ok: false, reason: "could not find default host" };
 }
 
-/** Lines `Iface Destination Gateway Flags RefCnt Use Metric Mask ...`; the default route has destination and mask zero. */
+/**
+ * Lines `Iface Destination Gateway Flags RefCnt Use Metric Mask ...`; the default route has destination and mask zero.
+ */
 function device4(text: string): string | undefined {
   for (const line of text.split("\n").slice(1)) {
     const fields = line.trim().split(/\s+/);

@@ -13,7 +13,9 @@ export type EnvironmentOutcome =
 
 const PREFIX = "ETCD";
 
-/** Sets flags that were not given from their variables; says what it used and which ETCD_ variables it does not know. */
+/**
+ * Sets flags that were not given from their variables; says what it used and which ETCD_ variables it does not know.
+ */
 export function setFromEnvironment(
   flags: FlagSet,
   environment: Readonly<Record<string, string | undefined>>,

@@ -1,6 +1,7 @@
 /**
- * From the command line of the server to its configuration and log, with etcd's output and exit statuses on the way: help and --version 0,
- * refused flags 2, refused configurations 1. Source of behaviour: etcd etcdmain/config.go and etcd.go.
+ * From the command line of the server to its configuration and log, with etcd's output and exit statuses on the way:
+ * help and --version 0, refused flags 2, refused configurations 1. Source of behaviour: etcd etcdmain/config.go and
+ * etcd.go.
  *
  *   const command = serverCommand({ args: process.argv.slice(1), environment: process.env, ...});
  *   if (command.kind === "exit") process.exit(command.status);
@@ -286,8 +287,8 @@ function finish(outside: Context, draft: ConfigDraft, path: string | undefined):
 }
 
 /**
- * The default URLs to advertise become the machine's address when the listener binds to all; the default initial cluster follows the name
- * and the peer URLs.
+ * The default URLs to advertise become the machine's address when the listener binds to all; the default initial
+ * cluster follows the name and the peer URLs.
  */
 function withDefaultHost(config: ServerConfig, found: DefaultHost, log: ServerLogger): ServerConfig {
   let { advertisePeerUrls, advertiseClientUrls, initialCluster } = config;

@@ -1,4 +1,7 @@
-/** Checks a draft and makes the server's configuration of it, in etcd's order and with its texts. Source of behaviour: etcd embed.Config Validate. */
+/**
+ * Checks a draft and makes the server's configuration of it, in etcd's order and with its texts. Source of behaviour:
+ * etcd embed.Config Validate.
+ */
 
 import { isIp, splitHostPort } from "../../base/go/go-address.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
@@ -86,7 +89,10 @@ function refusal(draft: ConfigDraft, warnings: Warning[]): string | undefined {
   return featureRefusal(draft, warnings) ?? tlsRefusal(draft) ?? directoryRefusal(draft);
 }
 
-/** Node puts U+FFFD for bytes of arguments and variables that are not UTF-8. The member would start empty, beside the directory that was meant. */
+/**
+ * Node puts U+FFFD for bytes of arguments and variables that are not UTF-8. The member would start empty, beside the
+ * directory that was meant.
+ */
 function directoryRefusal({ dataDir, walDir }: ConfigDraft): string | undefined {
   for (const [flag, path] of Object.entries({ "data-dir": dataDir, "wal-dir": walDir }))
     if (path.includes("\ufffd"))

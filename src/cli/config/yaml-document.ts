@@ -29,7 +29,10 @@ function refused(reason: string): RefusedYaml {
   return { ok: false, reason: `error converting YAML to JSON: yaml: ${reason}` };
 }
 
-/** The text of a file: UTF-8, or UTF-16 where a byte order mark says so. A file in another encoding would be read as something else. */
+/**
+ * The text of a file: UTF-8, or UTF-16 where a byte order mark says so. A file in another encoding would be read as
+ * something else.
+ */
 export function yamlText(bytes: Uint8Array): { readonly ok: true; readonly text: string } | RefusedYaml {
   const encoding = markedEncoding(bytes);
   try {
@@ -41,7 +44,10 @@ export function yamlText(bytes: Uint8Array): { readonly ok: true; readonly text:
   }
 }
 
-/** `name: e1` and `data-dir: .` are texts to Go. Our library would take them for numbers, though no digit is before the exponent. */
+/**
+ * `name: e1` and `data-dir: .` are texts to Go. Our library would take them for numbers, though no digit is before the
+ * exponent.
+ */
 const NO_NUMBER: ScalarTag = {
   tag: "tag:yaml.org,2002:str",
   default: true,
@@ -84,7 +90,8 @@ export function readYaml(text: string): YamlResult {
   // Of several documents the first one counts, as in etcd.
   const error = document.errors.find(({ code }) => code !== "MULTIPLE_DOCS");
   if (error !== undefined) return refused(yamlReason(error, source));
-  // Our library ends a block of text (`>`, `|`) with a line break even where the file has none: that would be another directory or token.
+  // Our library ends a block of text (`>`, `|`) with a line break even where the file has none: that would be another
+  // directory or token.
   if (source.slice(source.lastIndexOf("\n") + 1).trim() !== "")
     visit(document, {
       Scalar(_key, node) {
@@ -130,7 +137,8 @@ function unreadParts(yaml: typeof import("yaml"), document: Document.Parsed, sou
 }
 
 /**
- * Go's library words its errors differently; the commonest ones are translated. All of them begin with the line, but for the first one, as there.
+ * Go's library words its errors differently; the commonest ones are translated. All of them begin with the line, but
+ * for the first one, as there.
  */
 function yamlReason(error: YAMLParseError, source: string): string {
   const line = error.linePos?.[0].line ?? 1;

@@ -1,5 +1,6 @@
 /**
- * The commands of etcdutl as data for the command-line parser, and what they call. What a command needs is loaded when it runs.
+ * The commands of etcdutl as data for the command-line parser, and what they call. What a command needs is loaded when
+ * it runs.
  * Source of behaviour: etcd etcdutl/ctl.go and etcdutl/*_command.go.
  */
 

@@ -1,4 +1,6 @@
-/** Log lines of etcdutl on stderr: zap's console form with times in seconds (etcdutl's GetLogger). Level info and above. */
+/**
+ * Log lines of etcdutl on stderr: zap's console form with times in seconds (etcdutl's GetLogger). Level info and above.
+ */
 import type { LogFields, Logger } from "../../io/logger.ts";
 import { fieldsText } from "../log/zap-line.ts";
 

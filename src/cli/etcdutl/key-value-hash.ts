@@ -1,7 +1,9 @@
 /**
- * `etcdutl hashkv`: the hash that Maintenance.HashKV of a member with this file gives (etcd server/storage/mvcc/hash.go).
+ * `etcdutl hashkv`: the hash that Maintenance.HashKV of a member with this file gives (etcd
+ * server/storage/mvcc/hash.go).
  *
- * DIVERGES: the file is only read. The original opens it for writing, so afterwards the SHA-256 behind a saved snapshot no longer fits.
+ * DIVERGES: the file is only read. The original opens it for writing, so afterwards the SHA-256 behind a saved snapshot
+ * no longer fits.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -98,7 +100,10 @@ async function hashWithIndex(
   }
 }
 
-/** Gives what is in the file. The mark of a compaction that a restored store resumes is the one in the file: it is dropped. */
+/**
+ * Gives what is in the file. The mark of a compaction that a restored store resumes is the one in the file: it is
+ * dropped.
+ */
 class DiscardingBackend implements Backend {
   readonly sizeBytes: number;
   readonly sizeInUseBytes: number;

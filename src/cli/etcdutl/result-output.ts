@@ -1,6 +1,6 @@
 /**
- * What `snapshot status` and `hashkv` print, in the forms of --write-out: simple, json, fields and table (etcdutl/printer*.go).
- * `protobuf` is a known form that neither supports.
+ * What `snapshot status` and `hashkv` print, in the forms of --write-out: simple, json, fields and table
+ * (etcdutl/printer*.go). `protobuf` is a known form that neither supports.
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";

@@ -1,4 +1,7 @@
-/** etcdutl on snapshots of our own server: restored members serve what was saved, damage is refused. The original is compared in test/real. */
+/**
+ * etcdutl on snapshots of our own server: restored members serve what was saved, damage is refused. The original is
+ * compared in test/real.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { copyFile, mkdir, mkdtemp, open, readdir, readFile, rm, writeFile } from "node:fs/promises";
@@ -208,7 +211,8 @@ test("a snapshot that was changed or cut is refused, unless the check is skipped
 test("a backup of zeros is no empty cluster, and one with a damaged entry ends no command with a stack", async () => {
   const whole = await readFile(at("snapshot.db"));
   await writeFile(at("zeros.db"), new Uint8Array(65536));
-  // The flag of the first revision: a bucket below the bucket of the keys. Free pages may hold older copies, in front of the one in use.
+  // The flag of the first revision: a bucket below the bucket of the keys. Free pages may hold older copies, in front
+  // of the one in use.
   for (let page = 0; page < whole.length; page += 4096)
     if (whole.readUInt16LE(page + 8) === 2 && whole.readUInt32LE(page + 24) === 17) whole[page + 16] = 1;
   await writeFile(at("nested.db"), withoutChecksums(whole));

@@ -1,4 +1,7 @@
-/** `etcdutl snapshot status|restore` as data for the command-line parser. Source of behaviour: etcd etcdutl/snapshot_command.go. */
+/**
+ * `etcdutl snapshot status|restore` as data for the command-line parser. Source of behaviour: etcd
+ * etcdutl/snapshot_command.go.
+ */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";

@@ -1,6 +1,6 @@
 /**
- * Feature gates: named switches with a stage, set by `Name=true,Other=false`. AllAlpha and AllBeta set every gate of their stage that is not
- * set by itself. Source of behaviour: etcd pkg/featuregate, server/features.
+ * Feature gates: named switches with a stage, set by `Name=true,Other=false`. AllAlpha and AllBeta set every gate of
+ * their stage that is not set by itself. Source of behaviour: etcd pkg/featuregate, server/features.
  */
 
 import { goQuote } from "../../base/go/go-quote.ts";

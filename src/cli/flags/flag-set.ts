@@ -1,6 +1,6 @@
 /**
- * Parsing with the semantics of Go's flag package: `-x` and `--x` are one, `--x=v` or `--x v`, booleans take no separate argument, the last of
- * several counts, `--` or the first word without a dash ends the flags.
+ * Parsing with the semantics of Go's flag package: `-x` and `--x` are one, `--x=v` or `--x v`, booleans take no
+ * separate argument, the last of several counts, `--` or the first word without a dash ends the flags.
  */
 
 import { isDeepStrictEqual } from "node:util";

@@ -1,6 +1,7 @@
 /**
- * Flags that have other names since etcd 3.6. Release 3.7 knows the old ones no more: on a command line it refuses them, in a configuration file it
- * passes over them, and a check that was wished for is not made. Operators who come from an older release are told the new name here.
+ * Flags that have other names since etcd 3.6. Release 3.7 knows the old ones no more: on a command line it refuses
+ * them, in a configuration file it passes over them, and a check that was wished for is not made. Operators who come
+ * from an older release are told the new name here.
  */
 import type { FeatureName } from "../../server/config/config.ts";
 import { SERVER_FLAGS } from "./server-flags.ts";

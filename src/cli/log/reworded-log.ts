@@ -1,4 +1,6 @@
-/** A log whose advice names options as the member was given them. etcd's own texts stay, since people search for them. */
+/**
+ * A log whose advice names options as the member was given them. etcd's own texts stay, since people search for them.
+ */
 import { isAllFlags, reworded, type Wording } from "../../base/text/settings-form.ts";
 import type { LogFields, LogValue } from "../../io/logger.ts";
 import type { ServerLogger } from "./zap-logger.ts";

@@ -3,7 +3,8 @@
  *
  *   {"level":"info","ts":"2026-01-02T15:04:05.000000Z","logger":"...","caller":"...","msg":"...", fields...}
  *
- * and console, with tabs between time, level, logger, caller, message and the fields as JSON. Source: zap zapcore, etcd client/pkg/logutil.
+ * and console, with tabs between time, level, logger, caller, message and the fields as JSON. Source: zap zapcore, etcd
+ * client/pkg/logutil.
  */
 import type { LogFields, LogValue } from "../../io/logger.ts";
 

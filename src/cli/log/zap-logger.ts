@@ -1,7 +1,8 @@
 /**
  * The server's logger: zap's lines, levels and sampling over buffered sinks.
  *
- * Two fields are special in `with`: `caller` becomes the line's caller and `logger` its logger name, as zap prints them before the message:
+ * Two fields are special in `with`: `caller` becomes the line's caller and `logger` its logger name, as zap prints them
+ * before the message:
  *
  *   const log = logger.with({ caller: "etcdserver/server.go" });
  */
@@ -59,8 +60,9 @@ export function openLogger(config: LoggingConfig): LoggerResult {
 }
 
 /**
- * A pipe must not block: a write that nobody reads would hold its thread for good, and Node waits for all threads before it exits. Node's own stream of the
- * descriptor sets that when it is made, at the latest with the first HTTP/1.1 request.
+ * A pipe must not block: a write that nobody reads would hold its thread for good, and Node waits for all threads
+ * before it exits. Node's own stream of the descriptor sets that when it is made, at the latest with the first HTTP/1.1
+ * request.
  */
 function standardStream(descriptor: 1 | 2): number {
   return (descriptor === 1 ? process.stdout : process.stderr).fd;

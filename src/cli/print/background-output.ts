@@ -1,6 +1,6 @@
 /**
- * Stdout of a command whose work matters more than its reports: it must not stand still when a pipe is full or a terminal is paused, as it would in
- * `writeOut`. etcdctl prints such reports in a goroutine beside the work.
+ * Stdout of a command whose work matters more than its reports: it must not stand still when a pipe is full or a
+ * terminal is paused, as it would in `writeOut`. etcdctl prints such reports in a goroutine beside the work.
  */
 import { write } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";

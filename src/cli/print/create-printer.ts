@@ -6,7 +6,10 @@ import { SimplePrinter } from "./simple-printer.ts";
 
 const FORMATS = ["simple", "fields", "json", "protobuf", "table"] as const;
 
-/** undefined for a format that does not exist. Only the usual one is loaded with the program: the others know all messages. */
+/**
+ * undefined for a format that does not exist. Only the usual one is loaded with the program: the others know all
+ * messages.
+ */
 export async function createPrinter(format: string, isHex: boolean): Promise<Printer | undefined> {
   const known = FORMATS.find((name) => name === format);
   if (known === undefined) return undefined;

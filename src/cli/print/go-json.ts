@@ -1,6 +1,6 @@
 /**
- * Messages as Go's encoding/json prints the structs that protoc-gen-go makes: fields in declaration order under their proto names, zero fields
- * omitted, 64-bit numbers as numbers, enums as numbers, bytes in base64.
+ * Messages as Go's encoding/json prints the structs that protoc-gen-go makes: fields in declaration order under their
+ * proto names, zero fields omitted, 64-bit numbers as numbers, enums as numbers, bytes in base64.
  */
 import { type JsonValue, LazyJsonList } from "../../base/text/big-json.ts";
 import { base64 } from "../../proto/base64.ts";

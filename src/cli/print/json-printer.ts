@@ -1,4 +1,7 @@
-/** `-w json`: results as Go's encoding/json prints clientv3's structs. Source of behaviour: etcdctl/ctlv3/command/printer_json.go. */
+/**
+ * `-w json`: results as Go's encoding/json prints clientv3's structs. Source of behaviour:
+ * etcdctl/ctlv3/command/printer_json.go.
+ */
 
 import { idHex } from "../../base/bytes.ts";
 import { bigJsonPieces, type JsonValue, LazyJsonList } from "../../base/text/big-json.ts";

@@ -1,6 +1,6 @@
 /**
- * The base of the formats that treat all messages alike: every method hands its message and codec to one place. The rest (endpoints) is refused
- * unless a format overrides it. Source of behaviour: etcdctl/ctlv3/command/printer.go.
+ * The base of the formats that treat all messages alike: every method hands its message and codec to one place. The
+ * rest (endpoints) is refused unless a format overrides it. Source of behaviour: etcdctl/ctlv3/command/printer.go.
  */
 
 import * as rpc from "../../proto/generated/rpc.ts";

@@ -1,6 +1,7 @@
 /**
- * A program's stdout and stderr, written whole before anything goes on: a pipe whose reader is slow makes the program wait, and nothing is
- * left behind when it ends right after. (`process.stdout` would keep what a full pipe does not take, and lose it with `process.exit`.)
+ * A program's stdout and stderr, written whole before anything goes on: a pipe whose reader is slow makes the program
+ * wait, and nothing is left behind when it ends right after. (`process.stdout` would keep what a full pipe does not
+ * take, and lose it with `process.exit`.)
  */
 import { writeSync } from "node:fs";
 import { rawBytes } from "../../base/text/raw-text.ts";
@@ -15,8 +16,9 @@ const GATHERED_LENGTH = 1 << 16;
 export type Write = (data: string | Uint8Array) => void;
 
 /**
- * Writes to stdout: text as UTF-8 with raw bytes restored, bytes as they are. Ends the process when nobody reads stdout any more (`| head`), and
- * when it cannot be written: DIVERGES: etcd's tools say nothing and end with 0, though half of what `get > file` found is lost on a full disk.
+ * Writes to stdout: text as UTF-8 with raw bytes restored, bytes as they are. Ends the process when nobody reads stdout
+ * any more (`| head`), and when it cannot be written: DIVERGES: etcd's tools say nothing and end with 0, though half of
+ * what `get > file` found is lost on a full disk.
  */
 export function writeOut(data: string | Uint8Array): void {
   const failure = writeAll(1, data);

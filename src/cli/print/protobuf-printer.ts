@@ -1,4 +1,7 @@
-/** `-w protobuf`: messages as bytes. Lease results are the header alone: clientv3's structs embed it and nothing else of the message. */
+/**
+ * `-w protobuf`: messages as bytes. Lease results are the header alone: clientv3's structs embed it and nothing else of
+ * the message.
+ */
 
 import * as rpc from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";

@@ -1,6 +1,6 @@
 /**
- * Tables in a box of lines: headers in capitals and centred, cells to the right. Source of behaviour: olekukonko/tablewriter 1.x as etcd's
- * tools set it up.
+ * Tables in a box of lines: headers in capitals and centred, cells to the right. Source of behaviour:
+ * olekukonko/tablewriter 1.x as etcd's tools set it up.
  */
 
 /** The whole table, ending in a newline. Underscores in headers become blanks. */

@@ -1,12 +1,15 @@
 /**
- * What a program says when something in it broke that nobody caught. Left to itself Node prints the line of source first, and in a bundle that
- * is a hundred kilobytes, while log lines that were not written yet are lost.
+ * What a program says when something in it broke that nobody caught. Left to itself Node prints the line of source
+ * first, and in a bundle that is a hundred kilobytes, while log lines that were not written yet are lost.
  */
 import { writeError } from "./output.ts";
 
 const BROKEN_STATUS = 1;
 
-/** Ends the process with status 1 after `say` was given the first uncaught error; without `say` its stack goes to stderr. */
+/**
+ * Ends the process with status 1 after `say` was given the first uncaught error; without `say` its stack goes to
+ * stderr.
+ */
 export function endWhenUncaught(say: (error: unknown) => void = writeStack): void {
   process.removeAllListeners("uncaughtException");
   process.on("uncaughtException", (error) => {

@@ -1,6 +1,6 @@
 /**
- * `etcd gateway start`: its flags, what it refuses, and the gateway it starts. Source of behaviour: etcd server/etcdmain/gateway.go. It runs until
- * the process is ended; refusals go to stdout as there, with exit status 1.
+ * `etcd gateway start`: its flags, what it refuses, and the gateway it starts. Source of behaviour: etcd
+ * server/etcdmain/gateway.go. It runs until the process is ended; refusals go to stdout as there, with exit status 1.
  */
 
 import { splitHostPort } from "../../base/go/go-address.ts";

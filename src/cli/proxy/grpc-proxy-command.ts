@@ -1,6 +1,6 @@
 /**
- * `etcd grpc-proxy start`: from its flags to a running proxy, with etcd's log lines and refusals on the way (server/etcdmain/grpc_proxy.go).
- * Refusals end with exit status 1.
+ * `etcd grpc-proxy start`: from its flags to a running proxy, with etcd's log lines and refusals on the way
+ * (server/etcdmain/grpc_proxy.go). Refusals end with exit status 1.
  */
 
 import { once } from "node:events";

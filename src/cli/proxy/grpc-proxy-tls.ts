@@ -1,6 +1,6 @@
 /**
- * TLS of the gRPC proxy: towards its clients (--cert-file, --key-file, --trusted-ca-file, --auto-tls), and towards the cluster (--cert, --key,
- * --cacert). Refusals carry etcd's texts (client/pkg/transport).
+ * TLS of the gRPC proxy: towards its clients (--cert-file, --key-file, --trusted-ca-file, --auto-tls), and towards the
+ * cluster (--cert, --key, --cacert). Refusals carry etcd's texts (client/pkg/transport).
  */
 
 import { X509Certificate } from "node:crypto";
@@ -84,7 +84,10 @@ export interface ClusterTls {
   readonly text: string | undefined;
 }
 
-/** Undefined unless a flag asks for TLS or, as in etcd, the first endpoint does. Throws TlsSettingsError or TlsFileError. */
+/**
+ * Undefined unless a flag asks for TLS or, as in etcd, the first endpoint does. Throws TlsSettingsError or
+ * TlsFileError.
+ */
 export function clusterTls(flags: FlagSet, endpoints: readonly string[], outside: TlsOutside): ClusterTls | undefined {
   const certFile = flags.text("cert");
   const keyFile = flags.text("key");
@@ -100,7 +103,10 @@ export function clusterTls(flags: FlagSet, endpoints: readonly string[], outside
   return { options, text: isAsked ? tlsText(files) : undefined };
 }
 
-/** For an address whose scheme asks for TLS when nothing else does: the machine's authorities, which are read when they are first needed. */
+/**
+ * For an address whose scheme asks for TLS when nothing else does: the machine's authorities, which are read when they
+ * are first needed.
+ */
 export function schemeTls(outside: TlsOutside): () => ConnectionOptions {
   return dialTls(clusterSettings(NO_TLS, false), outside);
 }

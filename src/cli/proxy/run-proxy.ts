@@ -1,5 +1,6 @@
 /**
- * The sub-commands of the program etcd that are no server: `etcd gateway` and `etcd grpc-proxy`. Loaded only when one of them is asked for.
+ * The sub-commands of the program etcd that are no server: `etcd gateway` and `etcd grpc-proxy`. Loaded only when one
+ * of them is asked for.
  * Source of behaviour: etcd server/etcdmain/main.go.
  */
 import type { ProgramSpec } from "../cobra/command.ts";

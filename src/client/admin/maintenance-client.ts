@@ -35,7 +35,10 @@ export { AlarmType } from "../../proto/generated/rpc.ts";
 
 const SIZE_TIMEOUT_MS = 1000;
 
-/** Most of these are about one member: `endpoint` says which, as it stands in the client's endpoints; absent: the next in turn. */
+/**
+ * Most of these are about one member: `endpoint` says which, as it stands in the client's endpoints; absent: the next
+ * in turn.
+ */
 export interface MemberOptions extends CallOptions {
   readonly endpoint?: string | undefined;
 }
@@ -105,10 +108,12 @@ export class MaintenanceClient {
   }
 
   /**
-   * The member's database in pieces, as `etcdctl snapshot save` writes it: the last 32 bytes are the SHA-256 of what is before.
+   * The member's database in pieces, as `etcdctl snapshot save` writes it: the last 32 bytes are the SHA-256 of what is
+   * before.
    *
-   * An open snapshot holds up the member's defragmentation, and with it its writes. So without `timeoutMs`, it fails with
-   * kind `CallTimeout` when nothing is read for a minute, or after ten minutes plus the time that it takes at 20 kB/s.
+   * An open snapshot holds up the member's defragmentation, and with it its writes. So without `timeoutMs`, it fails
+   * with kind `CallTimeout` when nothing is read for a minute, or after ten minutes plus the time that it takes at 20
+   * kB/s.
    */
   async *snapshot(options: MemberOptions = {}): AsyncGenerator<Uint8Array, void, void> {
     const pin = this.#pin(options);

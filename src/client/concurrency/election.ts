@@ -1,4 +1,7 @@
-/** Elections: who is at the head of the line leads, and tells something with the value of its key (clientv3 concurrency.Election). */
+/**
+ * Elections: who is at the head of the line leads, and tells something with the value of its key (clientv3
+ * concurrency.Election).
+ */
 import { equalBytes } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { CallOptions } from "../connection/call-options.ts";
@@ -58,7 +61,10 @@ export class Election {
     return found.kvs[0];
   }
 
-  /** The leader's key now, and each time that another leads or says something else. Rejects with kind Aborted when the signal fires. */
+  /**
+   * The leader's key now, and each time that another leads or says something else. Rejects with kind Aborted when the
+   * signal fires.
+   */
   async *observe(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<KeyValue, void, void> {
     const { space, prefix } = this.#queue;
     const { signal } = options;
@@ -112,12 +118,18 @@ export class Leadership {
     this.#proclaimed = Promise.resolve();
   }
 
-  /** Aborts when the leader resigns, when its lease ends, and when the time of that passes without a renewal: then the leadership is given up. */
+  /**
+   * Aborts when the leader resigns, when its lease ends, and when the time of that passes without a renewal: then the
+   * leadership is given up.
+   */
   get signal(): AbortSignal {
     return this.#queueLease.signal;
   }
 
-  /** Says something else without another election, in the order of the calls. Rejects with LeaseLost when this one does not lead any more. */
+  /**
+   * Says something else without another election, in the order of the calls. Rejects with LeaseLost when this one does
+   * not lead any more.
+   */
   async proclaim(value: Bytes, options: CallOptions = {}): Promise<void> {
     const said = kept(value);
     const earlier = this.#proclaimed;
@@ -133,7 +145,8 @@ export class Leadership {
   async #write(value: Bytes, options: CallOptions): Promise<void> {
     const { keyBytes, lease, revision } = this;
     for (;;) {
-      // The key may outlive the leadership: on a lease that is not renewed any more, or for another call with the same lease.
+      // The key may outlive the leadership: on a lease that is not renewed any more, or for another call with the same
+      // lease.
       this.signal.throwIfAborted();
       const transaction = this.#space
         .txn()

@@ -1,6 +1,7 @@
 /**
- * Locks that end with their holder: the key is on a lease, and `signal` aborts when that is gone, or may be. `revision` grows from one holder to the
- * next: pass it on to what the lock protects, so that it can refuse the one who lost the lock and has not noticed yet.
+ * Locks that end with their holder: the key is on a lease, and `signal` aborts when that is gone, or may be. `revision`
+ * grows from one holder to the next: pass it on to what the lock protects, so that it can refuse the one who lost the
+ * lock and has not noticed yet.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { CallOptions } from "../connection/call-options.ts";
@@ -62,7 +63,10 @@ export class Lock {
     }
   }
 
-  /** Aborts when the lock is released, when its lease ends, and when the time of that passes without a renewal: then the lock is given up. */
+  /**
+   * Aborts when the lock is released, when its lease ends, and when the time of that passes without a renewal: then the
+   * lock is given up.
+   */
   get signal(): AbortSignal {
     return this.#queueLease.signal;
   }

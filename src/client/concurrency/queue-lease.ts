@@ -1,6 +1,6 @@
 /**
- * The lease that a place in the queue of a lock or an election stands on: one of its own, revoked together with the place, or the caller's, which
- * stays.
+ * The lease that a place in the queue of a lock or an election stands on: one of its own, revoked together with the
+ * place, or the caller's, which stays.
  */
 import { setMaxListeners } from "node:events";
 import { latin1 } from "../../base/bytes.ts";
@@ -64,8 +64,8 @@ export class QueueLease {
   }
 
   /**
-   * Stands in line. A transaction that is broken off may take effect all the same, and its place would hold up everybody behind it for as long as
-   * the caller's lease lives: {@link abandon} takes it back.
+   * Stands in line. A transaction that is broken off may take effect all the same, and its place would hold up
+   * everybody behind it for as long as the caller's lease lives: {@link abandon} takes it back.
    */
   async join(value: Bytes, signal: AbortSignal | undefined): Promise<QueueKey> {
     const { lease } = this;
@@ -93,8 +93,8 @@ export class QueueLease {
   }
 
   /**
-   * A request to join may arrive when the place has been given up, and make it again. No condition prevents that: a key that was deleted looks like one
-   * that never was.
+   * A request to join may arrive when the place has been given up, and make it again. No condition prevents that: a key
+   * that was deleted looks like one that never was.
    */
   #removeStray(): void {
     if (this.lease.places.has(this.#placeName)) return;
@@ -111,8 +111,8 @@ export class QueueLease {
   }
 
   /**
-   * As in clientv3, a lease whose time has passed without a renewal counts as lost. The cluster may still have it, and a holder who was told of the
-   * loss will not give the place up: that is done here.
+   * As in clientv3, a lease whose time has passed without a renewal counts as lost. The cluster may still have it, and
+   * a holder who was told of the loss will not give the place up: that is done here.
    */
   readonly #lose = (): void => {
     const { lease } = this;
@@ -129,8 +129,8 @@ export class QueueLease {
   }
 
   /**
-   * Gives the place up, unless another call stands there with the same lease: whoever waits next moves up. May be called more than once, also after it
-   * has failed.
+   * Gives the place up, unless another call stands there with the same lease: whoever waits next moves up. May be
+   * called more than once, also after it has failed.
    */
   async leave(key: QueueKey): Promise<void> {
     this.#endHolding(lostError("the place in the queue was given up"));
@@ -147,8 +147,8 @@ export class QueueLease {
   }
 
   /**
-   * The caller hears of a failure, but the place goes all the same. The request that failed may yet arrive: a call that joined with the lease
-   * meanwhile would hold the lock by the very key that it deletes.
+   * The caller hears of a failure, but the place goes all the same. The request that failed may yet arrive: a call that
+   * joined with the lease meanwhile would hold the lock by the very key that it deletes.
    */
   #leaveOrGoOn(key: LeftKey): Promise<void> {
     const leaving = this.#queue.leave(key);
@@ -160,8 +160,9 @@ export class QueueLease {
   }
 
   /**
-   * Leaves nothing behind after a failure; should that fail too, the lease ends by itself. A place on the caller's lease is given up by the last call
-   * that stands there, for as long as it takes, but the caller does not wait for that.
+   * Leaves nothing behind after a failure; should that fail too, the lease ends by itself. A place on the caller's
+   * lease is given up by the last call that stands there, for as long as it takes, but the caller does not wait for
+   * that.
    */
   async abandon(): Promise<void> {
     const { lease } = this;
@@ -174,7 +175,10 @@ export class QueueLease {
     }
   }
 
-  /** Who joins with the lease waits for this, however it ends, and for the places in other queues that go at the same time. */
+  /**
+   * Who joins with the lease waits for this, however it ends, and for the places in other queues that go at the same
+   * time.
+   */
   #announced(leaving: Promise<void>): Promise<void> {
     const others = this.lease.leaving;
     this.lease.leaving = Promise.allSettled([leaving]).then(() => others);
@@ -190,7 +194,9 @@ export class QueueLease {
     return place;
   }
 
-  /** Calls whose key somebody has deleted count no more: they may never leave, and would keep the new key in its place. */
+  /**
+   * Calls whose key somebody has deleted count no more: they may never leave, and would keep the new key in its place.
+   */
   #stand(place: Place, key: QueueKey): void {
     for (const [call, revision = key.revision] of place.calls) if (revision < key.revision) place.calls.delete(call);
     place.calls.set(this, key.revision);

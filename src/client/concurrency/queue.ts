@@ -1,9 +1,9 @@
 /**
- * The queue behind locks and elections, with the keys of clientv3's concurrency package, so that all clients of etcd stand in one line: each
- * waits with a key `<name>/<lease in hex>` on its lease; the oldest key is at the head.
+ * The queue behind locks and elections, with the keys of clientv3's concurrency package, so that all clients of etcd
+ * stand in one line: each waits with a key `<name>/<lease in hex>` on its lease; the oldest key is at the head.
  *
- * Every step may be repeated: the key is made only if it is not there, so an answer that was lost does no harm. For a request that arrives
- * late, see queue-lease.ts.
+ * Every step may be repeated: the key is made only if it is not there, so an answer that was lost does no harm. For a
+ * request that arrives late, see queue-lease.ts.
  */
 
 import { concatBytes, utf8 } from "../../base/bytes.ts";
@@ -53,8 +53,9 @@ export class Queue {
   }
 
   /**
-   * Makes the key, or finds it when it is there. Once the signal has fired the answer is waited for a moment longer: then it is known what has to be undone.
-   * `onFailure` hears of each request that fails: the last one may be refused when an earlier one has taken effect.
+   * Makes the key, or finds it when it is there. Once the signal has fired the answer is waited for a moment longer:
+   * then it is known what has to be undone. `onFailure` hears of each request that fails: the last one may be refused
+   * when an earlier one has taken effect.
    */
   async join(
     lease: Lease,
@@ -94,7 +95,10 @@ export class Queue {
     return { keyBytes, revision: result.header.revision, head, valueBytes: toBytes(value), isShared: false };
   }
 
-  /** Resolves when no key before `revision` is left, and the lease certainly lives. Rejects with Aborted, or LeaseLost when the lease ends first. */
+  /**
+   * Resolves when no key before `revision` is left, and the lease certainly lives. Rejects with Aborted, or LeaseLost
+   * when the lease ends first.
+   */
   async waitForHead(key: QueueKey, lease: Lease, signal: AbortSignal | undefined): Promise<void> {
     try {
       const isStanding = await withAnyOf([signal, lease.signal], (stop) => this.#moveUp(key, stop));

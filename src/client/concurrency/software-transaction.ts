@@ -1,8 +1,9 @@
 /**
- * Transactions written as a function that reads and writes (clientv3 concurrency.STM): the function runs, its reads are remembered, its writes
- * held back; then all is committed if nothing that it read has changed, or it runs again.
+ * Transactions written as a function that reads and writes (clientv3 concurrency.STM): the function runs, its reads are
+ * remembered, its writes held back; then all is committed if nothing that it read has changed, or it runs again.
  *
- * - `serializableSnapshot` (default): all reads are of one revision, and what it writes was not written by others since.
+ * - `serializableSnapshot` (default): all reads are of one revision, and what it writes was not written by others
+ *   since.
  * - `serializable`: all reads are of one revision.
  * - `repeatableReads`: a key is read once and must not have changed at the commit.
  */

@@ -9,7 +9,10 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** Whether a call may be made twice: a `read` is, a `write` is not. A `probe` may be, but its failure is left to the caller. */
+/**
+ * Whether a call may be made twice: a `read` is, a `write` is not. A `probe` may be, but its failure is left to the
+ * caller.
+ */
 export type CallPolicy = "read" | "probe" | "write";
 
 /** Pins a call to one connection: the connection, or what makes it. */

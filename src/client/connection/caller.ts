@@ -59,7 +59,9 @@ export class Caller implements CallHost {
     process.emitWarning(`${error.message}; what has no timeout goes on trying`, "EtcdWarning");
   }
 
-  /** A timer between two attempts. When the client is closed it calls back in the next turn: the attempt finds that out. */
+  /**
+   * A timer between two attempts. When the client is closed it calls back in the next turn: the attempt finds that out.
+   */
   setPause(delayMs: number, callback: () => void): Timer {
     const cancel = (): void => {
       timer.cancel();

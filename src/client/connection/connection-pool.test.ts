@@ -1,4 +1,7 @@
-/** Calls that wait for a connection: what they say when none comes, which endpoints are dialled meanwhile, and what ends the wait. */
+/**
+ * Calls that wait for a connection: what they say when none comes, which endpoints are dialled meanwhile, and what ends
+ * the wait.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";

@@ -1,6 +1,7 @@
 /**
- * One connection to each endpoint: calls go round those that are up; one that broke is dialled again when calls ask for a connection, at most
- * once per backoff time. While none is up a caller waits for the first dial to succeed, or for all to have failed.
+ * One connection to each endpoint: calls go round those that are up; one that broke is dialled again when calls ask for
+ * a connection, at most once per backoff time. While none is up a caller waits for the first dial to succeed, or for
+ * all to have failed.
  */
 
 import type { ConnectionOptions } from "node:tls";
@@ -117,7 +118,9 @@ export class ConnectionPool {
     return kind === "NotSupportedForLearner" && this.#connections.length > 1;
   }
 
-  /** Replaces the endpoints; connections to those that stay are kept, the others are closed once their calls have ended. */
+  /**
+   * Replaces the endpoints; connections to those that stay are kept, the others are closed once their calls have ended.
+   */
   setEndpoints(endpoints: readonly Endpoint[]): void {
     const old = new Map(this.#connections.map((connection) => [connection.endpoint.text, connection]));
     this.#connections = endpoints.map((endpoint) => old.get(endpoint.text) ?? new Connection(endpoint));
@@ -156,7 +159,10 @@ export class ConnectionPool {
     if (at >= 0) this.#next = at;
   }
 
-  /** The next one behind `last` that is up, so that repeated attempts come to all. Not by the turn: other calls may leave that at the same one each time. */
+  /**
+   * The next one behind `last` that is up, so that repeated attempts come to all. Not by the turn: other calls may
+   * leave that at the same one each time.
+   */
   readyAfter(last: GrpcChannel | undefined): GrpcChannel | undefined {
     const connections = this.#connections;
     const at = last === undefined ? -1 : connections.findIndex(({ channel }) => channel === last);
@@ -169,7 +175,10 @@ export class ConnectionPool {
     return undefined;
   }
 
-  /** Gives a connection, `failed` only when no other is up, or the error when no endpoint could be reached. Returns what takes the request back. */
+  /**
+   * Gives a connection, `failed` only when no other is up, or the error when no endpoint could be reached. Returns what
+   * takes the request back.
+   */
   whenReady(onChannel: OnChannel, failed?: GrpcChannel): () => void {
     if (this.#closed) {
       onChannel(undefined, closedError());
@@ -206,7 +215,8 @@ export class ConnectionPool {
       if (connection.dialing === undefined) soonest = Math.min(soonest, connection.nextDialMs);
     }
     if (soonest === Number.POSITIVE_INFINITY || this.#waiting.size === 0) return;
-    // When the first backoff ends, also while others are dialled: a machine that is off keeps its dial for the whole timeout.
+    // When the first backoff ends, also while others are dialled: a machine that is off keeps its dial for the whole
+    // timeout.
     this.#disarm();
     const delayMs = Math.max(1, soonest - this.#options.clock.now());
     this.#retry = this.#options.clock.setTimer(delayMs, () => {

@@ -1,4 +1,7 @@
-/** Connections: going round endpoints, living without some of them, what is repeated and what is not, tokens that a server has forgotten. */
+/**
+ * Connections: going round endpoints, living without some of them, what is repeated and what is not, tokens that a
+ * server has forgotten.
+ */
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer as createHttp2Server } from "node:http2";

@@ -1,6 +1,6 @@
 /**
- * Endpoints as clients of etcd write them: `127.0.0.1:2379`, `http://host:2379`, `https://host:2379`, `unix:///run/etcd.sock`,
- * `unixs://...` (TLS over a socket file).
+ * Endpoints as clients of etcd write them: `127.0.0.1:2379`, `http://host:2379`, `https://host:2379`,
+ * `unix:///run/etcd.sock`, `unixs://...` (TLS over a socket file).
  */
 import { withBracketHint } from "../../base/go/url-brackets.ts";
 import { endpointAddress } from "../../net/transport/client/endpoint-address.ts";

@@ -1,6 +1,7 @@
 /**
- * Time that never goes back, and goes on while the machine is suspended: a lease ends meanwhile, but the monotonic clock stands still. What the wall clock
- * gains on that one is added. So a wall clock that is set forward looks like a suspend, which errs on the safe side; one that is set back changes nothing.
+ * Time that never goes back, and goes on while the machine is suspended: a lease ends meanwhile, but the monotonic
+ * clock stands still. What the wall clock gains on that one is added. So a wall clock that is set forward looks like a
+ * suspend, which errs on the safe side; one that is set back changes nothing.
  */
 import type { Clock } from "../../io/clock.ts";
 

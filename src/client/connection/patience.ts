@@ -16,7 +16,10 @@ interface Pacer {
   readonly pool?: { hasOtherFor(error: EtcdError): boolean };
 }
 
-/** The answer is Unavailable, or another endpoint may give a better one. It says nothing of whether the call may be made twice. */
+/**
+ * The answer is Unavailable, or another endpoint may give a better one. It says nothing of whether the call may be made
+ * twice.
+ */
 export function isWorthAnotherTry(error: EtcdError, pool: Pacer["pool"]): boolean {
   return error.code === GrpcCode.Unavailable || pool?.hasOtherFor(error) === true;
 }
@@ -35,7 +38,10 @@ export async function repeated<T>(pacer: Pacer, step: () => Promise<T>, signal?:
   }
 }
 
-/** `use` gets a signal that also fires when the timeout has passed, which holds for the whole wait rather than for each of its calls. */
+/**
+ * `use` gets a signal that also fires when the timeout has passed, which holds for the whole wait rather than for each
+ * of its calls.
+ */
 export async function withTimeout<T>(
   { signal, timeoutMs }: CallOptions,
   use: (signal: AbortSignal | undefined) => Promise<T>,

@@ -1,6 +1,6 @@
 /**
- * The replies of a server stream as an async iterator with backpressure: while the reader is behind, the connection's window for the call
- * stays closed. Leaving the loop cancels the call.
+ * The replies of a server stream as an async iterator with backpressure: while the reader is behind, the connection's
+ * window for the call stays closed. Leaving the loop cancels the call.
  */
 
 import { ownBytes } from "../../base/bytes.ts";
@@ -19,7 +19,9 @@ import { isStaleToken, RENEWALS_MAX, reopenAfterLogin } from "./token-keeper.ts"
 
 /** Replies that may wait before the server is held back. */
 const QUEUE_MAX = 4;
-/** For a login that is only a precaution. A member without a leader would keep it for longer than many a lease lives. */
+/**
+ * For a login that is only a precaution. A member without a leader would keep it for longer than many a lease lives.
+ */
 const REFRESH_WAIT_MS = 1000;
 
 /** Waits for a connection, another than `failed` if there is one. Rejects with EtcdError. */
@@ -120,7 +122,10 @@ export async function* replies<Q extends object, R extends object>(
   }
 }
 
-/** What is waited for before the call: it knows nothing of the caller's signal and timeout. That of the client holds here, though not for the stream itself. */
+/**
+ * What is waited for before the call: it knows nothing of the caller's signal and timeout. That of the client holds
+ * here, though not for the stream itself.
+ */
 export function withinTime<T extends object>(
   caller: Caller,
   { signal: given, timeoutMs = caller.timeoutMs }: CallOptions,

@@ -1,6 +1,7 @@
 /**
- * Members found by DNS SRV records: `_etcd-client-ssl._tcp.<domain>` for those with TLS, then `_etcd-client._tcp.<domain>`
- * (etcd client/pkg/srv, server/etcdmain/util.go). Unless insecure discovery is allowed, only those remain whose certificate proves the domain.
+ * Members found by DNS SRV records: `_etcd-client-ssl._tcp.<domain>` for those with TLS, then
+ * `_etcd-client._tcp.<domain>` (etcd client/pkg/srv, server/etcdmain/util.go). Unless insecure discovery is allowed,
+ * only those remain whose certificate proves the domain.
  */
 
 import { getServers } from "node:dns/promises";
@@ -89,7 +90,10 @@ function reasonText(error: unknown): string {
   return code === undefined ? message : lookupFaultText(code);
 }
 
-/** The members of a domain that may be used, with etcd's log lines; none for an empty domain. Rejects as {@link srvClients}. */
+/**
+ * The members of a domain that may be used, with etcd's log lines; none for an empty domain. Rejects as
+ * {@link srvClients}.
+ */
 export async function discoveredClients(
   options: DiscoveryOptions,
   { logger, clock }: { readonly logger: Logger; readonly clock: Clock },

@@ -1,4 +1,7 @@
-/** Tokens that a server has forgotten, that did not exist yet, or that cannot be had at the moment: no user of the client notices. */
+/**
+ * Tokens that a server has forgotten, that did not exist yet, or that cannot be had at the moment: no user of the
+ * client notices.
+ */
 
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
@@ -477,7 +480,10 @@ test("a stream of renewals that was replaced is cancelled", async (t) => {
   await once(streams, "cancelled", { signal: AbortSignal.timeout(10_000) });
 });
 
-/** A client whose connection has just broken, at a member that never answers its first token. Later logins get `refusals` first. */
+/**
+ * A client whose connection has just broken, at a member that never answers its first token. Later logins get
+ * `refusals` first.
+ */
 async function withIgnoredToken(t: TestContext, refusals: EtcdErrorName[]) {
   const writtenWith: unknown[] = [];
   let logins = 0;

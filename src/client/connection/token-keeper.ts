@@ -1,4 +1,7 @@
-/** The token that a user's name and password are exchanged for; fetched when first needed and again when the server no longer takes it. */
+/**
+ * The token that a user's name and password are exchanged for; fetched when first needed and again when the server no
+ * longer takes it.
+ */
 
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -50,7 +53,10 @@ export class TokenKeeper {
     return this.#token;
   }
 
-  /** The connection to the member that gave the token, while it is up. Another one may be cut off, and not have heard of the login. */
+  /**
+   * The connection to the member that gave the token, while it is up. Another one may be cut off, and not have heard of
+   * the login.
+   */
   get issuer(): GrpcChannel | undefined {
     return this.#issuer?.usable === true ? this.#issuer : undefined;
   }
@@ -60,17 +66,26 @@ export class TokenKeeper {
     if (this.#token === refused) this.#token = undefined;
   }
 
-  /** For a token that is missing or in doubt. One exchange at a time, however many ask. Without `at`, with the next endpoint in turn. Rejects with EtcdError. */
+  /**
+   * For a token that is missing or in doubt. One exchange at a time, however many ask. Without `at`, with the next
+   * endpoint in turn. Rejects with EtcdError.
+   */
   renew(at?: GrpcChannel): Promise<void> {
     return this.isMissing || this.isInDoubt ? this.#exchange(at) : Promise.resolve();
   }
 
-  /** The connection that gave the token has broken. A member does not refuse a simple token whose login it has yet to apply, it waits: after a restore, in vain. */
+  /**
+   * The connection that gave the token has broken. A member does not refuse a simple token whose login it has yet to
+   * apply, it waits: after a restore, in vain.
+   */
   get isInDoubt(): boolean {
     return this.#issuer?.usable === false && this.#token !== "";
   }
 
-  /** Replaces a token that is in doubt. Resolves to the error of a login that fails, and the old token serves on: without a quorum there is no other. */
+  /**
+   * Replaces a token that is in doubt. Resolves to the error of a login that fails, and the old token serves on:
+   * without a quorum there is no other.
+   */
   async refresh(at?: GrpcChannel): Promise<EtcdError | undefined> {
     return this.isInDoubt ? await this.#exchange(at).then(() => undefined, asEtcdError) : undefined;
   }
@@ -107,12 +122,14 @@ export class TokenKeeper {
       this.#token = token;
       this.#issuer = channel;
       this.#pool.setMetadata({ token });
-      // This member knows the token. Of two endpoints, logins would always go to one, and their calls to the other that has just refused.
+      // This member knows the token. Of two endpoints, logins would always go to one, and their calls to the other that
+      // has just refused.
       this.#pool.turnTo(channel);
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;
       const { code, details, trailers, unprocessed } = error;
-      // Of the login, not of the call that it is for: that has not been sent and may be tried again, as when no endpoint can be reached.
+      // Of the login, not of the call that it is for: that has not been sent and may be tried again, as when no
+      // endpoint can be reached.
       if (code === GrpcCode.DeadlineExceeded) {
         const options = { unprocessed: true, cause: error };
         throw new EtcdError("NotConnected", GrpcCode.Unavailable, "the login got no answer in time", options);
@@ -137,9 +154,9 @@ export function isStaleToken(error: EtcdError): boolean {
 }
 
 /**
- * For a stream or a read, just begun. If its token is still in doubt, it may never be answered: as long as it `isSilent`, logins go on, and with a new token
- * it is begun again. After a restore all clients log in at once, which takes its time. If the password is refused, no token will come: `fail` is told,
- * and without it logins go on.
+ * For a stream or a read, just begun. If its token is still in doubt, it may never be answered: as long as it
+ * `isSilent`, logins go on, and with a new token it is begun again. After a restore all clients log in at once, which
+ * takes its time. If the password is refused, no token will come: `fail` is told, and without it logins go on.
  */
 export async function reopenAfterLogin(
   caller: { readonly tokens: TokenKeeper | undefined; pause(attempt: number): Promise<void> },

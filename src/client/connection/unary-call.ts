@@ -2,11 +2,12 @@
  * A call with one reply: its attempts, by clientv3's retry policy (client/v3/retry.go, retry_interceptor.go):
  *
  * - a read is made again when the answer was Unavailable, whatever the reason;
- * - a write is made again only when the server has certainly not seen it: no connection could be made, the stream was refused, the server
- *   said goodbye before it;
+ * - a write is made again only when the server has certainly not seen it: no connection could be made, the stream was
+ *   refused, the server said goodbye before it;
  * - what a learner refuses goes to another endpoint, if there is one;
  * - a token that the server no longer takes is fetched anew, and the call made again at the member that gave it;
- * - a token in doubt may never be answered. Without a timeout, a write waits for a new one, and a read is made again when that comes first;
+ * - a token in doubt may never be answered. Without a timeout, a write waits for a new one, and a read is made again
+ *   when that comes first;
  * - at most 100 attempts, 25 ms apart (a tenth more or less), never beyond the call's timeout.
  */
 
@@ -136,7 +137,10 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     this.#fail(abortedError(signal));
   }
 
-  /** A token that is in doubt `afterLogin` is used all the same: a proxy in between may end its connections after each call. */
+  /**
+   * A token that is in doubt `afterLogin` is used all the same: a proxy in between may end its connections after each
+   * call.
+   */
   #attempt(afterLogin = false): void {
     if (this.#done) return;
     const { tokens } = this.#caller;

@@ -1,5 +1,6 @@
 /**
- * Which keys a request is about, and how a namespace moves them: its prefix goes before every key on the way out and off again on the way in.
+ * Which keys a request is about, and how a namespace moves them: its prefix goes before every key on the way out and
+ * off again on the way in.
  *
  *   "k"                     one key
  *   { prefix: "a/" }        all that begin with it; "" is every key
@@ -9,7 +10,10 @@
 import { EMPTY_BYTES, equalBytes, prefixRangeEnd } from "../../base/bytes.ts";
 import { type Bytes, kept, keptBytes, toBytes } from "./key-value.ts";
 
-/** One key, all keys that begin with `prefix`, or those from `from` up to but not including `to` (without `to`, or with a zero byte: to the last key). */
+/**
+ * One key, all keys that begin with `prefix`, or those from `from` up to but not including `to` (without `to`, or with
+ * a zero byte: to the last key).
+ */
 export type KeySelector =
   | Bytes
   | { readonly prefix: Bytes }
@@ -28,7 +32,10 @@ function isOneKey(selector: KeySelector): selector is Bytes {
   return typeof selector !== "object" || selector === null || ArrayBuffer.isView(selector);
 }
 
-/** A bound that is misspelt, or stands beside a prefix, would be passed over: a deletion would then take more than it was meant to. */
+/**
+ * A bound that is misspelt, or stands beside a prefix, would be passed over: a deletion would then take more than it
+ * was meant to.
+ */
 function checkWords(selector: object): void {
   const hasPrefix = "prefix" in selector;
   for (const [word, value] of Object.entries(selector)) {

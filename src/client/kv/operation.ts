@@ -1,6 +1,6 @@
 /**
- * Reads and writes of keys as values: what `get`, `put` and `delete` send, and what stands in the branches of a transaction. An operation
- * knows the type of its own result, so a transaction knows those of its branches.
+ * Reads and writes of keys as values: what `get`, `put` and `delete` send, and what stands in the branches of a
+ * transaction. An operation knows the type of its own result, so a transaction knows those of its branches.
  */
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -103,7 +103,8 @@ const SORT_TARGETS: Readonly<Record<SortKey, SortTarget>> = {
 
 export function rangeRequest(prefix: KeyPrefix, selector: KeySelector, options: RangeOptions = {}): Init<RangeRequest> {
   const { sort } = options;
-  // Not spread: Node 20 makes a new hidden class for each field that follows a leading spread, at every call, in a microsecond or more.
+  // Not spread: Node 20 makes a new hidden class for each field that follows a leading spread, at every call, in a
+  // microsecond or more.
   const { key, rangeEnd } = prefix.range(selector);
   return {
     key,
@@ -174,7 +175,10 @@ export function answer<T>(part: T | undefined): T {
   return part;
 }
 
-/** Operations for transactions: `op.get("a")`, `op.range({ prefix: "a/" })`, `op.put("a", "1")`, `op.delete("a")`. They copy what they are given. */
+/**
+ * Operations for transactions: `op.get("a")`, `op.range({ prefix: "a/" })`, `op.put("a", "1")`, `op.delete("a")`. They
+ * copy what they are given.
+ */
 export const op = {
   /** One key: its value, or undefined when it does not exist. */
   get(key: Bytes, options: RangeOptions = {}): Operation<KeyValue | undefined> {

@@ -1,7 +1,7 @@
 /**
  * Chooses the range of each page of a long scan. etcd walks a request's whole range to count it, whatever the limit, so
- * pages that all reach to the scan's end take quadratic time. With keys read as fractions in base 256, the next range is
- * a few times as wide as the last full page, and widens quickly over empty stretches. A bad guess costs only time.
+ * pages that all reach to the scan's end take quadratic time. With keys read as fractions in base 256, the next range
+ * is a few times as wide as the last full page, and widens quickly over empty stretches. A bad guess costs only time.
  */
 import { compareBytes, END_OF_KEYS, endOfRange, keyAfter } from "../../base/bytes.ts";
 import type { RangeResponse } from "../../proto/generated/rpc.ts";

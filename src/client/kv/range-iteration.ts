@@ -1,6 +1,7 @@
 /**
- * All keys of a range, one after the other, as of one revision, however many there are: by RangeStream where the server has it (etcd 3.7), in
- * pages where it has not. When a connection breaks, the rest is read from another one, behind the last key.
+ * All keys of a range, one after the other, as of one revision, however many there are: by RangeStream where the server
+ * has it (etcd 3.7), in pages where it has not. When a connection breaks, the rest is read from another one, behind the
+ * last key.
  */
 import { keyAfter } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -105,8 +106,8 @@ async function* streamed(
 ): AsyncGenerator<RangeResponse, void, void> {
   let { revision } = request;
   if (revision === 0) {
-    // A stream says its revision in its last part, too late for a caller that has to read the rest from another member. On the same connection: with
-    // `serializable` others may not have that revision yet.
+    // A stream says its revision in its last part, too late for a caller that has to read the rest from another member.
+    // On the same connection: with `serializable` others may not have that revision yet.
     const { key, serializable } = request;
     const left = { ...options, timeoutMs: beginByMs === undefined ? undefined : beginByMs - caller.clock.now() };
     // Not repeated on this connection: the member may be cut off, and the next attempt goes to another one.

@@ -1,5 +1,6 @@
 /**
- * Transactions: conditions, and what happens when they all hold or not. The results of the branches have the types of their operations:
+ * Transactions: conditions, and what happens when they all hold or not. The results of the branches have the types of
+ * their operations:
  *
  *   const result = await client.txn().if(compare.missing("k")).then(op.put("k", "1")).else(op.get("k")).commit();
  *   if (result.succeeded) result.results[0].header.revision; else result.results[0]?.value;
@@ -45,7 +46,10 @@ function condition(selector: KeySelector, relation: Relation, target: CompareTar
   return { request: (prefix) => ({ result, target, ...prefix.range(keys), ...value }) };
 }
 
-/** Conditions for transactions. A key that does not exist has version, revisions and lease 0, and no value equals its value. */
+/**
+ * Conditions for transactions. A key that does not exist has version, revisions and lease 0, and no value equals its
+ * value.
+ */
 export const compare = {
   /** Writes since the key was made. */
   version: (selector: KeySelector, relation: Relation, version: number): Condition =>

@@ -1,13 +1,15 @@
 /**
- * Keeps the leases of a client alive, all on one stream: each is renewed when a third of its time has passed (as clientv3). Only the server's word
- * ends a lease: after a restart of the server it has its full time again, whatever our clock says.
+ * Keeps the leases of a client alive, all on one stream: each is renewed when a third of its time has passed (as
+ * clientv3). Only the server's word ends a lease: after a restart of the server it has its full time again, whatever
+ * our clock says.
  *
- * A renewal without an answer is repeated only after half of the lease's time; clientv3 asks again every half second. A stream loses nothing, and a follower of
- * etcd makes a round trip to its leader for each request in turn: copies would make the answers late, and late answers more copies. But on a slow connection
- * the answer may wait behind a long reply for longer than the lease lives.
+ * A renewal without an answer is repeated only after half of the lease's time; clientv3 asks again every half second. A
+ * stream loses nothing, and a follower of etcd makes a round trip to its leader for each request in turn: copies would
+ * make the answers late, and late answers more copies. But on a slow connection the answer may wait behind a long reply
+ * for longer than the lease lives.
  *
- * A member that is paused or switched off ends no stream, and a ping takes longer to find that out than many a lease lives. So an overdue renewal is also
- * asked of another endpoint, and the stream moves there if that one answers first.
+ * A member that is paused or switched off ends no stream, and a ping takes longer to find that out than many a lease
+ * lives. So an overdue renewal is also asked of another endpoint, and the stream moves there if that one answers first.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Timer } from "../../io/clock.ts";
@@ -31,14 +33,20 @@ const OVERDUE_SHARE = 1 / 6;
 const ASKS_MAX = 8;
 /** For the answer of another endpoint; then the next one is asked. */
 const PROBE_TIMEOUT_MS = 2000;
-/** A member that has lost its leader would keep the renewals for as long as many a lease lives; with this it ends the stream. */
+/**
+ * A member that has lost its leader would keep the renewals for as long as many a lease lives; with this it ends the
+ * stream.
+ */
 const METADATA = { hasleader: "true" };
 
 export class LeaseKeeper implements CallListener, LeaseRenewals {
   readonly #caller: Caller;
   readonly #time: PassingTime;
   readonly #leases: Map<bigint, Lease>;
-  /** By lease, how many answers the stream has yet to bring to renewals of one that was forgotten: its number may be kept again by then. */
+  /**
+   * By lease, how many answers the stream has yet to bring to renewals of one that was forgotten: its number may be
+   * kept again by then.
+   */
   readonly #unwanted: Map<bigint, number>;
   #call: GrpcClientCall | undefined;
   /** Of the last stream. */
@@ -86,8 +94,9 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   /**
-   * Keeps a lease alive that exists. For one that is kept already the same object is returned, so that all its users hear of its end. `startMs`: when its
-   * time began; absent for one that somebody else has granted: it may be near its end, so it is renewed at once.
+   * Keeps a lease alive that exists. For one that is kept already the same object is returned, so that all its users
+   * hear of its end. `startMs`: when its time began; absent for one that somebody else has granted: it may be near its
+   * end, so it is renewed at once.
    */
   keep(id: bigint, ttlSeconds: number, startMs?: number): Lease {
     const known = this.#leases.get(id);
@@ -192,7 +201,8 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
       onEnd: (status) => {
         this.#probe = undefined;
         if (tokens === undefined || !isStaleToken(errorOfStatus(status))) return;
-        // A simple token ends at each member that does not see it used. After a failed login the next probe is refused again.
+        // A simple token ends at each member that does not see it used. After a failed login the next probe is refused
+        // again.
         tokens.forget(token);
         tokens.renew(other).catch(() => undefined);
       },
@@ -286,8 +296,8 @@ export class LeaseKeeper implements CallListener, LeaseRenewals {
   }
 
   /**
-   * A member ends the stream at a lease whose keys the user may not write, and renews none behind it. It answers in order, so that is the oldest renewal
-   * under way.
+   * A member ends the stream at a lease whose keys the user may not write, and renews none behind it. It answers in
+   * order, so that is the oldest renewal under way.
    */
   #putRefusedLast(): void {
     let refused: Lease | undefined;

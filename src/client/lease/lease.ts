@@ -1,4 +1,6 @@
-/** A lease as its user sees it: it is kept alive until it is revoked or released; who depends on it can watch its end. */
+/**
+ * A lease as its user sees it: it is kept alive until it is revoked or released; who depends on it can watch its end.
+ */
 import { EventEmitter, setMaxListeners } from "node:events";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { CallOptions } from "../connection/call-options.ts";
@@ -9,7 +11,10 @@ import { tell } from "../listeners.ts";
 export interface LeaseEventMap {
   /** Renewed for so many seconds. */
   renewed: [ttlSeconds: number];
-  /** Its time has passed without a word from the server: it may be gone. Locks on it end. Renewals go on, unless a lock has granted it. */
+  /**
+   * Its time has passed without a word from the server: it may be gone. Locks on it end. Renewals go on, unless a lock
+   * has granted it.
+   */
   uncertain: [];
   /** It is gone: expired or revoked. */
   lost: [error: EtcdError];
@@ -26,7 +31,10 @@ export interface LeaseRenewals {
 
 /** @internal A place in the queue of a lock or an election, which all calls with one lease share. */
 export interface Place {
-  /** Calls of this client that stand there, each with the revision of the key that it found; undefined while it is on its way. */
+  /**
+   * Calls of this client that stand there, each with the revision of the key that it found; undefined while it is on
+   * its way.
+   */
   readonly calls: Map<object, number | undefined>;
   /** The key that the last of them has to take back, if any; without a revision: whatever is there. */
   key: { readonly revision?: number } | undefined;
@@ -48,9 +56,14 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   renewAtMs: number;
   /** @internal When the renewals were asked for that have no answer yet, of the clock; the oldest first. */
   asksMs: number[];
-  /** @internal Its places in queues, by their keys as the server knows them: a lease may be used in several namespaces. */
+  /**
+   * @internal Its places in queues, by their keys as the server knows them: a lease may be used in several namespaces.
+   */
   readonly places: Map<string, Place>;
-  /** @internal Places in queues on this lease that are being given up: who joins with it again would find such a place, and lose it. */
+  /**
+   * @internal Places in queues on this lease that are being given up: who joins with it again would find such a place,
+   * and lose it.
+   */
   leaving: Promise<void> | undefined;
   /** @internal Those who hold a lock or an office on it: they are told when it becomes uncertain, and when it ends. */
   readonly holders: Set<() => void>;

@@ -1,4 +1,7 @@
-/** Events that a watch has got and its user has not asked for yet; or users who have asked, and wait. When it is full no more are sent for, until half of it is read. */
+/**
+ * Events that a watch has got and its user has not asked for yet; or users who have asked, and wait. When it is full no
+ * more are sent for, until half of it is read.
+ */
 import type { EtcdError } from "../errors.ts";
 import type { WatchEvent } from "./watch-types.ts";
 

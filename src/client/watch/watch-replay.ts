@@ -1,6 +1,7 @@
 /**
  * Reads past events and then ends. etcd does not announce that a watch has caught up, but it responds to a progress
- * request only when all watches of the stream have. So each watch has its own stream, and asks until it gets a response.
+ * request only when all watches of the stream have. So each watch has its own stream, and asks until it gets a
+ * response.
  */
 import type { Caller } from "../connection/caller.ts";
 import { abortedError, closedError, timeoutError } from "../errors.ts";

@@ -8,7 +8,10 @@ import type { WatchOptions } from "./watch-types.ts";
 
 const FILTERS = { put: FilterType.NOPUT, delete: FilterType.NODELETE } as const;
 
-/** Without the revision, which moves on. Throws TypeError for options that cannot be sent: later that would end the other watches of the stream too. */
+/**
+ * Without the revision, which moves on. Throws TypeError for options that cannot be sent: later that would end the
+ * other watches of the stream too.
+ */
 export function watchRequest(
   prefix: KeyPrefix,
   selector: KeySelector,

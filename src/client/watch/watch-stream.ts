@@ -1,12 +1,13 @@
 /**
- * Many watches of a client on one stream. When it breaks it is opened again, on another endpoint if there is one, and every watch asks to go on
- * at its own next revision.
+ * Many watches of a client on one stream. When it breaks it is opened again, on another endpoint if there is one, and
+ * every watch asks to go on at its own next revision.
  *
- * Watch numbers are chosen here and never used twice on a stream, so an answer that comes late cannot meet another watch. A creation that is
- * refused carries the number -1: the server answers creations in order, so it is the oldest that is still open.
+ * Watch numbers are chosen here and never used twice on a stream, so an answer that comes late cannot meet another
+ * watch. A creation that is refused carries the number -1: the server answers creations in order, so it is the oldest
+ * that is still open.
  *
- * etcd's grpc-proxy gives numbers of its own, from 0 on, and not in order. So the first creation of a stream is sent alone; when its answer has another
- * number, the others follow one by one, as in clientv3, and otherwise all at once.
+ * etcd's grpc-proxy gives numbers of its own, from 0 on, and not in order. So the first creation of a stream is sent
+ * alone; when its answer has another number, the others follow one by one, as in clientv3, and otherwise all at once.
  */
 
 import { ownBytes } from "../../base/bytes.ts";
@@ -229,7 +230,10 @@ export class WatchStream implements WatchCarrier, CallListener {
     else if (watcher?.onCanceled(response)) this.#create(watcher);
   }
 
-  /** Its token was refused: gives back the watches that have yet to begin. Undefined when none runs, or there is no other token to be had. */
+  /**
+   * Its token was refused: gives back the watches that have yet to begin. Undefined when none runs, or there is no
+   * other token to be had.
+   */
   keepOnlyRunning(): Watcher[] | undefined {
     const { tokens } = this.#caller;
     if (tokens === undefined || this.#ids.size === 0) return undefined;

@@ -1,7 +1,8 @@
 /**
- * The streams that carry the watches of a client: one, as long as its token holds. A stream shows the same token for as long as it lives, and a member looks
- * at it only when a watch begins. So when it has ended, new watches go to another stream, and those that run stay: to begin them again would fail for each
- * whose keys have not changed since before the last compaction.
+ * The streams that carry the watches of a client: one, as long as its token holds. A stream shows the same token for as
+ * long as it lives, and a member looks at it only when a watch begins. So when it has ended, new watches go to another
+ * stream, and those that run stay: to begin them again would fail for each whose keys have not changed since before the
+ * last compaction.
  */
 import type { Caller } from "../connection/caller.ts";
 import type { EtcdError } from "../errors.ts";

@@ -13,8 +13,8 @@ export interface WatchOptions {
   /** The server tells now and then how far it has come when nothing changes; the watch resumes from there. */
   readonly progressNotify?: boolean | undefined;
   /**
-   * When the revisions to resume from are compacted: `fail` ends the watch with WatchCompactedError; `skip` goes on from the oldest revision
-   * there is and emits `compacted`. Default `fail`.
+   * When the revisions to resume from are compacted: `fail` ends the watch with WatchCompactedError; `skip` goes on
+   * from the oldest revision there is and emits `compacted`. Default `fail`.
    */
   readonly onCompaction?: "fail" | "skip" | undefined;
   /** Events that may wait for a reader; beyond that the server is asked to stop until half are read. Default 10000. */

@@ -1,4 +1,6 @@
-/** Watches: many on one stream, over connections that break, through compaction, fragments, slow readers and progress. */
+/**
+ * Watches: many on one stream, over connections that break, through compaction, fragments, slow readers and progress.
+ */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";

@@ -1,6 +1,6 @@
 /**
- * One watch as its user sees it: an async iterator and an event emitter. It knows at which revision it goes on, so that the stream below it
- * may break at any time: nothing is told twice and nothing is left out.
+ * One watch as its user sees it: an async iterator and an event emitter. It knows at which revision it goes on, so that
+ * the stream below it may break at any time: nothing is told twice and nothing is left out.
  *
  * Invariant: all events below `nextRevision` were handed to the user or wait in the queue; none at or above it.
  */
@@ -28,7 +28,9 @@ export interface WatchCarrier {
   /** Asks the server to end it. */
   remove(watcher: Watcher): void;
   requestProgress(): void;
-  /** The server no longer takes the token: asks for the watch again with a new one. False when there is none to be had. */
+  /**
+   * The server no longer takes the token: asks for the watch again with a new one. False when there is none to be had.
+   */
   renewToken(error: EtcdError, watcher: Watcher): boolean;
 }
 
@@ -103,7 +105,10 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     return this.#queue.isEnded;
   }
 
-  /** Resolves with the store's revision once the server has begun the watch for the first time. Rejects when it never will. */
+  /**
+   * Resolves with the store's revision once the server has begun the watch for the first time. Rejects when it never
+   * will.
+   */
   get established(): Promise<number> {
     this.#isAwaited = true;
     return this.#established.promise;
@@ -167,7 +172,7 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
     }
   }
 
-  // --- What the stream below tells. Not for users. ------------------------------------------------------------------------------
+  // --- What the stream below tells. Not for users. -------------------------------------------------------------------
 
   /** @internal */
   get createRequest(): Init<WatchCreateRequest> {
@@ -223,8 +228,8 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   }
 
   /**
-   * @internal All watches of the stream have come so far. An answer from before this watch was created may arrive after its creation: it says
-   * nothing about the events that this watch still has to catch up with.
+   * @internal All watches of the stream have come so far. An answer from before this watch was created may arrive after
+   * its creation: it says nothing about the events that this watch still has to catch up with.
    */
   onProgressOfAll(revision: number): void {
     const isCatchingUp = this.#nextRevision <= this.#createdRevision;

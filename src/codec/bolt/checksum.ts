@@ -1,6 +1,7 @@
 /**
- * FNV-1a with 64 bits (Go hash/fnv New64a), which guards bbolt's meta pages. The state is two 32-bit halves: the prime is 2^40 + 0x1b3,
- * so one step is a multiplication by 0x1b3 with carry plus the low half shifted by 8 into the high one.
+ * FNV-1a with 64 bits (Go hash/fnv New64a), which guards bbolt's meta pages. The state is two 32-bit halves: the prime
+ * is 2^40 + 0x1b3, so one step is a multiplication by 0x1b3 with carry plus the low half shifted by 8 into the high
+ * one.
  */
 export interface Fnv64 {
   readonly high: number;

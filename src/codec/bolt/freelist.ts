@@ -1,6 +1,6 @@
 /**
- * A persisted freelist page (etcd before NoFreelistSync, `bbolt compact`): page numbers as u64 after the header; when the header's count is
- * 0xffff the first u64 is the count. We read it to check files; we never write one.
+ * A persisted freelist page (etcd before NoFreelistSync, `bbolt compact`): page numbers as u64 after the header; when
+ * the header's count is 0xffff the first u64 is the count. We read it to check files; we never write one.
  */
 import { countOf, flagsOf, PAGE_HEADER_BYTES, PageFlag, u64At } from "./layout.ts";
 

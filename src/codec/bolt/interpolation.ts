@@ -1,6 +1,7 @@
 /**
- * Interpolation search in a node page. Revisions lie about evenly between the two separators that bound a page in its parent, so these tell where a key
- * is to be expected. Each step of a binary search in a page that the processor has not cached waits for memory twice, for the element and for its key.
+ * Interpolation search in a node page. Revisions lie about evenly between the two separators that bound a page in its
+ * parent, so these tell where a key is to be expected. Each step of a binary search in a page that the processor has
+ * not cached waits for memory twice, for the element and for its key.
  *
  *   separators 100 and 113, 13 entries, key 105:   entry 5 is tried first, then 1, 2, 4, ... entries further towards the key
  *
@@ -11,7 +12,10 @@ import type { NodePage } from "./node-page.ts";
 /** Of the keys, behind what the separators have in common. */
 const COMPARED_BYTES = 4;
 
-/** How far from separator `index` of a branch to the next one a key lies: 0 to 1. A half for the last child, which has no bound. */
+/**
+ * How far from separator `index` of a branch to the next one a key lies: 0 to 1. A half for the last child, which has
+ * no bound.
+ */
 export function shareOfChild(branch: NodePage, index: number, key: Uint8Array): number {
   if (index + 1 === branch.count) return 0.5;
   const { bytes } = branch;
@@ -30,7 +34,10 @@ export function shareOfChild(branch: NodePage, index: number, key: Uint8Array): 
   return above <= 0 ? 0 : above >= span ? 1 : above / span;
 }
 
-/** Index of the last key that is not above `key`, or -1. `share`, from 0 to 1, says where in the page to begin; the result does not depend on it. */
+/**
+ * Index of the last key that is not above `key`, or -1. `share`, from 0 to 1, says where in the page to begin; the
+ * result does not depend on it.
+ */
 export function lastAtOrBelow(page: NodePage, key: Uint8Array, share: number): number {
   let low = -1;
   let high = page.count;

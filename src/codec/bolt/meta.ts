@@ -70,7 +70,9 @@ export type MetaResult =
   | ({ readonly ok: true } & DecodedMeta)
   | { readonly ok: false; readonly reason: string; readonly magicIsRight: boolean };
 
-/** Reads the meta page at the start of `bytes` (at least {@link META_BYTES} long), and its seal if that is there too. */
+/**
+ * Reads the meta page at the start of `bytes` (at least {@link META_BYTES} long), and its seal if that is there too.
+ */
 export function decodeMeta(bytes: Uint8Array): MetaResult {
   if (bytes.length < META_BYTES) return bad("shorter than a meta page");
   const words = new Uint32Array(bytes.slice(0, META_BYTES).buffer);
@@ -113,7 +115,10 @@ function sealChecksum(bytes: Uint8Array): number {
   return crc32c(bytes.subarray(PAGE_HEADER_BYTES, SEALED_META_BYTES - 4), 0);
 }
 
-/** Fills a whole meta page (of `meta.pageSize` bytes, zeros before) for the slot that the txid chooses, or the given slot. */
+/**
+ * Fills a whole meta page (of `meta.pageSize` bytes, zeros before) for the slot that the txid chooses, or the given
+ * slot.
+ */
 export function encodeMeta(meta: Meta, into: Uint8Array, slot: number = meta.txid % 2): void {
   const words = new Uint32Array(SEALED_META_BYTES / 4);
   putU64(words, 0, slot);

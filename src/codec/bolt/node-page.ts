@@ -1,13 +1,15 @@
 /**
  * Branch and leaf pages: reading without copying, checking, searching, writing.
  *
- * After the page header come `count` elements of 16 bytes, then keys and values. `pos` counts from the start of its element.
+ * After the page header come `count` elements of 16 bytes, then keys and values. `pos` counts from the start of its
+ * element.
  *
  *   leaf element     flags u32 | pos u32 | keySize u32 | valueSize u32     key, then value, at pos
  *   branch element   pos u32 | keySize u32 | page u64                      key = the child's first key
  *
- * Invariants of what we write: keys ascend strictly; a separator is exactly its child's first key (bbolt finds a child by it when it
- * writes); a branch has at least two children (bbolt's rebalance panics on less); data lies in element order without gaps.
+ * Invariants of what we write: keys ascend strictly; a separator is exactly its child's first key (bbolt finds a child
+ * by it when it writes); a branch has at least two children (bbolt's rebalance panics on less); data lies in element
+ * order without gaps.
  */
 import {
   BUCKET_ELEMENT_FLAG,
@@ -20,7 +22,9 @@ import {
   PageFlag,
 } from "./layout.ts";
 
-/** A node page in memory: a window of a larger buffer, which is shared by byte and word view. `at` is a multiple of 4. */
+/**
+ * A node page in memory: a window of a larger buffer, which is shared by byte and word view. `at` is a multiple of 4.
+ */
 export class NodePage {
   readonly id: number;
   readonly bytes: Uint8Array;
@@ -125,8 +129,8 @@ export class NodePage {
 /**
  * First index whose key compares to `key` with more than `order`: 0 = the first above it, -1 = the first not below it.
  *
- * Keys between two others begin with what those share, so bytes that both bounds have in common with `key` are not compared again: revision
- * keys, which begin with five zeros, are found in half the time.
+ * Keys between two others begin with what those share, so bytes that both bounds have in common with `key` are not
+ * compared again: revision keys, which begin with five zeros, are found in half the time.
  */
 function search(page: NodePage, key: Uint8Array, order: number): number {
   const { words, bytes } = page;
@@ -164,7 +168,10 @@ export interface NodeBounds {
   readonly inline: boolean;
 }
 
-/** Reads and checks header and element table so that later reads stay inside the page. Returns what is wrong, or undefined. */
+/**
+ * Reads and checks header and element table so that later reads stay inside the page. Returns what is wrong, or
+ * undefined.
+ */
 export function checkNodePage(page: NodePage, bounds: NodeBounds): string | undefined {
   const words = page.words;
   const head = page.at >>> 2;

@@ -52,7 +52,10 @@ export function pageChecksum(page: NodePage, crc32c: Crc32c): number {
   return finishChecksum(crc32c(page.bytes.subarray(page.at, bodyEnd), 0), page.words[bodyEnd >>> 2]!, crc32c);
 }
 
-/** The own checksum of a well-formed page, right or wrong. bbolt leaves zeros there, and a full leaf has no space for it. */
+/**
+ * The own checksum of a well-formed page, right or wrong. bbolt leaves zeros there, and a full leaf has no space for
+ * it.
+ */
 export function storedChecksum(page: NodePage): number | undefined {
   const stored = page.words[((page.at + page.length) >>> 2) - 1];
   return stored === NO_CHECKSUM || dataEndOf(page) > page.at + page.length - CHECKSUM_BYTES ? undefined : stored;
@@ -63,7 +66,9 @@ export function dataEndOf(page: NodePage): number {
   return page.count === 0 ? page.at : page.keyStart(page.count - 1) + page.dataSize(page.count - 1);
 }
 
-/** Writes the page's own checksum if there is space after `dataEnd`, an offset in `page.bytes`. Returns the checksum. */
+/**
+ * Writes the page's own checksum if there is space after `dataEnd`, an offset in `page.bytes`. Returns the checksum.
+ */
 export function sealPage(page: NodePage, dataEnd: number, crc32c: Crc32c): number {
   const bodyEnd = page.at + page.length - CHECKSUM_BYTES;
   const bodyCrc = crc32c(page.bytes.subarray(page.at, bodyEnd), 0);

@@ -11,7 +11,9 @@ export function isGrpcContentType(value: string | undefined): boolean {
   return next === "+" || next === ";";
 }
 
-/** What a reply says to a request with this content type of gRPC: its subtype again, parameters too, as grpc-go does. */
+/**
+ * What a reply says to a request with this content type of gRPC: its subtype again, parameters too, as grpc-go does.
+ */
 export function replyContentType(value: string): string {
   const subtype = value.slice(BASE.length + 1);
   return subtype === "" ? BASE : `${BASE}+${subtype}`;

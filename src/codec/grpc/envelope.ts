@@ -42,18 +42,23 @@ export interface MessageSink {
 }
 
 /**
- * Whether a message of a {@link MessageReader} has memory of its own: it came in several frames and was gathered. One that is lent has the head of its frame
- * before it.
+ * Whether a message of a {@link MessageReader} has memory of its own: it came in several frames and was gathered. One
+ * that is lent has the head of its frame before it.
  */
 export function isGathered(message: Uint8Array): boolean {
   return message.byteOffset < FRAME_HEADER_BYTES;
 }
 
 const INITIAL_BUFFER_BYTES = 16384;
-/** Memory for what has arrived, and for so many times as much that may follow: a request of a megabyte is moved once. */
+/**
+ * Memory for what has arrived, and for so many times as much that may follow: a request of a megabyte is moved once.
+ */
 const GROWTH = 8;
 
-/** Cuts the DATA bytes of one stream into messages. A message that straddles frames is gathered in a buffer that grows with what has really arrived. */
+/**
+ * Cuts the DATA bytes of one stream into messages. A message that straddles frames is gathered in a buffer that grows
+ * with what has really arrived.
+ */
 export class MessageReader {
   readonly #messageBytesMax: number;
   readonly #growth: number;
@@ -65,7 +70,10 @@ export class MessageReader {
   #have: number;
   #stopped: boolean;
 
-  /** `growth`: how many times the bytes that have arrived may be allocated for a message that is announced to be so long. */
+  /**
+   * `growth`: how many times the bytes that have arrived may be allocated for a message that is announced to be so
+   * long.
+   */
   constructor(messageBytesMax: number, { growth = GROWTH }: { readonly growth?: number } = {}) {
     this.#messageBytesMax = messageBytesMax;
     this.#growth = growth;

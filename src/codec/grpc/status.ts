@@ -1,4 +1,7 @@
-/** gRPC status on the wire: percent-encoding of grpc-message, and the codes that HTTP/2 errors and HTTP statuses stand for. */
+/**
+ * gRPC status on the wire: percent-encoding of grpc-message, and the codes that HTTP/2 errors and HTTP statuses stand
+ * for.
+ */
 import { latin1, utf8 } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { goQuote } from "../../base/go/go-quote.ts";

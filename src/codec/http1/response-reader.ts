@@ -1,6 +1,6 @@
 /**
- * Reads one HTTP/1.1 response from the bytes of a connection as they arrive (RFC 9112). For answers that go on for as long as both sides live: pieces
- * of the body are views of what was received; nothing of that is kept.
+ * Reads one HTTP/1.1 response from the bytes of a connection as they arrive (RFC 9112). For answers that go on for as
+ * long as both sides live: pieces of the body are views of what was received; nothing of that is kept.
  *
  *   status line CRLF (field CRLF)* CRLF body
  *   chunked body:  (size in hex [;extension] CRLF size bytes CRLF)* 0 [;extension] CRLF (trailer CRLF)* CRLF

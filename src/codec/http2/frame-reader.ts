@@ -1,6 +1,7 @@
 /**
- * Cuts a byte stream into frames. Payloads that lie whole in one chunk are handed over as ranges of that chunk; only a frame
- * that straddles chunks is copied together, into memory that the next such frame takes too. So a sink copies what it keeps of a payload.
+ * Cuts a byte stream into frames. Payloads that lie whole in one chunk are handed over as ranges of that chunk; only a
+ * frame that straddles chunks is copied together, into memory that the next such frame takes too. So a sink copies what
+ * it keeps of a payload.
  */
 import { FRAME_HEADER_BYTES, FrameType, readU32 } from "./frame.ts";
 

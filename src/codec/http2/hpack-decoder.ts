@@ -1,7 +1,7 @@
 /**
- * HPACK decoding (RFC 7541). Names and values are texts with one code unit per byte. Indexed fields cost no string work: the table
- * holds the strings. `generation` changes whenever the dynamic table does, so that a caller may keep the outcome of a block that
- * only refers to the tables and use it again for equal bytes.
+ * HPACK decoding (RFC 7541). Names and values are texts with one code unit per byte. Indexed fields cost no string
+ * work: the table holds the strings. `generation` changes whenever the dynamic table does, so that a caller may keep
+ * the outcome of a block that only refers to the tables and use it again for equal bytes.
  *
  * ```
  * 1xxxxxxx  indexed field             01xxxxxx  literal, added to the table
@@ -65,8 +65,8 @@ export class HpackDecoder {
   }
 
   /**
-   * Decodes the whole block `bytes[start, end)`, appending names and values in turn to `into`. Fields beyond `listBytesMax` (counted as SETTINGS_MAX_HEADER_LIST_SIZE is)
-   * are dropped.
+   * Decodes the whole block `bytes[start, end)`, appending names and values in turn to `into`. Fields beyond
+   * `listBytesMax` (counted as SETTINGS_MAX_HEADER_LIST_SIZE is) are dropped.
    */
   decode(bytes: Uint8Array, start: number, end: number, listBytesMax: number, into: string[]): HpackResult {
     this.#at = start;

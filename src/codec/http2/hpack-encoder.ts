@@ -1,6 +1,6 @@
 /**
- * HPACK encoding (RFC 7541) with a dynamic table. Header lists that recur are kept as {@link PreparedBlock}: once all their fields are in
- * the tables, the bytes are kept and copied as they are until the table changes.
+ * HPACK encoding (RFC 7541) with a dynamic table. Header lists that recur are kept as {@link PreparedBlock}: once all
+ * their fields are in the tables, the bytes are kept and copied as they are until the table changes.
  */
 import type { Interned } from "../../base/collections/interned.ts";
 import { FIELD_OVERHEAD_BYTES } from "./hpack-decoder.ts";

@@ -1,7 +1,7 @@
 /**
- * The Huffman code of HPACK (RFC 7541 section 5.2 and appendix B). The code is canonical: within one length, codes ascend with the
- * symbol, so the lengths alone define it. Decoding steps through a state machine four bits at a time; since the shortest code has
- * five bits, a step yields at most one symbol.
+ * The Huffman code of HPACK (RFC 7541 section 5.2 and appendix B). The code is canonical: within one length, codes
+ * ascend with the symbol, so the lengths alone define it. Decoding steps through a state machine four bits at a time;
+ * since the shortest code has five bits, a step yields at most one symbol.
  */
 import { assert } from "../../base/assert.ts";
 
@@ -38,8 +38,9 @@ function assignCodes(): Uint32Array {
 }
 
 /**
- * Transition table: entry = next state | HAS_SYMBOL | symbol << 16, at [state * 16 + four bits]. FAILED: end-of-string inside a string.
- * Entries are worked out when they are first wanted, since a program that makes one call wants few of them; no entry is 0 once it is.
+ * Transition table: entry = next state | HAS_SYMBOL | symbol << 16, at [state * 16 + four bits]. FAILED: end-of-string
+ * inside a string. Entries are worked out when they are first wanted, since a program that makes one call wants few of
+ * them; no entry is 0 once it is.
  */
 const HAS_SYMBOL = 0x100;
 const FAILED = 0x200;
@@ -84,8 +85,9 @@ function workOut(state: number, nibble: number): number {
 }
 
 /**
- * Decodes `bytes[start, end)` into `into`, which must hold `2 * (end - start)` bytes at least (the shortest code has five bits).
- * Returns the decoded length, or -1 when the input is not a valid string (end-of-string inside, or wrong padding).
+ * Decodes `bytes[start, end)` into `into`, which must hold `2 * (end - start)` bytes at least (the shortest code has
+ * five bits). Returns the decoded length, or -1 when the input is not a valid string (end-of-string inside, or wrong
+ * padding).
  */
 export function huffmanDecode(bytes: Uint8Array, start: number, end: number, into: Uint8Array): number {
   let state = 0;

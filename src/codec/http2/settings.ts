@@ -68,7 +68,10 @@ export const SETTINGS_ACK: Uint8Array = (() => {
   return out;
 })();
 
-/** The smallest header table that a payload names; Infinity without one. The encoder has to pass through it (RFC 7541 section 4.2). */
+/**
+ * The smallest header table that a payload names; Infinity without one. The encoder has to pass through it (RFC 7541
+ * section 4.2).
+ */
 export function smallestTableBytes(bytes: Uint8Array, start: number, end: number): number {
   let smallest = Number.POSITIVE_INFINITY;
   for (let at = start; at < end; at += 6) {
@@ -78,7 +81,10 @@ export function smallestTableBytes(bytes: Uint8Array, start: number, end: number
   return smallest;
 }
 
-/** Applies a payload (its length a multiple of six) to `settings`; returns NoError or the connection error that it deserves. */
+/**
+ * Applies a payload (its length a multiple of six) to `settings`; returns NoError or the connection error that it
+ * deserves.
+ */
 export function applySettings(settings: Http2Settings, bytes: Uint8Array, start: number, end: number): Http2ErrorCode {
   for (let at = start; at < end; at += 6) {
     const value = readU32(bytes, at + 2);

@@ -1,6 +1,7 @@
 /**
- * Bytes as they arrive, taken in pieces of known length. A piece inside of one chunk is a view of it, one across chunks is copied once, so a large
- * message costs one copy however it was cut. Chunks belong to the queue once pushed: nobody may write to them any more.
+ * Bytes as they arrive, taken in pieces of known length. A piece inside of one chunk is a view of it, one across chunks
+ * is copied once, so a large message costs one copy however it was cut. Chunks belong to the queue once pushed: nobody
+ * may write to them any more.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { uint64At } from "../../base/uint64.ts";

@@ -1,13 +1,14 @@
 /**
- * The `msgapp` stream between peers, version 2: MsgApp of a leader to one follower. One that continues its predecessor of the same term needs
- * only its entries and the commit index, since both sides know term and index.
+ * The `msgapp` stream between peers, version 2: MsgApp of a leader to one follower. One that continues its predecessor
+ * of the same term needs only its entries and the commit index, since both sides know term and index.
  *
  *   link heartbeat   | 00 |
  *   app entries      | 01 | count: 8 | (length: 8 | raftpb.Entry)* | commit index: 8 |
  *   message          | 02 | length: 8 | raftpb.Message |
  *
- * All numbers big-endian. Invariant on both sides: after a frame, `term` and `index` are those of its last entry (of the message's log position
- * when it has none); app entries are only sent when the message's index and log term equal these and its log term is its term.
+ * All numbers big-endian. Invariant on both sides: after a frame, `term` and `index` are those of its last entry (of
+ * the message's log position when it has none); app entries are only sent when the message's index and log term equal
+ * these and its log term is its term.
  * DIVERGES: where a proxy drops whole frames, the two sides disagree on `index`. Both guard against that (ADR 0059).
  * Source: etcd server/etcdserver/api/rafthttp/msgappv2_codec.go.
  */
@@ -34,8 +35,8 @@ const Frame = { linkHeartbeat: 0, appEntries: 1, message: 2 } as const;
 /** Most entries of one frame. Raft sends at most 1 MiB of entries at a time, so far fewer. */
 const ENTRIES_MAX = 1 << 20;
 /**
- * A leader repeats an empty append with each heartbeat (100 ms) while it misses an acknowledgement. Only a whole message
- * says which entry it means, so the encoder soon sends one. etcd never does, and the decoder then gives up.
+ * A leader repeats an empty append with each heartbeat (100 ms) while it misses an acknowledgement. Only a whole
+ * message says which entry it means, so the encoder soon sends one. etcd never does, and the decoder then gives up.
  */
 const SENT_REPEATS_MAX = 5;
 const RECEIVED_REPEATS_MAX = 50;

@@ -1,6 +1,6 @@
 /**
- * One raft message between peers: decoding bytes of a peer into a message that raft may see, and the link heartbeat, which keeps a stream alive
- * and never reaches raft (a MsgHeartbeat from nobody to nobody: no real message lacks both).
+ * One raft message between peers: decoding bytes of a peer into a message that raft may see, and the link heartbeat,
+ * which keeps a stream alive and never reaches raft (a MsgHeartbeat from nobody to nobody: no real message lacks both).
  */
 import { type Entry, Message, MessageType } from "../../proto/generated/raft.ts";
 import { ProtoError } from "../../proto/proto-error.ts";

@@ -9,9 +9,9 @@ export interface StreamEncoder {
 
 export interface StreamDecoder {
   /**
-   * Takes the next bytes and appends the messages that they complete. Gives the reason when this is no such stream: then the decoder is of
-   * no further use. Messages hold views of the chunks, which nobody may write to any more. Memory grows with what was received only, never
-   * with what a length promises.
+   * Takes the next bytes and appends the messages that they complete. Gives the reason when this is no such stream:
+   * then the decoder is of no further use. Messages hold views of the chunks, which nobody may write to any more.
+   * Memory grows with what was received only, never with what a length promises.
    */
   push(chunk: Uint8Array, out: Message[]): string | undefined;
 }

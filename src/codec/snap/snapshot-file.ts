@@ -1,5 +1,6 @@
 /**
- * `.snap` files (etcd server/etcdserver/api/snap/snapshotter.go, snappb/snap.proto) and the names in the snapshot folder.
+ * `.snap` files (etcd server/etcdserver/api/snap/snapshotter.go, snappb/snap.proto) and the names in the snapshot
+ * folder.
  *
  *   file := 08 crc:varint32  12 size:varint data          snappb.snapshot
  *   data := raftpb.Snapshot; its data is the v2 store as JSON, for members of version 3.6 and older

@@ -1,4 +1,7 @@
-/** Names of segment files: `<sequence>-<index>.wal`, both as 16 hexadecimal digits; index is that of the first entry that may be in it. */
+/**
+ * Names of segment files: `<sequence>-<index>.wal`, both as 16 hexadecimal digits; index is that of the first entry
+ * that may be in it.
+ */
 
 export interface SegmentName {
   readonly sequence: number;

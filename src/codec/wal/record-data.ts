@@ -1,6 +1,6 @@
 /**
- * What the records hold: raftpb.Entry, raftpb.HardState and walpb.Snapshot. The record's CRC covers its data but not its type, so a flipped type
- * shows only here, in data that does not look like what it is said to be.
+ * What the records hold: raftpb.Entry, raftpb.HardState and walpb.Snapshot. The record's CRC covers its data but not
+ * its type, so a flipped type shows only here, in data that does not look like what it is said to be.
  */
 import { type ConfState, Entry, HardState } from "../../proto/generated/raft.ts";
 import { Snapshot } from "../../proto/generated/wal.ts";

@@ -1,14 +1,16 @@
 /**
  * Takes WAL frames apart, slice by slice (formats: `record.ts`; behaviour: etcd server/storage/wal/decoder.go).
  *
- * A log that power loss has cut ends in one of these ways; only in the last file, because a file is complete before the next one is named:
+ * A log that power loss has cut ends in one of these ways; only in the last file, because a file is complete before the
+ * next one is named:
  * - a length of zero: space not written yet (`End`);
- * - a frame that runs past the end of the file, or with a 512-byte sector of nothing but zeros and a wrong CRC: `Torn`, to be cut off.
- * All else that does not fit is `Damaged` and nothing may be written over it.
+ * - a frame that runs past the end of the file, or with a 512-byte sector of nothing but zeros and a wrong CRC: `Torn`,
+ *   to be cut off. All else that does not fit is `Damaged` and nothing may be written over it.
  *
- * DIVERGES: where etcd takes a frame for torn by size or zeros alone, and so throws away acknowledged entries after a flipped bit, three things that
- * a disk with whole sectors cannot leave behind are damage here: a length that contradicts the size inside the record although their sector was
- * written, a length of zero with other bytes after it in its sector, and wrong padding.
+ * DIVERGES: where etcd takes a frame for torn by size or zeros alone, and so throws away acknowledged entries after a
+ * flipped bit, three things that a disk with whole sectors cannot leave behind are damage here: a length that
+ * contradicts the size inside the record although their sector was written, a length of zero with other bytes after it
+ * in its sector, and wrong padding.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../crc32c.ts";
@@ -194,7 +196,10 @@ export class RecordDecoder {
     return this.#damaged("malformed record");
   }
 
-  /** True when a sector with part of the record's head is all zeros in the last file: then it was not written, and nothing in it counts. */
+  /**
+   * True when a sector with part of the record's head is all zeros in the last file: then it was not written, and
+   * nothing in it counts.
+   */
   #headMayBeLost(b: Uint8Array, head: number, dataBytes: number): boolean {
     if (!this.#isLastFile) return false;
     const offset = this.offset + FRAME_LENGTH_BYTES;

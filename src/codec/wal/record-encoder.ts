@@ -1,10 +1,12 @@
 /**
- * Builds WAL frames one after the other (formats: `record.ts`). Small entries go straight from the caller's fields into their place in one buffer, with
- * no object, array or copy in between; the data of large ones is not copied at all but becomes a part of its own.
+ * Builds WAL frames one after the other (formats: `record.ts`). Small entries go straight from the caller's fields into
+ * their place in one buffer, with no object, array or copy in between; the data of large ones is not copied at all but
+ * becomes a part of its own.
  *
  *   batch := part*            part := a stretch of a buffer | the caller's data of one entry
  *
- * Invariants: `crc` is the running CRC of the log up to the last byte built; the parts of a batch in sequence are its bytes.
+ * Invariants: `crc` is the running CRC of the log up to the last byte built; the parts of a batch in sequence are its
+ * bytes.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { writeUint32 } from "../../proto/field.ts";
@@ -23,7 +25,10 @@ import { FRAME_LENGTH_BYTES, paddingBytes, RECORD_HEAD_BYTES_MAX, RecordType } f
 const CRC_VARINT_BYTES_MAX = 5;
 const PADDING_BYTES_MAX = 7;
 const FRAME_OVERHEAD_BYTES_MAX = FRAME_LENGTH_BYTES + RECORD_HEAD_BYTES_MAX + PADDING_BYTES_MAX;
-/** From here on a part of its own costs less than a copy: 1.5 MB take 0.2 ms instead of 1.1 ms (nearly all of it the CRC). */
+/**
+ * From here on a part of its own costs less than a copy: 1.5 MB take 0.2 ms instead of 1.1 ms (nearly all of it the
+ * CRC).
+ */
 const SEPARATE_DATA_BYTES_MIN = 16 * 1024;
 const BUFFER_BYTES_MIN = 1 << 16;
 /** A buffer that one large batch has blown up beyond this is not kept. */
@@ -109,7 +114,9 @@ export class RecordEncoder {
     this.#pad(this.#frame(RecordType.Crc, at, data.length, data.length, this.#crc));
   }
 
-  /** What was built. The encoder goes on after it in `next`, a buffer that is not in use any more, or in fresh memory. */
+  /**
+   * What was built. The encoder goes on after it in `next`, a buffer that is not in use any more, or in fresh memory.
+   */
   take(next: Uint8Array | undefined): EncodedBatch {
     this.#closePart();
     const batch: EncodedBatch = {
@@ -151,7 +158,10 @@ export class RecordEncoder {
     this.#pad(this.#frame(type, at, size, size, crc));
   }
 
-  /** Where the data of a record begins when the crc takes its usual five bytes, with room for `inBuffer` of the `size` bytes and all around them. */
+  /**
+   * Where the data of a record begins when the crc takes its usual five bytes, with room for `inBuffer` of the `size`
+   * bytes and all around them.
+   */
   #place(inBuffer: number, size: number): number {
     const needed = inBuffer + FRAME_OVERHEAD_BYTES_MAX;
     if (this.#end + needed > this.#buffer.length) {
@@ -164,7 +174,10 @@ export class RecordEncoder {
     return this.#end + FRAME_LENGTH_BYTES + 3 + CRC_VARINT_BYTES_MAX + fieldHead;
   }
 
-  /** Writes length, type and crc before the data at `at`, of which the buffer holds `inBuffer` bytes. Returns how much padding the frame needs. */
+  /**
+   * Writes length, type and crc before the data at `at`, of which the buffer holds `inBuffer` bytes. Returns how much
+   * padding the frame needs.
+   */
   #frame(type: RecordType, at: number, inBuffer: number, size: number, crc: number): number {
     const b = this.#buffer;
     const frame = this.#end;

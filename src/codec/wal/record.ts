@@ -1,5 +1,6 @@
 /**
- * The frame and the record of etcd's write-ahead log (etcd server/storage/wal/encoder.go, decoder.go, walpb/record.proto).
+ * The frame and the record of etcd's write-ahead log (etcd server/storage/wal/encoder.go, decoder.go,
+ * walpb/record.proto).
  *
  *   file    := frame* (zeros: space not written yet)
  *   frame   := length:u64le record padding
@@ -13,10 +14,12 @@
  *         4 crc        no data; crc = that of the file before (0 in the first). Later in a file: a sync mark (`sync-mark.ts`)
  *         5 snapshot   data = walpb.Snapshot {index, term, conf_state}
  *
- * crc is CRC32C over the data of all records since the log began: each file continues where the one before ended, by its crc record.
- * A file begins with crc and metadata; then the first has snapshot {0, 0}, the others have state (if there is one).
+ * crc is CRC32C over the data of all records since the log began: each file continues where the one before ended, by
+ * its crc record. A file begins with crc and metadata; then the first has snapshot {0, 0}, the others have state (if
+ * there is one).
  *
- * Example, the head of a first file: 04000000 00000084 0804 1000 00000000 is a length of 4 with 4 bytes of padding, type 4, crc 0.
+ * Example, the head of a first file: 04000000 00000084 0804 1000 00000000 is a length of 4 with 4 bytes of padding,
+ * type 4, crc 0.
  */
 
 export const RecordType = { Metadata: 1, Entry: 2, State: 3, Crc: 4, Snapshot: 5 } as const;

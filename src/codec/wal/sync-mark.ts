@@ -1,6 +1,6 @@
 /**
- * The sync mark: a crc record at the start of a write, which states that all bytes before it were durable when the write
- * began (ADR 0002). etcd and our earlier releases accept a crc record anywhere, and ignore its data.
+ * The sync mark: a crc record at the start of a write, which states that all bytes before it were durable when the
+ * write began (ADR 0002). etcd and our earlier releases accept a crc record anywhere, and ignore its data.
  *
  *   data := offset:u32le key:u32le
  *

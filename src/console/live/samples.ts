@@ -33,7 +33,9 @@ function rate({ before, after }: Pair<Metrics>, name: string, seconds: number): 
   return increase >= 0 && seconds > 0 ? rounded(increase / seconds) : null;
 }
 
-/** Of the observations between two scrapes, interpolated within a bucket. Null if there are none, or after a restart. */
+/**
+ * Of the observations between two scrapes, interpolated within a bucket. Null if there are none, or after a restart.
+ */
 export function percentileMs({ before, after }: Pair<Buckets>, fraction: number): number | null {
   if (before.length !== after.length) return null;
   const buckets = after.map(({ bound, count }, i) => ({ bound, count: count - before[i]!.count }));

@@ -1,5 +1,6 @@
 /**
- * Alarms of the cluster: which member raised NOSPACE or CORRUPT. Kept in bucket `alarm` as key = encoded AlarmMember, value empty.
+ * Alarms of the cluster: which member raised NOSPACE or CORRUPT. Kept in bucket `alarm` as key = encoded AlarmMember,
+ * value empty.
  *
  * Changes come from committed Alarm requests only, in the caller's batch. Lists come by type, then by member ID.
  * Source of behaviour: etcd server/etcdserver/api/v3alarm/alarms.go, storage/schema/alarm.go, apply/backend.go (Alarm).
@@ -48,7 +49,10 @@ export class AlarmStore {
     return false;
   }
 
-  /** Applies a committed Alarm request; returns what it found or changed. Raising NONE, and actions that do not exist, do nothing. */
+  /**
+   * Applies a committed Alarm request; returns what it found or changed. Raising NONE, and actions that do not exist,
+   * do nothing.
+   */
   apply(request: AlarmRequest): readonly AlarmMember[] {
     const { memberID, alarm } = request;
     switch (request.action) {

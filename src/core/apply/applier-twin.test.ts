@@ -1,4 +1,7 @@
-/** Members apply the same entries alike, however many turns they take, whether somebody waits, and wherever they are started anew. */
+/**
+ * Members apply the same entries alike, however many turns they take, whether somebody waits, and wherever they are
+ * started anew.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

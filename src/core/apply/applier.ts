@@ -1,10 +1,13 @@
 /**
- * Committed requests -> changes of state, each exactly once, in order, the same on every member (etcd server/etcdserver/apply).
+ * Committed requests -> changes of state, each exactly once, in order, the same on every member (etcd
+ * server/etcdserver/apply).
  *
- * Order of the checks, as there: alarms (CORRUPT, NOSPACE), then authorization with the credentials in the request's header, then the quota,
- * then the request itself. A put beyond the quota is executed all the same and answered with NoSpace: the proposer then raises the alarm.
+ * Order of the checks, as there: alarms (CORRUPT, NOSPACE), then authorization with the credentials in the request's
+ * header, then the quota, then the request itself. A put beyond the quota is executed all the same and answered with
+ * NoSpace: the proposer then raises the alarm.
  *
- * Everything a request writes lands in the backend's open batch; the caller adds the consistent index and ends the batch.
+ * Everything a request writes lands in the backend's open batch; the caller adds the consistent index and ends the
+ * batch.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -61,8 +64,8 @@ import { type RaftRequestReader, RequestField } from "./raft-request.ts";
 /** What applying one request gave. */
 export interface ApplyResult {
   /**
-   * Not done yet: the same request is to be applied again, now or in a later turn, before any other. Only `events` counts until then: changes to come, which the watch
-   * hub may encode already.
+   * Not done yet: the same request is to be applied again, now or in a later turn, before any other. Only `events`
+   * counts until then: changes to come, which the watch hub may encode already.
    */
   goesOn: boolean;
   /** The encoded response; undefined when nobody waits for it or it was refused. */
@@ -223,7 +226,10 @@ export class Applier {
     else this.#applied(applyDeleteRange(store, deletion, wanted ? header : undefined));
   }
 
-  /** The permission is checked before the proposal, not here: an etcd that leads proposes its automatic compactions without a user. */
+  /**
+   * The permission is checked before the proposal, not here: an etcd that leads proposes its automatic compactions
+   * without a user.
+   */
   #compact({ revision }: CompactionRequest): void {
     const { store, header } = this.#parts;
     this.#refuseCorrupt();

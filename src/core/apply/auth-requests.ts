@@ -1,6 +1,7 @@
 /**
- * The committed requests of the Auth service: from the bytes of one InternalRaftRequest field to the change and the response.
- * The proposer's rights are checked again here, with the credentials that the entry carries: every member judges alike.
+ * The committed requests of the Auth service: from the bytes of one InternalRaftRequest field to the change and the
+ * response. The proposer's rights are checked again here, with the credentials that the entry carries: every member
+ * judges alike.
  * Source of behaviour: etcd server/etcdserver/apply/auth.go (needAdminPermission, UserGet, RoleGet), apply/backend.go.
  */
 import type { EtcdErrorName } from "../../base/errors/etcd-error.ts";
@@ -33,8 +34,8 @@ export function authRequest(field: number): AuthRequest | undefined {
 }
 
 /**
- * Applies one request. `body` are the request's bytes, `who` the proposer as the entry's header names it, `index` that of the entry.
- * Throws ProtoError for malformed bytes: a committed entry that is, is corruption.
+ * Applies one request. `body` are the request's bytes, `who` the proposer as the entry's header names it, `index` that
+ * of the entry. Throws ProtoError for malformed bytes: a committed entry that is, is corruption.
  */
 export function applyAuth(
   store: AuthStore,

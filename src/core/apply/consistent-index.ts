@@ -1,6 +1,6 @@
 /**
- * How far the database has come: index and term of the last applied entry and the raft configuration at it, kept in bucket `meta` of the same
- * transaction as the entries' effects (etcd server/etcdserver/cindex, storage/schema).
+ * How far the database has come: index and term of the last applied entry and the raft configuration at it, kept in
+ * bucket `meta` of the same transaction as the entries' effects (etcd server/etcdserver/cindex, storage/schema).
  */
 import { utf8 } from "../../base/bytes.ts";
 import { uint64At, uint64Bytes } from "../../base/uint64.ts";

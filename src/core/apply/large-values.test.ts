@@ -1,4 +1,7 @@
-/** Writes that touch few keys with large values take steps, as those with many keys do, and have the same outcome as in one step. */
+/**
+ * Writes that touch few keys with large values take steps, as those with many keys do, and have the same outcome as in
+ * one step.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,6 @@
 /**
- * What a request may add to the database, in bytes, for the quota (etcd server/storage/quota.go). Estimates, equal on every member.
+ * What a request may add to the database, in bytes, for the quota (etcd server/storage/quota.go). Estimates, equal on
+ * every member.
  */
 import type { PutRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Backend } from "../mvcc/backend.ts";

@@ -1,9 +1,11 @@
 /**
- * The payload of a normal raft entry, taken apart and put together by hand (etcd raft_internal.proto, InternalRaftRequest):
+ * The payload of a normal raft entry, taken apart and put together by hand (etcd raft_internal.proto,
+ * InternalRaftRequest):
  *
  *   | tag(field) len | request, canonically encoded | tag(100) len | RequestHeader{ID=1, username=2, auth_revision=3} |
  *
- * The request's bytes (`canonical-request.ts`) are spliced in without decoding; when the entry is applied only the request itself is decoded.
+ * The request's bytes (`canonical-request.ts`) are spliced in without decoding; when the entry is applied only the
+ * request itself is decoded.
  */
 import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
 import { wrapInPlace } from "../../base/memory/headroom.ts";
@@ -62,7 +64,10 @@ const ID_FIELD = 1;
 export const V2_FIELD = 2;
 const HEADER_FIELD = 100;
 
-/** The entry payload for an encoded request: a copy, or the request where it is when there is room around it. `identity` is who asked, if authentication is on. */
+/**
+ * The entry payload for an encoded request: a copy, or the request where it is when there is room around it. `identity`
+ * is who asked, if authentication is on.
+ */
 export function encodeRaftRequest(
   field: RequestField,
   request: Uint8Array,

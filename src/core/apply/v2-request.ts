@@ -1,6 +1,6 @@
 /**
- * Requests to the store of etcd 2. Releases up to 3.5 published the names and client URLs of members and the cluster version with them, and the log
- * keeps them through an upgrade (etcd 3.6 server/etcdserver/apply_v2.go).
+ * Requests to the store of etcd 2. Releases up to 3.5 published the names and client URLs of members and the cluster
+ * version with them, and the log keeps them through an upgrade (etcd 3.6 server/etcdserver/apply_v2.go).
  *
  *   | ID=1 | method=2 | path=3 | value=4 | ... |     the payload itself, or field 2 of an InternalRaftRequest
  */
@@ -13,8 +13,8 @@ import { encodeRaftRequest, type RaftRequestReader, RequestField, V2_FIELD } fro
 const ATTRIBUTES_PATH = /^\/0\/members\/([0-9a-f]+)\/attributes$/;
 
 /**
- * The payload that says the same today; undefined when the request concerns keys of etcd 2, which this release does not keep.
- * `request` has read `payload`.
+ * The payload that says the same today; undefined when the request concerns keys of etcd 2, which this release does not
+ * keep. `request` has read `payload`.
  */
 // DIVERGES: etcd 3.7 panics at such an entry, at every start until a snapshot has passed it.
 export function translateV2Request(request: RaftRequestReader, payload: Uint8Array): Uint8Array | undefined {

@@ -1,6 +1,6 @@
 /**
- * Whether a caller may do something, by the users and roles in memory. A user with the role `root` may do everything. Others may use keys that the union of
- * their roles' permissions covers.
+ * Whether a caller may do something, by the users and roles in memory. A user with the role `root` may do everything.
+ * Others may use keys that the union of their roles' permissions covers.
  *
  * Checks return the name of the refusal, undefined when allowed: they run for every request.
  * Source of behaviour: etcd server/auth/store.go.

@@ -1,6 +1,8 @@
 /** Who makes a request. */
 
-/** The caller as its token (or certificate) tells: the user and the auth revision at which the credentials were checked. */
+/**
+ * The caller as its token (or certificate) tells: the user and the auth revision at which the credentials were checked.
+ */
 export interface AuthInfo {
   /** Empty without credentials. */
   readonly username: string;

@@ -1,9 +1,9 @@
 /**
- * Users, roles and what they may do. Changes come from committed entries only, in log order, and are written to the backend in the
- * caller's batch. Requests are checked against them in `access-checks.ts`.
+ * Users, roles and what they may do. Changes come from committed entries only, in log order, and are written to the
+ * backend in the caller's batch. Requests are checked against them in `access-checks.ts`.
  *
- * - Each change raises the auth revision by one, except enabling. A request that was authorized at an older revision is refused
- *   (AuthOldRevision): tokens are checked before a proposal, permissions when it is applied.
+ * - Each change raises the auth revision by one, except enabling. A request that was authorized at an older revision is
+ *   refused (AuthOldRevision): tokens are checked before a proposal, permissions when it is applied.
  * - While authentication is on, user and role `root` cannot be deleted.
  *
  * Source of behaviour: etcd server/auth/store.go.
@@ -31,8 +31,8 @@ export interface TokenKeeper {
   /** Makes the token `prefix.index` the user's; "" where tokens are not kept (JWT). */
   assign(username: string, prefix: string, index: number): string;
   /**
-   * Hashes a password that stands in clear in the log. Only etcd before 3.5 wrote such entries; members that replay one get different
-   * salts, as they do in etcd.
+   * Hashes a password that stands in clear in the log. Only etcd before 3.5 wrote such entries; members that replay one
+   * get different salts, as they do in etcd.
    */
   hashLegacyPassword(password: string): Uint8Array;
 }
@@ -67,7 +67,8 @@ export class AuthStore {
   }
 
   /**
-   * Replaces everything by what another backend holds: after a snapshot. The changes that lie in it are never applied here, but end the same tokens.
+   * Replaces everything by what another backend holds: after a snapshot. The changes that lie in it are never applied
+   * here, but end the same tokens.
    * DIVERGES: etcd's follower goes on to take the tokens of a replaced password.
    */
   recover(backend: Backend): void {
@@ -91,7 +92,10 @@ export class AuthStore {
     return this.#records.revision;
   }
 
-  /** Counts the changes after which somebody may be refused what was allowed before. Of this member only, and not stored. */
+  /**
+   * Counts the changes after which somebody may be refused what was allowed before. Of this member only, and not
+   * stored.
+   */
   get withdrawals(): number {
     return this.#withdrawals;
   }
@@ -129,7 +133,10 @@ export class AuthStore {
     return { ok: true, value: { hash: user.password, revision: this.revision } };
   }
 
-  /** A login whose password was checked before it was proposed: gives the user its token on this member. `index` is that of the entry. */
+  /**
+   * A login whose password was checked before it was proposed: gives the user its token on this member. `index` is that
+   * of the entry.
+   */
   authenticate(username: string, tokenPrefix: string, index: number): { readonly token: string } | EtcdErrorName {
     if (!this.enabled) return "AuthNotEnabled";
     const user = this.#records.users.get(username);
@@ -236,8 +243,8 @@ export class AuthStore {
   }
 
   /**
-   * Grants a permission, or changes the type of the one on the same range. As in etcd only the first permission with that key is looked at:
-   * where several have the same key, another one may be added for a range that is there.
+   * Grants a permission, or changes the type of the one on the same range. As in etcd only the first permission with
+   * that key is looked at: where several have the same key, another one may be added for a range that is there.
    */
   grantPermission(roleName: string, permission: Permission | undefined): Refusal {
     if (permission === undefined) return "PermissionNotGiven";
@@ -254,7 +261,8 @@ export class AuthStore {
       permissions[at] = granted;
     } else {
       permissions.push(granted);
-      // All members must keep permissions with equal keys in one order: the first of them is the one that a later grant changes.
+      // All members must keep permissions with equal keys in one order: the first of them is the one that a later grant
+      // changes.
       goSort(permissions, (a, b) => compareBytes(a.key, b.key) < 0);
     }
     this.#records.putRole(Role.create({ name: role.name, keyPermission: permissions }));

@@ -1,8 +1,9 @@
 /**
- * A set of keys given as ranges, merged and sorted: what the permissions of a user cover (etcd uses an interval tree, pkg/adt).
+ * A set of keys given as ranges, merged and sorted: what the permissions of a user cover (etcd uses an interval tree,
+ * pkg/adt).
  *
- * Keys are latin1 strings. A range is [key, end), without an end the single key; one whose end is not behind its key is empty. `endOfRange` gives the end of a
- * range in a request.
+ * Keys are latin1 strings. A range is [key, end), without an end the single key; one whose end is not behind its key is
+ * empty. `endOfRange` gives the end of a range in a request.
  */
 export class KeyIntervals {
   /** Begin and end (exclusive) in turn; ascending, neither touching nor overlapping. */

@@ -1,7 +1,8 @@
 /**
- * Whether a user may ask for a range whose end is not behind its key. Such a range is empty, but a transaction with it may write, and all members have to judge
- * that entry alike. etcd's answer follows from the shape of the red-black tree in which it keeps the user's permissions (pkg/adt), so this tree grows into the
- * same shape: by the insertion of Cormen et al., "Introduction to Algorithms", 13.3.
+ * Whether a user may ask for a range whose end is not behind its key. Such a range is empty, but a transaction with it
+ * may write, and all members have to judge that entry alike. etcd's answer follows from the shape of the red-black tree
+ * in which it keeps the user's permissions (pkg/adt), so this tree grows into the same shape: by the insertion of
+ * Cormen et al., "Introduction to Algorithms", 13.3.
  *
  *   [b, c)             [n, c) is granted: [m, p) holds n.
  *       \              [n, a) is not: the search ends at a permission that lies between a and n.

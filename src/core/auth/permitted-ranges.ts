@@ -1,4 +1,7 @@
-/** The keys that a user may read and write: what the permissions of all its roles cover together (etcd server/auth/range_perm_cache.go). */
+/**
+ * The keys that a user may read and write: what the permissions of all its roles cover together (etcd
+ * server/auth/range_perm_cache.go).
+ */
 import { compareBytes, END_OF_KEYS, endOfRange, latin1 } from "../../base/bytes.ts";
 import { type Permission, PermissionType } from "../../proto/generated/auth.ts";
 import { KeyIntervals } from "./key-intervals.ts";
@@ -32,7 +35,10 @@ class PermittedKeys {
       this.#merged.add(latin1(key), endOfRange(rangeEnd));
   }
 
-  /** As {@link KeyIntervals.covers}. A range whose end is not behind its key is judged by {@link PermissionTree} instead. */
+  /**
+   * As {@link KeyIntervals.covers}. A range whose end is not behind its key is judged by {@link PermissionTree}
+   * instead.
+   */
   covers(key: string, end?: string): boolean {
     if (end === undefined || key < end) return this.#merged.covers(key, end);
     this.#tree ??= new PermissionTree(this.#permissions.map(intervalOf));

@@ -236,7 +236,10 @@ test("that one user may write the keys of a lease says nothing about the next", 
   assert.deepEqual(["foo", "bar", "foo"].map(refusal), [undefined, "PermissionDenied", undefined]);
 });
 
-/** With users "ann" and "ben" who may write from "k" to "l", and a lease of 100 such keys. Tells the result of a check and how many keys it looked at. */
+/**
+ * With users "ann" and "ben" who may write from "k" to "l", and a lease of 100 such keys. Tells the result of a check
+ * and how many keys it looked at.
+ */
 function sharedLease(t: TestContext): { keys: LeaseKeys; check: (username: string) => string } {
   store.grantPermission(
     "r",

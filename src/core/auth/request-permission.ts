@@ -10,7 +10,8 @@
  *   lease list                   read on every key of every lease
  *
  * Each returns the name of the refusal, undefined when allowed or when authentication is off.
- * Source of behaviour: etcd server/etcdserver/apply/auth.go, etcdserver/v3_server.go (checkLeaseRenew, checkLeaseLeases, ...).
+ * Source of behaviour: etcd server/etcdserver/apply/auth.go, etcdserver/v3_server.go (checkLeaseRenew,
+ * checkLeaseLeases, ...).
  */
 import { EMPTY_BYTES, latin1Bytes } from "../../base/bytes.ts";
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
@@ -72,7 +73,8 @@ export function refuseTxn(access: AccessChecks, who: AuthInfo, attachedKeys: Att
 }
 
 /**
- * Gives the keys of each lease only the first time: if they may not be written, the check ends there. With 100,000 keys, 128 puts took all members 1.3 s.
+ * Gives the keys of each lease only the first time: if they may not be written, the check ends there. With 100,000
+ * keys, 128 puts took all members 1.3 s.
  */
 function onceEach(attachedKeys: AttachedKeys): AttachedKeys {
   const seen = new Set<bigint>();
@@ -91,7 +93,10 @@ function refuseOp(access: AccessChecks, who: AuthInfo, attachedKeys: AttachedKey
   return undefined;
 }
 
-/** Lease revoke, and attaching a key to a lease. A lease that is not there needs no rights: the request fails on its own. */
+/**
+ * Lease revoke, and attaching a key to a lease. A lease that is not there needs no rights: the request fails on its
+ * own.
+ */
 export function refuseLeaseWrite(
   access: AccessChecks,
   who: AuthInfo,
@@ -127,8 +132,8 @@ export function refuseLeaseRenew(
 }
 
 /**
- * Time-to-live with keys, and listing: read on the keys of all these leases. In slices: 100,000 keys take tens of milliseconds. The caller makes sure that users and
- * roles have not changed in the end.
+ * Time-to-live with keys, and listing: read on the keys of all these leases. In slices: 100,000 keys take tens of
+ * milliseconds. The caller makes sure that users and roles have not changed in the end.
  */
 export function* refuseLeaseRead(
   access: AccessChecks,

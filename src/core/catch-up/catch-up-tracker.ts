@@ -47,7 +47,9 @@ type Position = CatchUpSample & { readonly index: number };
 interface Episode {
   snapshots: number;
   transferStartMs: number | undefined;
-  /** Samples for which a standstill counts as the installation. That takes no longer than the transfer and its check. */
+  /**
+   * Samples for which a standstill counts as the installation. That takes no longer than the transfer and its check.
+   */
   installSamples: number;
   /** Of the current transfer, or of the entries since the last one. */
   window: Position[];

@@ -1,7 +1,7 @@
 /**
- * The comparison of compaction hashes (etcd corrupt.go, CompactHashCheck). All members compact at the same revisions and hash what they compact,
- * so hashes made behind the same compaction must be equal. The majority is believed; without one nobody is, and member ID 0 stands for the whole
- * cluster.
+ * The comparison of compaction hashes (etcd corrupt.go, CompactHashCheck). All members compact at the same revisions
+ * and hash what they compact, so hashes made behind the same compaction must be equal. The majority is believed;
+ * without one nobody is, and member ID 0 stands for the whole cluster.
  */
 import { quorumOf } from "../membership/reconfig-check.ts";
 import type { KeyValueHash } from "../mvcc/hash.ts";

@@ -1,7 +1,9 @@
 /**
- * The check of a restarted member before it serves anyone: does it hold what its peers hold? (etcd corrupt.go, InitialCheck)
+ * The check of a restarted member before it serves anyone: does it hold what its peers hold? (etcd corrupt.go,
+ * InitialCheck)
  *
- * Only hashes at the same revision made behind the same compaction say anything; a peer that cannot give one refuses nothing.
+ * Only hashes at the same revision made behind the same compaction say anything; a peer that cannot give one refuses
+ * nothing.
  */
 import type { KeyValueHash } from "../mvcc/hash.ts";
 import type { PeerHash } from "./peer-hash.ts";

@@ -1,4 +1,7 @@
-/** What a member learned when it asked another for the hash of its key space at a revision (etcd server/etcdserver/corrupt.go, peerHashKVResp). */
+/**
+ * What a member learned when it asked another for the hash of its key space at a revision (etcd
+ * server/etcdserver/corrupt.go, peerHashKVResp).
+ */
 import type { KeyValueHash } from "../mvcc/hash.ts";
 
 export interface PeerHash {

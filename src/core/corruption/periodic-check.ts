@@ -1,9 +1,10 @@
 /**
- * The leader's periodic comparison (etcd corrupt.go, PeriodicCheck): its own hash before and after a linearizable read, and the hashes of the
- * others at the revision of the first. At most one member is named in a check.
+ * The leader's periodic comparison (etcd corrupt.go, PeriodicCheck): its own hash before and after a linearizable read,
+ * and the hashes of the others at the revision of the first. At most one member is named in a check.
  *
- * DIVERGES (ADR 0030): when a majority of the members has one hash and the leader another, the leader is named; when hashes differ, no majority has one
- * and some members could not be compared, nobody is (member ID 0). etcd always believes its leader.
+ * DIVERGES (ADR 0030): when a majority of the members has one hash and the leader another, the leader is named; when
+ * hashes differ, no majority has one and some members could not be compared, nobody is (member ID 0). etcd always
+ * believes its leader.
  */
 import { quorumOf } from "../membership/reconfig-check.ts";
 import type { KeyValueHash } from "../mvcc/hash.ts";

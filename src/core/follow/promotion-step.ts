@@ -36,7 +36,9 @@ export type PromotionStep =
   | { readonly kind: "bump"; readonly revision: number; readonly loss: string }
   | { readonly kind: "refuse"; readonly reason: string };
 
-/** Above any revision that a client may have seen, even if restores have bumped the source by a billion each meanwhile. */
+/**
+ * Above any revision that a client may have seen, even if restores have bumped the source by a billion each meanwhile.
+ */
 const BUMP = 1e10;
 const ROUNDING = 1e6;
 

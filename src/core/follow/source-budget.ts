@@ -97,7 +97,10 @@ export function isHopeless(transfer: Transfer, timeoutMs: number): boolean {
   return transfer.elapsedMs - transfer.pauseMsMax >= TIMEOUT_MS_MIN && projectedMs(transfer) > timeoutMs;
 }
 
-/** The budget after a snapshot, which is added to `attempts`. Only a `late` one that kept moving can earn a longer deadline. */
+/**
+ * The budget after a snapshot, which is added to `attempts`. Only a `late` one that kept moving can earn a longer
+ * deadline.
+ */
 export function afterTransfer(
   budget: Budget,
   transfer: Transfer,
@@ -136,7 +139,10 @@ const SNAPSHOT_COST = 2.3;
 /** Less than this is not worth a gap in the backup, however small the database is. */
 const CHEAP_HISTORY_BYTES = 128e6;
 
-/** What the history costs the source, and whether a snapshot would cost it less. One pass is ordinary following, and free. */
+/**
+ * What the history costs the source, and whether a snapshot would cost it less. One pass is ordinary following, and
+ * free.
+ */
 export function catchingUp(backlog: Backlog): Work & { readonly prefersSnapshot: boolean } {
   const { revisions, revisionBytes, usedBytes } = backlog;
   if (revisions <= PASS_REVISIONS) return { reads: 0, prefersSnapshot: false };

@@ -12,8 +12,8 @@ export interface Sighting {
   readonly revision: number;
   readonly term: number;
   /**
-   * Bounds of the Raft index minus the revision. Each revision takes an entry, so in one log this never falls. A restore
-   * begins a new log, and shows here even if it keeps the cluster ID and bumps the revision.
+   * Bounds of the Raft index minus the revision. Each revision takes an entry, so in one log this never falls. A
+   * restore begins a new log, and shows here even if it keeps the cluster ID and bumps the revision.
    */
   readonly surplusMin: number;
   readonly surplusMax: number;
@@ -71,8 +71,8 @@ export function keyDifference(
 }
 
 /**
- * `own` is a key at the copy's revision, and `theirs` the source's at that revision or any later one. Returns a revision
- * at which they must have differed, or undefined if one history can have both.
+ * `own` is a key at the copy's revision, and `theirs` the source's at that revision or any later one. Returns a
+ * revision at which they must have differed, or undefined if one history can have both.
  */
 export function contradictedRevision(
   own: KeyValue | undefined,

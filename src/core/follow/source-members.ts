@@ -53,7 +53,10 @@ export function staleUrls(members: readonly SourceMember[], follow: readonly str
   return members.length === 0 ? [] : follow.filter((url) => !members.some((member) => isOf(url, member)));
 }
 
-/** The voters that may be at work although `silentUrls` do not respond. Silence counts only where a member once responded. */
+/**
+ * The voters that may be at work although `silentUrls` do not respond. Silence counts only where a member once
+ * responded.
+ */
 export function unaccountedVoters(members: readonly SourceMember[], silentUrls: readonly string[]): SourceMember[] {
   const isSilent = ({ reachedUrls }: SourceMember): boolean =>
     reachedUrls.length > 0 && reachedUrls.every((url) => silentUrls.includes(url));

@@ -1,6 +1,6 @@
 /**
- * The KeyValues of one chunk of a RangeStream while they are gathered, as they go out: (12 length KeyValue)*. They lie in blocks of memory that is used again,
- * so that a stream of a gigabyte leaves nothing for the garbage collector.
+ * The KeyValues of one chunk of a RangeStream while they are gathered, as they go out: (12 length KeyValue)*. They lie
+ * in blocks of memory that is used again, so that a stream of a gigabyte leaves nothing for the garbage collector.
  */
 import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 import { putUint32 } from "../../proto/writer.ts";

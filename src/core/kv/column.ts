@@ -1,6 +1,6 @@
 /**
- * Lists with one number for each of up to millions of keys, in chunks that never move. A plain array copies megabytes in one turn of the event loop
- * when it grows, and all lists of a range would do so at the same key.
+ * Lists with one number for each of up to millions of keys, in chunks that never move. A plain array copies megabytes
+ * in one turn of the event loop when it grows, and all lists of a range would do so at the same key.
  */
 import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 

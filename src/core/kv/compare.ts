@@ -1,7 +1,8 @@
 /**
- * The conditions of a transaction (etcd server/etcdserver/txn/txn.go `applyCompare`), on the state before it. A key that does not exist
- * compares as version, revisions and lease 0; its value equals nothing, so a compare of values fails. With range_end every key of the
- * range must match. An unknown result holds, an unknown target compares as equal.
+ * The conditions of a transaction (etcd server/etcdserver/txn/txn.go `applyCompare`), on the state before it. A key
+ * that does not exist compares as version, revisions and lease 0; its value equals nothing, so a compare of values
+ * fails. With range_end every key of the range must match. An unknown result holds, an unknown target compares as
+ * equal.
  */
 import { compareBytes, EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
 import { type Compare, CompareResult, CompareTarget } from "../../proto/generated/rpc.ts";
@@ -11,7 +12,9 @@ import { KeyValueReader } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
 
 export class Condition implements HitSink {
-  /** Of the keys that the last {@link holds} has looked at, with their values if it read them ({@link KeyEntry.weight}). */
+  /**
+   * Of the keys that the last {@link holds} has looked at, with their values if it read them ({@link KeyEntry.weight}).
+   */
   weight: number;
   readonly #store: Store;
   readonly #compare: Compare;

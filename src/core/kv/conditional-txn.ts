@@ -1,6 +1,7 @@
 /**
- * A transaction of ranges with conditions on so many keys that its branch is found in slices. Both branches are planned at once, so that all of it is read at one
- * revision, whatever is written meanwhile. An error in the plan of a branch counts only when that branch is taken.
+ * A transaction of ranges with conditions on so many keys that its branch is found in slices. Both branches are planned
+ * at once, so that all of it is read at one revision, whatever is written meanwhile. An error in the plan of a branch
+ * counts only when that branch is taken.
  */
 import { assert } from "../../base/assert.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";

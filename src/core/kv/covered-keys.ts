@@ -1,6 +1,6 @@
 /**
- * Which of some keys lie in ranges that come and go, in O(log n) for each change and question. A binary indexed tree (Fenwick 1994) over the sorted keys
- * holds +1 where a range begins and -1 where it ends. Keys are latin1 strings.
+ * Which of some keys lie in ranges that come and go, in O(log n) for each change and question. A binary indexed tree
+ * (Fenwick 1994) over the sorted keys holds +1 where a range begins and -1 where it ends. Keys are latin1 strings.
  */
 import { countBelow } from "../../base/collections/sorted-keys.ts";
 

@@ -1,6 +1,7 @@
 /**
- * A transaction that nests more deeply than `NESTING_MAX`. A member of etcd admits up to 4998 levels if its --max-txn-ops allows them, and then all members have to
- * apply it. No stack of calls bears that, so it is read level by level and made flat. Its response would have another shape, but nobody waits for that here.
+ * A transaction that nests more deeply than `NESTING_MAX`. A member of etcd admits up to 4998 levels if its
+ * --max-txn-ops allows them, and then all members have to apply it. No stack of calls bears that, so it is read level
+ * by level and made flat. Its response would have another shape, but nobody waits for that here.
  */
 import { Compare, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { Reader } from "../../proto/reader.ts";

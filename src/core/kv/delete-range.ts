@@ -69,7 +69,10 @@ export class LongDeleteRange implements WriteInSteps {
   }
 }
 
-/** {@link executeDeleteRange} in steps. The previous values, if asked for, are encoded while the keys are deleted. Without `room` nobody waits for them. */
+/**
+ * {@link executeDeleteRange} in steps. The previous values, if asked for, are encoded while the keys are deleted.
+ * Without `room` nobody waits for them.
+ */
 export function* stageDeleteRange(
   write: StagedWrite,
   request: DeleteRangeRequest,
@@ -88,7 +91,9 @@ export function deletesMany(store: Store, request: DeleteRangeRequest, keysPerSt
   return request.rangeEnd.length > 0 && deletionWeight(store, request, keysPerStep) > keysPerStep;
 }
 
-/** Of the keys of the range; exact up to `keysPerStep`. Infinite when they lie among too many deleted ones for one step. */
+/**
+ * Of the keys of the range; exact up to `keysPerStep`. Infinite when they lie among too many deleted ones for one step.
+ */
 export function deletionWeight(store: Store, request: DeleteRangeRequest, keysPerStep: number): number {
   const key = latin1(request.key);
   const end = latin1(request.rangeEnd);
@@ -116,7 +121,10 @@ function answer(
 
 const NO_KVS: readonly Uint8Array[] = [];
 
-/** Deletes within an open transaction. The old versions are read only when they are asked for and someone wants the response. */
+/**
+ * Deletes within an open transaction. The old versions are read only when they are asked for and someone wants the
+ * response.
+ */
 export function executeDeleteRange(store: Store, request: DeleteRangeRequest, respond: boolean): DeleteRangeResult {
   const key = latin1(request.key);
   const end = latin1(request.rangeEnd);

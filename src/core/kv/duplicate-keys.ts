@@ -1,10 +1,12 @@
 /**
- * No key may be put twice, or put and deleted, in one execution of a transaction (etcd server/etcdserver/api/v3rpc/key.go `checkIntervals`). The two
- * branches of a transaction exclude each other. As in etcd the order counts in one case: deletions of a nested transaction forbid the puts of later siblings
- * and of the parent, not those of earlier siblings.
+ * No key may be put twice, or put and deleted, in one execution of a transaction (etcd
+ * server/etcdserver/api/v3rpc/key.go `checkIntervals`). The two branches of a transaction exclude each other. As in
+ * etcd the order counts in one case: deletions of a nested transaction forbid the puts of later siblings and of the
+ * parent, not those of earlier siblings.
  *
- * So each put is compared with the writes before it, in this order: a branch's deletions, its nested transactions, its puts. By nesting, anybody can send
- * 100,000 operations, and they are checked in one turn: it takes O(n log² n) for any shape.
+ * So each put is compared with the writes before it, in this order: a branch's deletions, its nested transactions, its
+ * puts. By nesting, anybody can send 100,000 operations, and they are checked in one turn: it takes O(n log² n) for any
+ * shape.
  */
 import { latin1 } from "../../base/bytes.ts";
 import type { RequestOp } from "../../proto/generated/rpc.ts";

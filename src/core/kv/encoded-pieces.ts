@@ -1,8 +1,14 @@
-/** A response, or a part of one, that was encoded over several turns of the event loop. Its pieces are sent as they are: joining them would hold the loop. */
+/**
+ * A response, or a part of one, that was encoded over several turns of the event loop. Its pieces are sent as they are:
+ * joining them would hold the loop.
+ */
 import { concatBytes } from "../../base/bytes.ts";
 import { UnreadList } from "./unread-list.ts";
 
-/** If it is in pieces, the first has the header and all else that is no list. One that is not sent is given to {@link dropResponse}. */
+/**
+ * If it is in pieces, the first has the header and all else that is no list. One that is not sent is given to
+ * {@link dropResponse}.
+ */
 export type EncodedResponse = Uint8Array | EncodedPieces;
 
 export type Piece = Uint8Array | UnreadList;

@@ -1,4 +1,7 @@
-/** Whether a read is about a few keys only, or has a short answer: guesses of some microseconds, for the order in which reads are served. */
+/**
+ * Whether a read is about a few keys only, or has a short answer: guesses of some microseconds, for the order in which
+ * reads are served.
+ */
 import { latin1 } from "../../base/bytes.ts";
 import type { RangeRequest, TxnRequest } from "../../proto/generated/rpc.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";

@@ -1,6 +1,7 @@
 /**
- * The whole store and the execution of requests against a naive twin: 100,000 random operations, every response compared byte for byte
- * and every event field for field. Replay: SEED=<number> node --import tsx --test src/core/kv/kv-model.test.ts
+ * The whole store and the execution of requests against a naive twin: 100,000 random operations, every response
+ * compared byte for byte and every event field for field. Replay: SEED=<number> node --import tsx --test
+ * src/core/kv/kv-model.test.ts
  */
 
 import assert from "node:assert/strict";
@@ -220,7 +221,9 @@ class Run {
     );
   }
 
-  /** The past from the last compaction on, as a watcher that catches up reads it; and the version before each change. */
+  /**
+   * The past from the last compaction on, as a watcher that catches up reads it; and the version before each change.
+   */
   checkHistory(): void {
     const { dice, model } = this;
     const source: EventSource = this.store;
@@ -230,7 +233,8 @@ class Run {
     const expected = model.changes.filter(
       ({ main, kv }) => main >= from && main <= to && (wanted === undefined || latin1(kv.key) === latin1(wanted)),
     );
-    // At the compacted revision itself changes that a later one hid may be gone; a deletion before a put stays (ADR 0011).
+    // At the compacted revision itself changes that a later one hid may be gone; a deletion before a put stays (ADR
+    // 0011).
     const events: WatchEvent[] = [];
     const position = { revision: from, subRevision: 0 };
     const visitor = {

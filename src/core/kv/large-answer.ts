@@ -1,4 +1,7 @@
-/** An answer that is prepared in slices and written in pieces, over a pinned reader: what `LargeRange`, `LargeTxn` and `WriteAnswer` are to the server that drives them. */
+/**
+ * An answer that is prepared in slices and written in pieces, over a pinned reader: what `LargeRange`, `LargeTxn` and
+ * `WriteAnswer` are to the server that drives them.
+ */
 import type { BackendReader } from "../mvcc/backend.ts";
 
 /** Field 1 of a message. */
@@ -20,9 +23,15 @@ export interface LargeAnswer {
   readonly isWritten: boolean;
   /** Its memory so far, about, without its pieces. */
   readonly heldBytes: number;
-  /** One slice of preparation; true when the answer can be written. The reader is always the same and, unless the answer is from the index, pinned after construction. */
+  /**
+   * One slice of preparation; true when the answer can be written. The reader is always the same and, unless the answer
+   * is from the index, pinned after construction.
+   */
   prepare(reader: BackendReader): boolean;
-  /** Bytes of the whole message; known when prepared. The header must not change until the first piece is written. Throws what `refuseResponse` says. */
+  /**
+   * Bytes of the whole message; known when prepared. The header must not change until the first piece is written.
+   * Throws what `refuseResponse` says.
+   */
   messageBytes(header: HeaderField): number;
   /** The next piece, in memory from `allocate`: about `bytesMax`, or one KeyValue; undefined after the last. */
   nextPiece(

@@ -1,8 +1,9 @@
 /**
- * A range too large for one turn. Prepared in slices: keys from the index, count, order, sizes.
- * Then its RangeResponse is written in pieces, read from a pinned reader. Memory: that of its keys (`large-range-hits.ts`) and one piece.
+ * A range too large for one turn. Prepared in slices: keys from the index, count, order, sizes. Then its RangeResponse
+ * is written in pieces, read from a pinned reader. Memory: that of its keys (`large-range-hits.ts`) and one piece.
  *
- * From construction until keys, count and leases are known its revision is held against compactions; a reader for its values must be pinned after construction.
+ * From construction until keys, count and leases are known its revision is held against compactions; a reader for its
+ * values must be pinned after construction.
  */
 import { assert } from "../../base/assert.ts";
 import { keyAfter, latin1 } from "../../base/bytes.ts";
@@ -223,8 +224,8 @@ export class LargeRange implements LargeAnswer {
   }
 
   /**
-   * Bytes of the whole RangeResponse; known when prepared. The header must not change until the first piece is written. Throws what
-   * {@link refuseResponse} says.
+   * Bytes of the whole RangeResponse; known when prepared. The header must not change until the first piece is written.
+   * Throws what {@link refuseResponse} says.
    */
   messageBytes(header: HeaderField): number {
     const bytes = header.size(this.revision) + this.bodyBytes;
@@ -244,7 +245,10 @@ export class LargeRange implements LargeAnswer {
     return this.#position > this.#kvs;
   }
 
-  /** The next piece of the RangeResponse, in memory from `allocate`: about `bytesMax`, fewer for many small KeyValues, or one KeyValue; undefined after the last. */
+  /**
+   * The next piece of the RangeResponse, in memory from `allocate`: about `bytesMax`, fewer for many small KeyValues,
+   * or one KeyValue; undefined after the last.
+   */
   nextPiece(
     reader: KeyReader,
     header: HeaderField,

@@ -1,6 +1,6 @@
 /**
- * A transaction of ranges that are too large for one turn: each is a {@link LargeRange} of the same revision of the store, and they are written one
- * behind the other into one message.
+ * A transaction of ranges that are too large for one turn: each is a {@link LargeRange} of the same revision of the
+ * store, and they are written one behind the other into one message.
  *
  *   TxnResponse := header | 10 01 (succeeded) | (1a length ResponseOp)*        ResponseOp := 0a length RangeResponse
  */

@@ -1,6 +1,7 @@
 /**
- * How many bytes the next piece of a long answer gets, so that reading it takes about `pieceMs`. A value that is not cached takes ten to a
- * thousand times as long as one that is, and only the time of the last piece tells which kind comes.
+ * How many bytes the next piece of a long answer gets, so that reading it takes about `pieceMs`. A value that is not
+ * cached takes ten to a thousand times as long as one that is, and only the time of the last piece tells which kind
+ * comes.
  */
 
 /** Nothing is known about the disk yet: some twenty small values. */

@@ -12,8 +12,9 @@ import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } fro
 import type { ResponseRoom } from "./response-limit.ts";
 
 /**
- * Puts one key as a transaction of its own. Without a header no response is made (nobody waits on this member).
- * Throws LeaseNotFound, or KeyNotFound when ignore_value or ignore_lease needs a key that is not there; nothing is written then.
+ * Puts one key as a transaction of its own. Without a header no response is made (nobody waits on this member). Throws
+ * LeaseNotFound, or KeyNotFound when ignore_value or ignore_lease needs a key that is not there; nothing is written
+ * then.
  */
 export function applyPut(store: Store, request: PutRequest, header: ResponseHeaderEncoder | undefined): Applied {
   checkLease(store, request);
@@ -95,11 +96,12 @@ function writePut(
   if (request.prevKv || request.ignoreValue || request.ignoreLease) store.counts.ranges++;
   if (request.ignoreValue || request.ignoreLease) {
     const kv = new KeyValueReader();
-    // Absent only when an unbounded deletion before it in the same transaction took the key, which validation lets pass. Then value
-    // and lease are empty. DIVERGES: etcd 3.7.1 panics here, on every member (ADR 0011).
+    // Absent only when an unbounded deletion before it in the same transaction took the key, which validation lets
+    // pass. Then value and lease are empty. DIVERGES: etcd 3.7.1 panics here, on every member (ADR 0011).
     kv.parse(previous ?? EMPTY_BYTES);
     if (request.ignoreValue) ({ value } = kv);
-    // A damaged database may have lost the lease but not its key. DIVERGES: etcd 3.7.1 panics then, on every start again.
+    // A damaged database may have lost the lease but not its key. DIVERGES: etcd 3.7.1 panics then, on every start
+    // again.
     if (request.ignoreLease) lease = store.leases.has(kv.lease) ? kv.lease : 0n;
   }
   store.put(key, request.key, value, lease);

@@ -1,4 +1,7 @@
-/** Keys that a range found in the index, with what sorting and filtering need; values only where an order by value asks for them. */
+/**
+ * Keys that a range found in the index, with what sorting and filtering need; values only where an order by value asks
+ * for them.
+ */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { KeyBlock } from "../mvcc/key-block.ts";
 import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";

@@ -1,4 +1,7 @@
-/** Filters and order of a range (etcd server/etcdserver/txn/range.go): decided on the index alone, except for the order by value. */
+/**
+ * Filters and order of a range (etcd server/etcdserver/txn/range.go): decided on the index alone, except for the order
+ * by value.
+ */
 import { compareBytes } from "../../base/bytes.ts";
 import { type RangeRequest, SortOrder, SortTarget } from "../../proto/generated/rpc.ts";
 import type { RangeHit } from "./range-hits.ts";
@@ -20,7 +23,10 @@ export function hasRevisionFilters(request: RangeRequest): boolean {
   );
 }
 
-/** Whether the request must see all keys of its range before its limit counts. `sort_target` alone, without an order, sorts ascending. */
+/**
+ * Whether the request must see all keys of its range before its limit counts. `sort_target` alone, without an order,
+ * sorts ascending.
+ */
 export function needsWholeRange(request: RangeRequest): boolean {
   return !isDefaultOrdering(request) || hasRevisionFilters(request);
 }
@@ -42,7 +48,10 @@ export function signOf(request: RangeRequest): 1 | -1 {
   return request.sortOrder === SortOrder.DESCEND ? -1 : 1;
 }
 
-/** The order of a request as a comparison; equal ones stay in key order. For the order by value the hits carry their values. */
+/**
+ * The order of a request as a comparison; equal ones stay in key order. For the order by value the hits carry their
+ * values.
+ */
 export function comparisonOf(request: RangeRequest): (a: RangeHit, b: RangeHit) => number {
   const ascending = ascendingBy(request.sortTarget);
   return request.sortOrder === SortOrder.DESCEND ? (a, b) => ascending(b, a) : ascending;

@@ -1,6 +1,6 @@
 /**
- * Ranges of any size without holding the event loop: small ones are executed at once, large ones become a {@link LargeRange} that the
- * server drives in slices over a pinned reader.
+ * Ranges of any size without holding the event loop: small ones are executed at once, large ones become a
+ * {@link LargeRange} that the server drives in slices over a pinned reader.
  *
  *     const plan = planRange(store, request);
  *     if (plan.large === undefined) return call.reply(encodeRangeResponse(plan.result, header));
@@ -8,7 +8,8 @@
  *     const reader = await backend.pin();
  *     while (!large.prepare(reader)) await yieldTurn();
  *     call.beginMessage(large.messageBytes(header));
- *     for (let piece; (piece = large.nextPiece(reader, header)) !== undefined; ) { call.continueMessage(piece); await drained(); }
+ *     for (let piece; (piece = large.nextPiece(reader, header)) !== undefined; ) { call.continueMessage(piece); await
+ *     drained(); }
  *     large.close(); reader.release();                                                  // in every case
  */
 import { latin1 } from "../../base/bytes.ts";
@@ -39,8 +40,8 @@ export interface RangePlan {
 }
 
 /**
- * Plans a checked request outside of any write transaction. `slice` takes the place of what small ranges, and the slices of large ones, are allowed.
- * Throws FutureRev or Compacted.
+ * Plans a checked request outside of any write transaction. `slice` takes the place of what small ranges, and the
+ * slices of large ones, are allowed. Throws FutureRev or Compacted.
  */
 export function planRange(store: Store, request: RangeRequest, slice?: RangeSlice): RangePlan {
   if (request.rangeEnd.length === 0) return small(executeRange(store, request));
@@ -86,8 +87,9 @@ function large(store: Store, request: RangeRequest, atRevision: number, slice?: 
 }
 
 /**
- * Whether the values of the hits are few bytes, and quick to read. The index knows the sizes of newest versions only. All are read here, to notice a slow disk:
- * a few hundred keys in as many uncached pages took a second, and the other members elected a new leader.
+ * Whether the values of the hits are few bytes, and quick to read. The index knows the sizes of newest versions only.
+ * All are read here, to notice a slow disk: a few hundred keys in as many uncached pages took a second, and the other
+ * members elected a new leader.
  */
 function isSmall(store: Store, hits: readonly RangeHit[], bytesMax: number, isFromIndex: boolean): boolean {
   const { backend } = store;

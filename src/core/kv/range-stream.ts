@@ -1,7 +1,8 @@
 /**
- * RangeStream (etcd server/etcdserver/v3_server.go `rangeStream`): a range in chunks, each a RangeResponse of keys only, the last with
- * header, more and count. The first chunk has ten keys; the number doubles or halves when a chunk is under half or over twice the
- * target size. All chunks are read at the revision of the first. Chunks are built in slices.
+ * RangeStream (etcd server/etcdserver/v3_server.go `rangeStream`): a range in chunks, each a RangeResponse of keys
+ * only, the last with header, more and count. The first chunk has ten keys; the number doubles or halves when a chunk
+ * is under half or over twice the target size. All chunks are read at the revision of the first. Chunks are built in
+ * slices.
  */
 import { keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
@@ -34,8 +35,8 @@ export class RangeStream {
   /** May be replaced between two steps by a store of the same history, after a snapshot: the rest is read there. */
   store: Store;
   /**
-   * A chunk ends early once it holds more. DIVERGES: etcd's has all keys if the limit is negative, and thousands of large
-   * values if they follow small ones (ADR 0063).
+   * A chunk ends early once it holds more. DIVERGES: etcd's has all keys if the limit is negative, and thousands of
+   * large values if they follow small ones (ADR 0063).
    */
   heldBytesMax: number;
   readonly #request: RangeRequest;
@@ -58,8 +59,8 @@ export class RangeStream {
   #isDone: boolean;
 
   /**
-   * For a request that passed `checkRangeStreamRequest`. `targetBytes`: the size chunks are brought to (max-request-bytes).
-   * Throws FutureRev or Compacted.
+   * For a request that passed `checkRangeStreamRequest`. `targetBytes`: the size chunks are brought to
+   * (max-request-bytes). Throws FutureRev or Compacted.
    */
   constructor(store: Store, request: RangeRequest, targetBytes: number, slice: RangeSlice = SLICE) {
     // One range for each chunk; this is the first.
@@ -96,8 +97,9 @@ export class RangeStream {
   }
 
   /**
-   * One slice of work: the bytes of a RangeStreamResponse when a chunk is complete, undefined when it takes another slice. Call until
-   * {@link isDone}. A long chunk is written into memory of the `lender`. Throws Compacted when a compaction passed the revision meanwhile.
+   * One slice of work: the bytes of a RangeStreamResponse when a chunk is complete, undefined when it takes another
+   * slice. Call until {@link isDone}. A long chunk is written into memory of the `lender`. Throws Compacted when a
+   * compaction passed the revision meanwhile.
    */
   step(header: ResponseHeaderEncoder, lender?: Lender): Uint8Array | undefined {
     if (this.#rest === undefined) {
@@ -165,7 +167,8 @@ export class RangeStream {
 
   /**
    * A sort target without an order sorts ascending, as in a plain range; here each chunk by itself.
-   * DIVERGES: etcd then goes on behind the last key of the sorted chunk, and so leaves out or repeats keys. Here chunks follow the keys.
+   * DIVERGES: etcd then goes on behind the last key of the sorted chunk, and so leaves out or repeats keys. Here chunks
+   * follow the keys.
    */
   #sortChunk(): void {
     const compare = comparisonOf(this.#request);
@@ -173,7 +176,10 @@ export class RangeStream {
     this.#unsortedBytes = 0;
   }
 
-  /** The size that sets the next one's is that of the chunk as a plain range would answer it: with header, more and the count it saw. */
+  /**
+   * The size that sets the next one's is that of the chunk as a plain range would answer it: with header, more and the
+   * count it saw.
+   */
   #innerChunk(header: ResponseHeaderEncoder, lender: Lender | undefined): Uint8Array {
     const { count, bytes } = this.#chunk;
     const size = revisionHeaderSize(this.store.revision) + bytes + rangeTailSize(true, count + 1);

@@ -1,6 +1,7 @@
 /**
- * Execution of a range (etcd server/etcdserver/txn/range.go): revision, then index, filters, order, limit, and last the stored bytes of
- * what is left. `count` is the number of keys in the range at the revision, whatever filters and limit do; `more` comes from the limit.
+ * Execution of a range (etcd server/etcdserver/txn/range.go): revision, then index, filters, order, limit, and last the
+ * stored bytes of what is left. `count` is the number of keys in the range at the revision, whatever filters and limit
+ * do; `more` comes from the limit.
  */
 import { EMPTY_BYTES, keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
@@ -14,7 +15,10 @@ import { type RangeHit, RangeHits } from "./range-hits.ts";
 import { comparisonOf, hasRevisionFilters, isSorted, needsWholeRange, passesFilters } from "./range-order.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 
-/** The most that one turn of the event loop does of a range. Tests set less, so that a few keys are treated as very many are. */
+/**
+ * The most that one turn of the event loop does of a range. Tests set less, so that a few keys are treated as very many
+ * are.
+ */
 export interface RangeSlice {
   /** Keys found, or values read. */
   readonly keys: number;
@@ -46,7 +50,10 @@ export class RangeResult {
 
 const NO_KVS: readonly Uint8Array[] = [];
 
-/** Executes a checked request in one go. Throws FutureRev or Compacted. Inside of a write transaction it sees the writes so far. */
+/**
+ * Executes a checked request in one go. Throws FutureRev or Compacted. Inside of a write transaction it sees the writes
+ * so far.
+ */
 export function executeRange(store: Store, request: RangeRequest): RangeResult {
   store.counts.ranges++;
   const atRevision = store.resolveRevision(request.revision);
@@ -71,7 +78,10 @@ export function executeRange(store: Store, request: RangeRequest): RangeResult {
   return finishRange(store, request, revision, count, answeredHits(store, request, found.hits));
 }
 
-/** For a range within a transaction. Stricter than for one on its own: a negative revision below the last compaction (-1 when there was none) fails too. */
+/**
+ * For a range within a transaction. Stricter than for one on its own: a negative revision below the last compaction (-1
+ * when there was none) fails too.
+ */
 export function checkRangeOp(store: Store, request: RangeRequest): void {
   if (request.revision === 0) return;
   if (request.revision > store.revision) throw etcdError("FutureRev");
@@ -143,8 +153,8 @@ export function wireKv(store: Store, request: RangeRequest, hit: RangeHit, hasLe
 }
 
 /**
- * Whether the lessor knows the lease of this revision of a key. For an older one, and for a put of the open transaction,
- * only the stored bytes do. `storedBytes`: as `KeyEntry.storedBytesOf`.
+ * Whether the lessor knows the lease of this revision of a key. For an older one, and for a put of the open
+ * transaction, only the stored bytes do. `storedBytes`: as `KeyEntry.storedBytesOf`.
  */
 export function isCurrent(store: Store, main: number, storedBytes: number): boolean {
   return storedBytes >= 0 && main <= store.revision;
@@ -190,7 +200,10 @@ function rangeBodySize(result: RangeResult): number {
   return size;
 }
 
-/** Writes a RangeResponse without its header, and without what is `encoded` already, so that it ends before `at`; returns where it starts. */
+/**
+ * Writes a RangeResponse without its header, and without what is `encoded` already, so that it ends before `at`;
+ * returns where it starts.
+ */
 function putRangeBody(result: RangeResult, into: Uint8Array, at: number): number {
   if (result.encoded !== undefined) return at;
   at = putRangeTail(into, at, result.more, result.count);

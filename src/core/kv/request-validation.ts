@@ -1,6 +1,6 @@
 /**
- * What a request must fulfil before it is proposed or served (etcd server/etcdserver/api/v3rpc/key.go): throws the EtcdError that
- * clients know. Checks that need the store are made when a request is executed.
+ * What a request must fulfil before it is proposed or served (etcd server/etcdserver/api/v3rpc/key.go): throws the
+ * EtcdError that clients know. Checks that need the store are made when a request is executed.
  */
 import { type EtcdErrorName, etcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -35,8 +35,8 @@ export function checkPutRequest(request: PutRequest): void {
 }
 
 /**
- * {@link checkPutRequest} on the bytes of a PutRequest, for requests that are passed on without decoding. Returns the name of the error,
- * undefined for a good request. Throws ProtoError on malformed bytes.
+ * {@link checkPutRequest} on the bytes of a PutRequest, for requests that are passed on without decoding. Returns the
+ * name of the error, undefined for a good request. Throws ProtoError on malformed bytes.
  */
 export function putRequestFault(bytes: Uint8Array, start: number, end: number): EtcdErrorName | undefined {
   const reader = new Reader(bytes, start, end);

@@ -52,7 +52,10 @@ export function asksForValues({ requestRange, requestPut, requestDeleteRange }: 
   return requestRange === undefined ? (requestPut ?? requestDeleteRange)?.prevKv === true : !requestRange.countOnly;
 }
 
-/** `ops`: in their order, without nested transactions. Stops once `bytesMax` is exceeded. The index may change between steps. */
+/**
+ * `ops`: in their order, without nested transactions. Stops once `bytesMax` is exceeded. The index may change between
+ * steps.
+ */
 export function* estimateResponse(
   index: KeyIndex,
   ops: readonly RequestOp[],

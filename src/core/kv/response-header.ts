@@ -1,5 +1,6 @@
 /**
- * ResponseHeader as field 1 of every response: cluster and member ID never change, the term seldom, the revision always.
+ * ResponseHeader as field 1 of every response: cluster and member ID never change, the term seldom, the revision
+ * always.
  *
  *   0a len | 08 cluster_id | 10 member_id | 18 revision | 20 raft_term
  *

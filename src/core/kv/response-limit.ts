@@ -1,4 +1,7 @@
-/** The limits for responses: that of etcd's gRPC server, and a lower one for the memory that the response of a write takes. */
+/**
+ * The limits for responses: that of etcd's gRPC server, and a lower one for the memory that the response of a write
+ * takes.
+ */
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Store } from "../mvcc/store.ts";
@@ -30,7 +33,10 @@ export function parseReadRefusal(text: string): EtcdError | undefined {
   return text.endsWith(UNFIT_READ_TEXT) ? textError(GrpcCode.ResourceExhausted, text) : undefined;
 }
 
-/** Why a response of so many bytes cannot be sent; undefined when it can. A few ranges in one transaction may be more than can even be allocated. */
+/**
+ * Why a response of so many bytes cannot be sent; undefined when it can. A few ranges in one transaction may be more
+ * than can even be allocated.
+ */
 export function refuseResponse(bytes: number, bytesMax: number = MESSAGE_BYTES_MAX): EtcdError | undefined {
   if (bytes <= bytesMax) return undefined;
   return textError(
@@ -57,7 +63,9 @@ function writeResponseBytesMax(store: Store): number {
   return Math.min(MESSAGE_BYTES_MAX, store.responseBytesMax);
 }
 
-/** What the operations of one staged write keep for its response. Once that is too long, they only count their bytes. */
+/**
+ * What the operations of one staged write keep for its response. Once that is too long, they only count their bytes.
+ */
 export class ResponseRoom {
   readonly #bytesMax: number;
   #bytes: number;
@@ -67,7 +75,10 @@ export class ResponseRoom {
     this.#bytes = 0;
   }
 
-  /** For finding and sorting the keys of the next list: what is left, and the equal share of the watch events, which come later. */
+  /**
+   * For finding and sorting the keys of the next list: what is left, and the equal share of the watch events, which
+   * come later.
+   */
   get notesBytesMax(): number {
     return Math.max(2 * this.#bytesMax - Math.min(this.#bytes, this.#bytesMax), NOTES_BYTES_MIN);
   }

@@ -1,6 +1,6 @@
 /**
- * Ranges in the smallest slices against the same ranges at once: random requests over stretches of deleted keys, with writes and compactions between any
- * two slices. Replay: SEED=<number>.
+ * Ranges in the smallest slices against the same ranges at once: random requests over stretches of deleted keys, with
+ * writes and compactions between any two slices. Replay: SEED=<number>.
  */
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -165,7 +165,10 @@ test("many gets of a large value that the transaction itself puts take several t
   assert.equal(write.step(), false);
 });
 
-/** The most reads of the backend in one step, and the number of steps. Checks response and counts against a transaction of one turn. */
+/**
+ * The most reads of the backend in one step, and the number of steps. Checks response and counts against a transaction
+ * of one turn.
+ */
 function stepsOf(init: Parameters<typeof TxnRequest.encode>[0], valueBytes: number): { reads: number; steps: number } {
   const request = TxnRequest.decode(TxnRequest.encode(init));
   const [{ store, backend }, twin] = [filledStore(valueBytes), filledStore(valueBytes).store];

@@ -1,6 +1,7 @@
 /**
- * The operations of a transaction that is too heavy for one turn (`txn-weight.ts`), executed in their order on a {@link StagedWrite}. Views of stored bytes
- * end with their turn, so what the response needs of them is encoded at once. A long list only notes where they are (`unread-list.ts`).
+ * The operations of a transaction that is too heavy for one turn (`txn-weight.ts`), executed in their order on a
+ * {@link StagedWrite}. Views of stored bytes end with their turn, so what the response needs of them is encoded at
+ * once. A long list only notes where they are (`unread-list.ts`).
  */
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";

@@ -1,4 +1,7 @@
-/** When a step of a transaction has done enough: by the weight of its keys (`KeyEntry.weight`), or by how long it has waited for the disk. */
+/**
+ * When a step of a transaction has done enough: by the weight of its keys (`KeyEntry.weight`), or by how long it has
+ * waited for the disk.
+ */
 import { type Backend, WAIT_MS_MAX } from "../mvcc/backend.ts";
 
 export class StepBudget {

@@ -1,6 +1,7 @@
 /**
- * The path of a transaction: which branch it takes, and which its nested transactions take there, by conditions that all look at the state before it. Conditions may
- * be on ranges of a million keys, so the path is found in slices; what is written meanwhile makes no difference, but that state must not be compacted.
+ * The path of a transaction: which branch it takes, and which its nested transactions take there, by conditions that
+ * all look at the state before it. Conditions may be on ranges of a million keys, so the path is found in slices; what
+ * is written meanwhile makes no difference, but that state must not be compacted.
  */
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Steps } from "../mvcc/staged-write.ts";
@@ -8,7 +9,10 @@ import type { Store } from "../mvcc/store.ts";
 import { Condition } from "./compare.ts";
 import { StepBudget } from "./step-budget.ts";
 
-/** Keys looked at between two looks at what is left of a slice. Few: the value of each may have to come from a slow disk. */
+/**
+ * Keys looked at between two looks at what is left of a slice. Few: the value of each may have to come from a slow
+ * disk.
+ */
 const KEYS_AT_ONCE = 16;
 
 /** Which branch a transaction takes, and the paths of the nested transactions in that branch, in order. */

@@ -1,5 +1,6 @@
 /**
- * The results of a transaction, and their encoding. Headers of operations hold only a revision, those of nested transactions nothing.
+ * The results of a transaction, and their encoding. Headers of operations hold only a revision, those of nested
+ * transactions nothing.
  *
  *   TxnResponse := header | 10 01 (succeeded) | (1a length ResponseOp)*        ResponseOp := tag length response
  */
@@ -59,8 +60,8 @@ function responseSize(op: NonNullable<OpResult>): number {
 }
 
 /**
- * Writes an operation's field so that it ends before `at`; returns where it starts. Its last `behind` bytes are not written: what is `encoded` already,
- * or the operations of a nested transaction.
+ * Writes an operation's field so that it ends before `at`; returns where it starts. Its last `behind` bytes are not
+ * written: what is `encoded` already, or the operations of a nested transaction.
  */
 function putOpField(op: OpResult, into: Uint8Array, at: number, behind: number): number {
   const end = at + behind;
@@ -109,7 +110,10 @@ export function encodeTxnResponse(result: TxnResult, header: ResponseHeaderEncod
   return response;
 }
 
-/** The same bytes around the results that are `encoded` already, which are not copied. `refuseWriteResponse` must have accepted its size. */
+/**
+ * The same bytes around the results that are `encoded` already, which are not copied. `refuseWriteResponse` must have
+ * accepted its size.
+ */
 export function txnResponsePieces(result: TxnResult, header: ResponseHeaderEncoder, revision: number): EncodedPieces {
   const head = new Uint8Array(header.size(revision) + result.bodySize - result.opsSize);
   header.put(head, putSucceeded(result, head, head.length), revision);

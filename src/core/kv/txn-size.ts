@@ -30,8 +30,8 @@ function branchCount(ops: readonly RequestOp[]): number {
 }
 
 /**
- * As `checkTxnRequest` counts, but told from the bytes: to decode a million empty operations takes a fifth of a second. False for malformed bytes too: decoding
- * says what is wrong with them.
+ * As `checkTxnRequest` counts, but told from the bytes: to decode a million empty operations takes a fifth of a second.
+ * False for malformed bytes too: decoding says what is wrong with them.
  */
 export function hasTooManyOps(txn: Uint8Array, opsMax: number): boolean {
   try {

@@ -1,4 +1,7 @@
-/** Whether the operations of a transaction fit into one turn of the event loop, judged by the index alone (`KeyEntry.weight`). */
+/**
+ * Whether the operations of a transaction fit into one turn of the event loop, judged by the index alone
+ * (`KeyEntry.weight`).
+ */
 import { latin1 } from "../../base/bytes.ts";
 import type { PutRequest, RangeRequest, RequestOp } from "../../proto/generated/rpc.ts";
 import { BYTES_PER_WEIGHT } from "../mvcc/key-entry.ts";
@@ -9,8 +12,9 @@ import { deletionWeight } from "./delete-range.ts";
 import { fetchLimit } from "./range.ts";
 
 /**
- * True when they weigh more than `keysPerStep` together. `ops`: all on the path, checked, with nested transactions flattened. Writes weigh what they
- * replace, which the response or a watcher may want. Ranges count only with `respond`.
+ * True when they weigh more than `keysPerStep` together. `ops`: all on the path, checked, with nested transactions
+ * flattened. Writes weigh what they replace, which the response or a watcher may want. Ranges count only with
+ * `respond`.
  */
 export function isHeavy(store: Store, ops: readonly RequestOp[], respond: boolean, keysPerStep: number): boolean {
   // One value cannot be divided. These are the transactions of kube-apiserver.

@@ -50,7 +50,10 @@ export function applyTxn(store: Store, request: TxnRequest, header: ResponseHead
   return writing.finish(header);
 }
 
-/** {@link applyTxn} in as many turns of the event loop as its conditions and operations need. Light operations are all executed by `finish`. */
+/**
+ * {@link applyTxn} in as many turns of the event loop as its conditions and operations need. Light operations are all
+ * executed by `finish`.
+ */
 export class TxnInSteps implements WriteInSteps {
   readonly #store: Store;
   readonly #request: TxnRequest;
@@ -128,8 +131,8 @@ export interface ReadonlyTxnPlan {
 }
 
 /**
- * For a transaction for which {@link isTxnReadonly} holds. `slice` takes the place of what all ranges of a small one may cost together. Throws FutureRev or
- * Compacted.
+ * For a transaction for which {@link isTxnReadonly} holds. `slice` takes the place of what all ranges of a small one
+ * may cost together. Throws FutureRev or Compacted.
  */
 export function planReadonlyTxn(
   store: Store,

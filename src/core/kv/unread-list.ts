@@ -1,6 +1,7 @@
 /**
- * A long list in the response of a write. Its keys, their order and their sizes were found within the transaction; its values are read when they are
- * sent (ADR 0050). They are the same then: a stored revision never changes, and only a compaction takes it away.
+ * A long list in the response of a write. Its keys, their order and their sizes were found within the transaction; its
+ * values are read when they are sent (ADR 0050). They are the same then: a stored revision never changes, and only a
+ * compaction takes it away.
  */
 import { assert } from "../../base/assert.ts";
 import type { BackendReader } from "../mvcc/backend.ts";
@@ -10,7 +11,10 @@ import { type LargeAnswer, NO_HEADER } from "./large-answer.ts";
 export class UnreadList {
   /** Bytes of its RangeResponse behind the header. */
   readonly length: number;
-  /** A compaction above this revision may take some of its values: later operations of its own transaction may have replaced them. */
+  /**
+   * A compaction above this revision may take some of its values: later operations of its own transaction may have
+   * replaced them.
+   */
   readonly oldestRevision: number;
   readonly #store: Store;
   readonly #list: LargeAnswer;

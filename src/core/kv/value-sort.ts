@@ -1,13 +1,15 @@
 /**
- * A stable sort by values that are read as needed and not held (ADR 0005). Each is compared with a pivot, and leaves a record of fixed length: on which side
- * of the pivot it lies, where it departs from it, and a window of its bytes from there. Records are in the order of their values.
+ * A stable sort by values that are read as needed and not held (ADR 0005). Each is compared with a pivot, and leaves a
+ * record of fixed length: on which side of the pivot it lies, where it departs from it, and a window of its bytes from
+ * there. Records are in the order of their values.
  *
  *   kind: Job, name: x      below, at 6     "Job, nam"     tied: these two are read again in the next round,
  *   kind: Job, name: w      below, at 6     "Job, nam"     with one of them as the pivot and a longer window
  *   kind: Pod, name: a      the pivot
  *   kind: Pod, name: b      above, at 17    "b"
  *
- * So a long common beginning costs no round. It takes 37 bytes for each value, or 13 and up to 8 MiB, and a copy of the pivot.
+ * So a long common beginning costs no round. It takes 37 bytes for each value, or 13 and up to 8 MiB, and a copy of the
+ * pivot.
  */
 import { compareBytes, sharedPrefixLength } from "../../base/bytes.ts";
 import { SlicedSort } from "../../base/collections/sliced-sort.ts";
@@ -135,7 +137,10 @@ export class ValueSort {
 /** Of a value that equals the pivot. The longer another one goes with the pivot, the nearer is its rank. */
 const PIVOT_RANK = 2 ** 31;
 
-/** rank u32 | window, filled up with zeros | bytes in the window u32, one more if the value goes on. Big-endian, so words compare as their bytes do. */
+/**
+ * rank u32 | window, filled up with zeros | bytes in the window u32, one more if the value goes on. Big-endian, so
+ * words compare as their bytes do.
+ */
 class Records {
   readonly recordBytes: number;
   readonly #windowBytes: number;

@@ -1,9 +1,10 @@
 /**
- * The response of a write that has lists yet to be read (`unread-list.ts`), as an answer that is sent like a long read: over a pinned reader, as fast as
- * its client takes it, while further writes are applied.
+ * The response of a write that has lists yet to be read (`unread-list.ts`), as an answer that is sent like a long read:
+ * over a pinned reader, as fast as its client takes it, while further writes are applied.
  *
  * From construction until the reader is pinned, what the lists need is held against compactions.
- * DIVERGES: etcd builds the whole response within the write. This one can fail after its write has succeeded (ADR 0050).
+ * DIVERGES: etcd builds the whole response within the write. This one can fail after its write has succeeded (ADR
+ * 0050).
  */
 import type { BackendReader } from "../mvcc/backend.ts";
 import type { Store } from "../mvcc/store.ts";

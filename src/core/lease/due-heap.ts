@@ -1,6 +1,6 @@
 /**
- * Binary heap of timers that know their place in it, so that moving one costs O(log n). Times are milliseconds of the caller's clock. To forget all timers, call
- * {@link DueHeap.discard} and take a new heap, into which they may go.
+ * Binary heap of timers that know their place in it, so that moving one costs O(log n). Times are milliseconds of the
+ * caller's clock. To forget all timers, call {@link DueHeap.discard} and take a new heap, into which they may go.
  */
 import { assert } from "../../base/assert.ts";
 
@@ -36,7 +36,10 @@ export class DueHeap<T> {
     return this.#timers[0];
   }
 
-  /** Drops all timers at once; the heap is of no use afterwards. Through its old heap a timer in use would keep those of ended leases in memory: 140 MB for 200,000 leases. */
+  /**
+   * Drops all timers at once; the heap is of no use afterwards. Through its old heap a timer in use would keep those of
+   * ended leases in memory: 140 MB for 200,000 leases.
+   */
   discard(): void {
     this.#timers.length = 0;
   }

@@ -1,6 +1,6 @@
 /**
- * Spreads leases that would end together after a change of leader, so that no second sees more than 3/4 of the revocations that the
- * primary can do (etcd server/lease/lessor.go Promote).
+ * Spreads leases that would end together after a change of leader, so that no second sees more than 3/4 of the
+ * revocations that the primary can do (etcd server/lease/lessor.go Promote).
  */
 import type { Lease } from "./lease.ts";
 
@@ -40,7 +40,8 @@ export class ExpirySpread {
     }
     this.#expires++;
     if (this.#expires <= this.#target) return lease.expiryMs;
-    // A lease n seconds into the window is moved n seconds less: the window grows by what it holds too much, not by both.
+    // A lease n seconds into the window is moved n seconds less: the window grows by what it holds too much, not by
+    // both.
     const delayMs = 1000 * (this.#expires / this.#target) - (remainingMs - this.#baseMs);
     this.#nextMs = this.#baseMs + delayMs;
     return this.#nowMs + delayMs + this.#extendMs + lease.effectiveTtlSeconds * 1000;

@@ -1,6 +1,6 @@
 /**
- * Checkpoints of long leases: their remaining time is replicated now and then, so that a new leader does not grant them their whole time again. The primary
- * proposes them (feature gate LeaseCheckpoint); they count once they are applied.
+ * Checkpoints of long leases: their remaining time is replicated now and then, so that a new leader does not grant them
+ * their whole time again. The primary proposes them (feature gate LeaseCheckpoint); they count once they are applied.
  */
 import type { LeaseCheckpoint } from "../../proto/generated/rpc.ts";
 import { DueHeap, DueTimer } from "./due-heap.ts";
@@ -9,7 +9,10 @@ import type { Lease } from "./lease.ts";
 /** Checkpoints in one raft entry. */
 const CHECKPOINTS_MAX = 1000;
 
-/** A checkpoint without a remaining time, from its proposal on. It takes back those that were proposed before it, and no later ones. */
+/**
+ * A checkpoint without a remaining time, from its proposal on. It takes back those that were proposed before it, and no
+ * later ones.
+ */
 export class CheckpointClearing {
   readonly checkpoint: LeaseCheckpoint;
   readonly #lease: Lease;
@@ -63,7 +66,8 @@ export class LeaseCheckpoints {
       if (remainingTTL <= 0) {
         this.#timers.remove(timer);
       } else {
-        // Until the checkpoint is applied (which sets the timer anew) or, when it was just renewed, until there is something to record.
+        // Until the checkpoint is applied (which sets the timer anew) or, when it was just renewed, until there is
+        // something to record.
         this.#timers.set(timer, nowMs + this.#intervalMs);
         if (remainingTTL >= lease.ttlSeconds) continue;
         lease.proposedCheckpoints++;

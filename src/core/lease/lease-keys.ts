@@ -1,6 +1,7 @@
 /**
- * The keys of a lease, as latin1 strings, and who may write all of them. Each put with the lease and each keep-alive has to check that permission, which took
- * 26 ms for 100,000 keys. So only keys attached since a user's last check are looked at, until users or roles change.
+ * The keys of a lease, as latin1 strings, and who may write all of them. Each put with the lease and each keep-alive
+ * has to check that permission, which took 26 ms for 100,000 keys. So only keys attached since a user's last check are
+ * looked at, until users or roles change.
  */
 import type { AuthInfo } from "../auth/auth-info.ts";
 import { KeySet } from "./key-set.ts";

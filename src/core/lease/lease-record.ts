@@ -26,7 +26,10 @@ export function deleteLeaseRecord(backend: Backend, id: bigint): void {
   backend.delete(Bucket.Lease, recordKey(id));
 }
 
-/** All leases in the order of their keys, in slices. Throws ProtoError for a value that is not a lease, as etcd stops there. */
+/**
+ * All leases in the order of their keys, in slices. Throws ProtoError for a value that is not a lease, as etcd stops
+ * there.
+ */
 export function* readLeaseRecords(reader: BackendReader, perSlice: number): Generator<LeaseRecord[], void, void> {
   let from: Uint8Array = EMPTY_BYTES;
   for (let isEnd = false; !isEnd; ) {

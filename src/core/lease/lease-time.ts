@@ -1,6 +1,6 @@
 /**
- * The answer to LeaseTimeToLive. A lease may have 100,000 keys, and an object for each would take a third of a second: so they are kept encoded, as the
- * end of the message, and are measured and encoded in slices.
+ * The answer to LeaseTimeToLive. A lease may have 100,000 keys, and an object for each would take a third of a second:
+ * so they are kept encoded, as the end of the message, and are measured and encoded in slices.
  *
  *   LeaseTimeToLiveResponse := header ID TTL grantedTTL (0x2a length key)*
  */
@@ -74,7 +74,10 @@ export function* measureLeaseKeys(keys: Iterable<string>, bytesMax: number): Gen
   return size;
 }
 
-/** Keys of a lease (a character a byte) as {@link LeaseTime} has them. They must not have changed since `size` was measured. */
+/**
+ * Keys of a lease (a character a byte) as {@link LeaseTime} has them. They must not have changed since `size` was
+ * measured.
+ */
 export function* encodeLeaseKeys(keys: Iterable<string>, size: number): Generator<void, Uint8Array, void> {
   const bytes = new Uint8Array(size);
   let at = 0;

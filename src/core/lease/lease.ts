@@ -1,4 +1,7 @@
-/** One lease: its time to live, when it ends, and the keys that end with it. Changed by the lessor and its checkpoints only. */
+/**
+ * One lease: its time to live, when it ends, and the keys that end with it. Changed by the lessor and its checkpoints
+ * only.
+ */
 import { DueTimer } from "./due-heap.ts";
 import type { LeaseKeys } from "./lease-keys.ts";
 
@@ -11,13 +14,16 @@ export interface RevocationWaiter {
 }
 
 /**
- * What all leases of a member have in common, so that none has to be touched when this member becomes the primary or stops being it: 200,000 leases would block the
- * event loop for a tenth of a second.
+ * What all leases of a member have in common, so that none has to be touched when this member becomes the primary or
+ * stops being it: 200,000 leases would block the event loop for a tenth of a second.
  */
 export class PrimaryTerm {
   /** Grows with each change. */
   number: number = 0;
-  /** Every lease has its whole time from then on, unless it got another end in this term. Forever on a member that is not the primary. */
+  /**
+   * Every lease has its whole time from then on, unless it got another end in this term. Forever on a member that is
+   * not the primary.
+   */
   fromMs: number = Number.POSITIVE_INFINITY;
 
   begin(fromMs: number): void {

@@ -1,6 +1,6 @@
 /**
- * The lessor: grants leases, knows their keys, and on the primary (the raft leader) lets them expire. Keeps the behaviour of etcd
- * server/lease/lessor.go.
+ * The lessor: grants leases, knows their keys, and on the primary (the raft leader) lets them expire. Keeps the
+ * behaviour of etcd server/lease/lessor.go.
  *
  * Invariants:
  * - What a lease is (id, time to live, keys) is replicated state, changed only by applied entries; when it ends is the
@@ -44,7 +44,8 @@ export interface LessorOptions {
 /**
  * - renewed: `ttlSeconds` is the granted time to live.
  * - notFound, notPrimary: as etcd's errors.
- * - expired: wait for its revocation with {@link Lessor.awaitRevocation}; revoked is then notFound, demoted is notPrimary.
+ * - expired: wait for its revocation with {@link Lessor.awaitRevocation}; revoked is then notFound, demoted is
+ *   notPrimary.
  * - checkpointed: a `CheckpointClearing` has to be applied first; then call again.
  */
 export type RenewResult =
@@ -68,7 +69,10 @@ export class Lessor implements LeaseHooks {
   readonly #minTtlSeconds: number;
   readonly #leases: Map<bigint, Lease>;
   readonly #leaseOfKey: KeyLeases;
-  /** By their lease: keys that a long deletion has taken before its end. Checks of permissions leave them out already, since it is committed. */
+  /**
+   * By their lease: keys that a long deletion has taken before its end. Checks of permissions leave them out already,
+   * since it is committed.
+   */
   readonly #detachedAhead: Map<bigint, KeySet>;
   /** Timers of the leases. After a promotion {@link #ordering} adds them in slices. */
   #expiries: DueHeap<Lease>;
@@ -149,8 +153,9 @@ export class Lessor implements LeaseHooks {
   }
 
   /**
-   * Applies a revocation: forgets the lease here and in the backend, and returns its keys. The caller deletes them in one write transaction of the
-   * same backend batch (none when there are none), which also detaches them. Refusal: LeaseNotFound.
+   * Applies a revocation: forgets the lease here and in the backend, and returns its keys. The caller deletes them in
+   * one write transaction of the same backend batch (none when there are none), which also detaches them. Refusal:
+   * LeaseNotFound.
    */
   revoke(id: bigint): Iterable<string> {
     const lease = this.#leases.get(id);
@@ -182,8 +187,8 @@ export class Lessor implements LeaseHooks {
     const lease = this.#leases.get(id);
     if (lease === undefined) return NOT_FOUND;
     if (lease.expired(nowMs)) return EXPIRED;
-    // DIVERGES: etcd looks at it with its own feature gate on only. Else each renewal gives what was left at the last checkpoint.
-    // One that is under way would end the lease early at the next leader, too.
+    // DIVERGES: etcd looks at it with its own feature gate on only. Else each renewal gives what was left at the last
+    // checkpoint. One that is under way would end the lease early at the next leader, too.
     if (lease.hasCheckpoint) return CHECKPOINTED;
     // DIVERGES: etcd takes back the time that the promotion added.
     this.#expireAt(lease, Math.max(nowMs, this.#overlapEndMs) + lease.ttlSeconds * 1000);
@@ -191,7 +196,10 @@ export class Lessor implements LeaseHooks {
     return { kind: "renewed", ttlSeconds: lease.ttlSeconds };
   }
 
-  /** After a renew that gave "expired": calls back when the lease is revoked, or this member stops being the primary. The returned function ends the wait. */
+  /**
+   * After a renew that gave "expired": calls back when the lease is revoked, or this member stops being the primary.
+   * The returned function ends the wait.
+   */
   awaitRevocation(id: bigint, waiter: RevocationWaiter): () => void {
     const lease = this.#leases.get(id);
     assert(lease !== undefined && this.#primary, "only an expired lease of the primary is waited for");
@@ -277,8 +285,9 @@ export class Lessor implements LeaseHooks {
   }
 
   /**
-   * This member became the leader: every lease gets its whole time (or its checkpointed rest) again plus `extendMs`. When so many end
-   * together that they could not be revoked in time, they are spread. None is named by {@link tick} before {@link orderSome} has put it in order, `perSlice` at a time.
+   * This member became the leader: every lease gets its whole time (or its checkpointed rest) again plus `extendMs`.
+   * When so many end together that they could not be revoked in time, they are spread. None is named by {@link tick}
+   * before {@link orderSome} has put it in order, `perSlice` at a time.
    */
   promote(extendMs: number, nowMs: number, perSlice: number): void {
     this.#primary = true;
@@ -326,8 +335,9 @@ export class Lessor implements LeaseHooks {
   }
 
   /**
-   * To be called every 500 ms: leases whose time is over and that are to be revoked through raft, no more than {@link REVOKES_PER_SECOND}. A lease that
-   * is still there 3 s later is named again. Empty on a member that is not the primary.
+   * To be called every 500 ms: leases whose time is over and that are to be revoked through raft, no more than
+   * {@link REVOKES_PER_SECOND}. A lease that is still there 3 s later is named again. Empty on a member that is not the
+   * primary.
    */
   tick(nowMs: number): bigint[] {
     const expired: bigint[] = [];

@@ -1,6 +1,6 @@
 /**
- * The members that a cluster starts from: a static list (--initial-cluster, discovery, snapshot restore), and the matching of a static
- * list against the members of a running cluster that a server joins.
+ * The members that a cluster starts from: a static list (--initial-cluster, discovery, snapshot restore), and the
+ * matching of a static list against the members of a running cluster that a server joins.
  * Source of behaviour: etcd membership.NewClusterFromURLsMap, ValidateClusterAndAssignIDs.
  */
 import { idHex } from "../../base/bytes.ts";
@@ -24,9 +24,10 @@ export function staticMembers(urlsByName: ReadonlyMap<string, readonly string[]>
 }
 
 /**
- * Gives the members of the local configuration the IDs of the running cluster, matching them by their peer URLs.
- * `same` decides whether two URL lists mean the same addresses (the shell resolves names for it).
- * DIVERGES: equal texts go first. etcd takes the first whose addresses are the same, and mixes up members whose names lead to one router.
+ * Gives the members of the local configuration the IDs of the running cluster, matching them by their peer URLs. `same`
+ * decides whether two URL lists mean the same addresses (the shell resolves names for it).
+ * DIVERGES: equal texts go first. etcd takes the first whose addresses are the same, and mixes up members whose names
+ * lead to one router.
  */
 export function assignIds(
   local: readonly Member[],
@@ -48,7 +49,10 @@ export function assignIds(
   return { ok: true, members: membersById(assigned) };
 }
 
-/** Why a member with this --max-learners must not start: it would refuse additions of learners that count on the other members. */
+/**
+ * Why a member with this --max-learners must not start: it would refuse additions of learners that count on the other
+ * members.
+ */
 export function learnersRefusal(members: readonly Member[], learnersMax: number): string | undefined {
   const learners = members.filter((member) => member.isLearner).length;
   if (learners <= learnersMax) return undefined;

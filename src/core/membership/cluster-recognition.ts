@@ -36,7 +36,9 @@ export interface Candidate {
   readonly doubt: string | undefined;
 }
 
-/** `stated`: both sides have chosen a token. `default`: one side has the default, and may just have left the flag out. */
+/**
+ * `stated`: both sides have chosen a token. `default`: one side has the default, and may just have left the flag out.
+ */
 type TokenEvidence = "same" | "stated" | "default" | "none";
 
 /** A digest of the member's --initial-cluster-token, or "" if its flags do not state one. */

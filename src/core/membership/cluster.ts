@@ -1,11 +1,12 @@
 /**
  * The members of one raft cluster as this server sees them, with the cluster version and the downgrade job.
  *
- * Changes come from committed entries only, exactly once each (entries at or below the consistent index must not be given again), are
- * written to the backend in the caller's batch and validated against the backend, not against memory: a member that joins knows the others
- * from their `/members` before the log tells it of them (`seed`).
+ * Changes come from committed entries only, exactly once each (entries at or below the consistent index must not be
+ * given again), are written to the backend in the caller's batch and validated against the backend, not against memory:
+ * a member that joins knows the others from their `/members` before the log tells it of them (`seed`).
  *
- * Invariants: an ID that was removed never returns; two members never share a peer URL; there are at most `learnersMax` learners.
+ * Invariants: an ID that was removed never returns; two members never share a peer URL; there are at most `learnersMax`
+ * learners.
  * Source of behaviour: etcd server/etcdserver/api/membership/cluster.go, etcdserver/server.go (applyConfChange).
  */
 import { assert, unreachable } from "../../base/assert.ts";
@@ -83,13 +84,18 @@ export class RaftCluster {
     this.#snapshotData = undefined;
   }
 
-  /** Makes members known in memory before the log has told of them: from --initial-cluster or from a peer's `/members`. */
+  /**
+   * Makes members known in memory before the log has told of them: from --initial-cluster or from a peer's `/members`.
+   */
   seed(members: readonly Member[]): void {
     for (const member of members) this.#members.set(member.id, member);
     this.#snapshotData = undefined;
   }
 
-  /** Replaces everything by what the backend holds. Throws ServerTooOldError when the cluster has moved on without this server. */
+  /**
+   * Replaces everything by what the backend holds. Throws ServerTooOldError when the cluster has moved on without this
+   * server.
+   */
   recover(): void {
     this.#members = loadMembers(this.#backend);
     this.#removed = loadRemovedIds(this.#backend);
@@ -142,8 +148,8 @@ export class RaftCluster {
   }
 
   /**
-   * Members, removed IDs and version as raft snapshots carry them (`Snapshot.data`). Kept until the next change, because the raft log is
-   * compacted every few entries; do not change it.
+   * Members, removed IDs and version as raft snapshots carry them (`Snapshot.data`). Kept until the next change,
+   * because the raft log is compacted every few entries; do not change it.
    */
   snapshotData(): Uint8Array {
     this.#snapshotData ??= encodeV2Membership({
@@ -155,8 +161,8 @@ export class RaftCluster {
   }
 
   /**
-   * Whether a committed change is still valid; undefined when it is. A refused change must go to raft as one without a node, so that
-   * all members skip it alike. A context that cannot be read is a broken log.
+   * Whether a committed change is still valid; undefined when it is. A refused change must go to raft as one without a
+   * node, so that all members skip it alike. A context that cannot be read is a broken log.
    */
   refuse(change: MemberChange): MembershipRefusal | undefined {
     const members = loadMembers(this.#backend);
@@ -218,14 +224,20 @@ export class RaftCluster {
     }
   }
 
-  /** A member tells its name and client URLs (ClusterMemberAttrSet). False for a removed member, whose late entry has no effect. */
+  /**
+   * A member tells its name and client URLs (ClusterMemberAttrSet). False for a removed member, whose late entry has no
+   * effect.
+   */
   updateAttributes(id: bigint, { name, clientURLs }: MemberAttributes): boolean {
     if (this.#replace(id, { name, clientURLs }) !== undefined) return true;
     assert(this.#removed.has(id), "attributes for a member that never existed");
     return false;
   }
 
-  /** ClusterVersionSet. Returns true when the version fell: a downgrade, after which the member takes a snapshot at once. */
+  /**
+   * ClusterVersionSet. Returns true when the version fell: a downgrade, after which the member takes a snapshot at
+   * once.
+   */
   setVersion(version: Version): boolean {
     const before = this.#version;
     this.#version = version;

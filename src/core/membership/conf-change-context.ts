@@ -1,11 +1,12 @@
 /**
- * The context of a raft ConfChange: a member in JSON, with `"isPromote":true` when a learner becomes a voter (which uses the same change
- * type as adding a voter). Removals carry none.
+ * The context of a raft ConfChange: a member in JSON, with `"isPromote":true` when a learner becomes a voter (which
+ * uses the same change type as adding a voter). Removals carry none.
  *
  *   add, update, bootstrap   {"id":N,"peerURLs":[...],"isLearner":true?,"name":"..."?,"clientURLs":[...]?}
  *   promote                  {"id":N,"peerURLs":null,"isPromote":true}
  *
- * Source of behaviour: etcd server/etcdserver/server.go (AddMember, PromoteMember, UpdateMember), bootstrap.go (newRaftNode peers).
+ * Source of behaviour: etcd server/etcdserver/server.go (AddMember, PromoteMember, UpdateMember), bootstrap.go
+ * (newRaftNode peers).
  */
 
 import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";

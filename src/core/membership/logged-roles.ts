@@ -50,8 +50,8 @@ export function changesIn(entries: readonly Entry[]): (ConfChange & { readonly i
 }
 
 /**
- * The one function that follows the members through a log. Only a database that has applied the entries, `stored`, knows
- * which changes were refused. Without it, all count.
+ * The one function that follows the members through a log. Only a database that has applied the entries, `stored`,
+ * knows which changes were refused. Without it, all count.
  */
 export function rolesAfter(first: Roles, entries: readonly Entry[], stored?: StoredMembers): Roles {
   const roles = new Map(first);
@@ -78,7 +78,10 @@ export function loggedRoles(
   return rolesAfter(rolesOf(snapshot.confState), applied, stored);
 }
 
-/** No cluster is without a voter, and a member is in its own. Otherwise etcd has gone on by the database, as 3.7 does, and the log does not tell all. */
+/**
+ * No cluster is without a voter, and a member is in its own. Otherwise etcd has gone on by the database, as 3.7 does,
+ * and the log does not tell all.
+ */
 export function arePlausible(roles: ReadonlyMap<bigint, boolean>, { members }: StoredMembers, ownId: bigint): boolean {
   const hasVoter = [...members.keys()].some((id) => roles.get(id) === false);
   return hasVoter && (roles.has(ownId) || !members.has(ownId));

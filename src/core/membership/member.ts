@@ -1,10 +1,11 @@
 /**
- * One member of a cluster and its JSON form, in which etcd keeps it (bucket `members`), proposes it (ConfChange.context) and shows it to
- * peers (`/members`):
+ * One member of a cluster and its JSON form, in which etcd keeps it (bucket `members`), proposes it
+ * (ConfChange.context) and shows it to peers (`/members`):
  *
  *   {"id":10276657743932975437,"peerURLs":["http://a:2380"],"isLearner":true,"name":"a","clientURLs":["http://a:2379"]}
  *
- * isLearner, name and clientURLs are left out when false or empty; no peer URLs print as null, as a nil slice of Go does.
+ * isLearner, name and clientURLs are left out when false or empty; no peer URLs print as null, as a nil slice of Go
+ * does.
  * Source of behaviour: etcd server/etcdserver/api/membership/member.go.
  */
 
@@ -53,8 +54,8 @@ export function isStarted(member: Member): boolean {
 }
 
 /**
- * The ID of a new member: the first eight bytes of SHA-1 over its sorted peer URLs, the cluster token and, for members added at run time,
- * the Unix time in seconds.
+ * The ID of a new member: the first eight bytes of SHA-1 over its sorted peer URLs, the cluster token and, for members
+ * added at run time, the Unix time in seconds.
  */
 export function memberId(peerURLs: readonly string[], token: string, unixSeconds: number | undefined): bigint {
   const stamp = unixSeconds === undefined ? "" : String(unixSeconds);
@@ -83,7 +84,10 @@ function compareIds(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** In the order of their UTF-8 bytes, as Go sorts strings. For URLs, which are ASCII, this is the order of JavaScript too. */
+/**
+ * In the order of their UTF-8 bytes, as Go sorts strings. For URLs, which are ASCII, this is the order of JavaScript
+ * too.
+ */
 export function sortedTexts(texts: Iterable<string>): string[] {
   return [...texts].sort();
 }
@@ -165,7 +169,10 @@ export function parseMembers(text: string): Member[] | undefined {
   return members;
 }
 
-/** Parses the lowercase hexadecimal form of an ID (bucket keys, headers, paths); undefined when it is none or exceeds 64 bits. */
+/**
+ * Parses the lowercase hexadecimal form of an ID (bucket keys, headers, paths); undefined when it is none or exceeds 64
+ * bits.
+ */
 export function parseIdHex(text: string): bigint | undefined {
   if (!/^[0-9a-fA-F]+$/.test(text)) return undefined;
   const id = BigInt(`0x${text}`);

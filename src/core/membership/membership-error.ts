@@ -1,5 +1,6 @@
 /**
- * Refusals of membership changes: the texts that peers see (`/members/promote`) and logs carry, and the API error each becomes.
+ * Refusals of membership changes: the texts that peers see (`/members/promote`) and logs carry, and the API error each
+ * becomes.
  * Source of behaviour: etcd server/etcdserver/api/membership/errors.go, api/v3rpc/util.go.
  */
 import { type EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";

@@ -1,7 +1,9 @@
 /**
- * What --strict-reconfig-check forbids: membership changes that would endanger the quorum of members that run and are connected.
- * Pure functions over the members and what the transport knows; the caller turns a refusal into the API error of that name.
- * Source of behaviour: etcd membership.RaftCluster.IsReadyTo*, etcdserver/server.go mayAddMember, mayRemoveMember, isLearnerReady.
+ * What --strict-reconfig-check forbids: membership changes that would endanger the quorum of members that run and are
+ * connected. Pure functions over the members and what the transport knows; the caller turns a refusal into the API
+ * error of that name.
+ * Source of behaviour: etcd membership.RaftCluster.IsReadyTo*, etcdserver/server.go mayAddMember, mayRemoveMember,
+ * isLearnerReady.
  */
 import type { EtcdErrorName } from "../../base/errors/etcd-error.ts";
 import { isStarted, type Member } from "./member.ts";
@@ -82,8 +84,9 @@ export function refuseRemove(
 }
 
 /**
- * What speaks against promoting a learner, by the leader's progress. `learnerMatch` is undefined when raft does not know the member:
- * then the answer is that it was not found. Apply after waiting for the applied index; NotLeader is the caller's to say.
+ * What speaks against promoting a learner, by the leader's progress. `learnerMatch` is undefined when raft does not
+ * know the member: then the answer is that it was not found. Apply after waiting for the applied index; NotLeader is
+ * the caller's to say.
  */
 export function refusePromotion(learnerMatch: number | undefined, leaderMatch: number): EtcdErrorName | undefined {
   if (learnerMatch === undefined) return "MemberNotFound";

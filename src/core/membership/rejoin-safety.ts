@@ -34,8 +34,8 @@ export function setAsideStep(own: Place & Pick<Joiner, "urlOwner">, members: rea
 }
 
 /**
- * Why the voter `leaving` must keep its data and its ID. A linearizable read does not settle that: a clone of that voter
- * can complete the quorum. So a quorum of the others must each respond at its own peer URL (`states`, by URL).
+ * Why the voter `leaving` must keep its data and its ID. A linearizable read does not settle that: a clone of that
+ * voter can complete the quorum. So a quorum of the others must each respond at its own peer URL (`states`, by URL).
  */
 export function missingQuorum(
   { clusterId, members }: { readonly clusterId: bigint; readonly members: readonly Member[] },

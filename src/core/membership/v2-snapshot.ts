@@ -1,14 +1,16 @@
 /**
- * The data of a raft snapshot (`.snap` files and MsgSnap): the membership as etcd's old v2 store would print itself in JSON. etcd 3.7
- * and this server only write it; etcd up to 3.6 and etcdutl read the members from it.
+ * The data of a raft snapshot (`.snap` files and MsgSnap): the membership as etcd's old v2 store would print itself in
+ * JSON. etcd 3.7 and this server only write it; etcd up to 3.6 and etcdutl read the members from it.
  *
  *   {"Root": node "/" {
- *      "0": { "members": { <hex id>: { "raftAttributes": JSON, "attributes": JSON } }, "removed_members": { <hex id>: "" }, "version": "3.7.0" },
+ *      "0": { "members": { <hex id>: { "raftAttributes": JSON, "attributes": JSON } }, "removed_members": { <hex id>:
+ *      "" }, "version": "3.7.0" },
  *      "1": {} },
  *    "WatcherHub":{"EventHistory":{...the last 1000 changes...}}, "CurrentIndex":n, "Stats":{...}, "CurrentVersion":2}
  *
- * Each value is one write of the store with the next index; a directory takes the index of the write that needed it first. The order of
- * writes follows the ID here (in etcd it is the random order of a Go map), so equal members give equal bytes.
+ * Each value is one write of the store with the next index; a directory takes the index of the write that needed it
+ * first. The order of writes follows the ID here (in etcd it is the random order of a Go map), so equal members give
+ * equal bytes.
  * Source of behaviour: etcd server/etcdserver/api/v2store, membership.RaftCluster.Store.
  */
 

@@ -1,13 +1,13 @@
 /**
- * What the deciding code knows of storage: named buckets of sorted byte keys, buffered writes, batch commits.
- * Real: `storage/bolt` (etcd's bbolt file). Twin for tests: `test/support/memory-backend.ts`.
+ * What the deciding code knows of storage: named buckets of sorted byte keys, buffered writes, batch commits. Real:
+ * `storage/bolt` (etcd's bbolt file). Twin for tests: `test/support/memory-backend.ts`.
  *
  * Semantics (etcd server/storage/backend: BatchTx and ReadTx):
- * - `put` and `delete` go to a buffer that `get` and `scan` see at once. All writes between two `endBatch()` calls land in the same
- *   durable transaction or not at all: a commit never cuts a batch in two.
+ * - `put` and `delete` go to a buffer that `get` and `scan` see at once. All writes between two `endBatch()` calls land
+ *   in the same durable transaction or not at all: a commit never cuts a batch in two.
  * - The backend commits by itself (after batchIntervalMs or batchLimit writes); `commit()` forces it.
- * - Slices returned by `get` and passed to a `scan` visitor are views. They stay valid until the caller's turn of the event loop ends
- *   (no await in between); copy what must live longer.
+ * - Slices returned by `get` and passed to a `scan` visitor are views. They stay valid until the caller's turn of the
+ *   event loop ends (no await in between); copy what must live longer.
  * - `put` takes ownership of key and value: the caller never changes them afterwards.
  */
 import type { Sequence } from "../../base/collections/sequence.ts";
@@ -33,9 +33,9 @@ export const BUCKET_KEY_BYTES_MAX = 32768;
 export interface BackendReader {
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
   /**
-   * Visits entries with from <= key < to in order (`to` undefined: to the end of the bucket) until the visitor returns false.
-   * Returns true when it reached the end of the range. The visitor must not write. Callers slice long scans themselves: stop, yield, go on after
-   * the last key.
+   * Visits entries with from <= key < to in order (`to` undefined: to the end of the bucket) until the visitor returns
+   * false. Returns true when it reached the end of the range. The visitor must not write. Callers slice long scans
+   * themselves: stop, yield, go on after the last key.
    */
   scan(
     bucket: Bucket,
@@ -75,7 +75,10 @@ export interface SortedEntries<Entry extends LazyEntry = LazyEntry> {
 
 export interface Backend extends BackendReader {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
-  /** Appends many entries at once, without encoding or comparing each. Keeps the sequence, which must not change afterwards. */
+  /**
+   * Appends many entries at once, without encoding or comparing each. Keeps the sequence, which must not change
+   * afterwards.
+   */
   append(bucket: Bucket, entries: SortedEntries): void;
   delete(bucket: Bucket, key: Uint8Array): void;
   /** Ends an atomic batch (one applied entry). Must be called before control returns to the event loop. */

@@ -1,4 +1,7 @@
-/** The claims of etcd server/storage/mvcc/key_index_test.go as a table: what a key's history is and what compaction leaves of it. */
+/**
+ * The claims of etcd server/storage/mvcc/key_index_test.go as a table: what a key's history is and what compaction
+ * leaves of it.
+ */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { cpuMs } from "../../../test/support/cpu-time.ts";

@@ -1,6 +1,6 @@
 /**
- * The two marks of a compaction in the `meta` bucket (etcd server/storage/mvcc/store.go): the target is written before anything is
- * deleted, the end after everything is. A restart that finds them different goes on with the deletion.
+ * The two marks of a compaction in the `meta` bucket (etcd server/storage/mvcc/store.go): the target is written before
+ * anything is deleted, the end after everything is. A restart that finds them different goes on with the deletion.
  */
 import { utf8 } from "../../base/bytes.ts";
 import { type Backend, type BackendReader, Bucket } from "./backend.ts";

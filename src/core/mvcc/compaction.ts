@@ -1,11 +1,11 @@
 /**
- * Deletes the revisions that a compaction made unreadable, in steps (etcd server/storage/mvcc/kvstore_compaction.go): first from the index,
- * then from the backend in batches; the mark of completion comes last. Writes may run between any two steps: they only add revisions above
- * the target.
+ * Deletes the revisions that a compaction made unreadable, in steps (etcd server/storage/mvcc/kvstore_compaction.go):
+ * first from the index, then from the backend in batches; the mark of completion comes last. Writes may run between any
+ * two steps: they only add revisions above the target.
  *
- * etcd gathers the revisions to keep in a set. Here the index tells: once compacted, it knows no others at or below the target.
- * It is asked only about keys that may have had more (`history-filter.ts`), and about revisions whose fate it has
- * not noted (`revision-fates.ts`).
+ * etcd gathers the revisions to keep in a set. Here the index tells: once compacted, it knows no others at or below the
+ * target. It is asked only about keys that may have had more (`history-filter.ts`), and about revisions whose fate it
+ * has not noted (`revision-fates.ts`).
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
@@ -103,7 +103,9 @@ export class CompactionJob {
     return this.#plan.revision;
   }
 
-  /** Once its turn has come, the changes from this revision on are still stored. One that is resumed has deleted some. */
+  /**
+   * Once its turn has come, the changes from this revision on are still stored. One that is resumed has deleted some.
+   */
   get retainedRevision(): number {
     return this.#indexStarted || !this.#plan.previousDone ? this.#plan.revision : this.#plan.previous;
   }
@@ -113,7 +115,10 @@ export class CompactionJob {
     return revisionKey(this.revision + 1, 0).subarray(0, 8);
   }
 
-  /** Does a later compaction instead, which deletes all that this one would. No hash is lost: that of a job that waited is never kept. */
+  /**
+   * Does a later compaction instead, which deletes all that this one would. No hash is lost: that of a job that waited
+   * is never kept.
+   */
   raise(plan: CompactionPlan): void {
     assert(!this.#indexStarted && !this.#plan.previousDone, "only a compaction that waits for another is raised");
     this.#plan = plan;
@@ -178,7 +183,10 @@ export class CompactionJob {
     if (isDoomed || this.#spanBytes > 0) this.#spanBytes += key.length + value.length;
   }
 
-  /** Deletes what was found since the last time, as a batch of the backend. `isLast`: all entries before {@link end} were added. */
+  /**
+   * Deletes what was found since the last time, as a batch of the backend. `isLast`: all entries before {@link end}
+   * were added.
+   */
   deleteBatch(isLast: boolean): void {
     const { backend } = this.#store;
     for (const key of this.#doomed) backend.delete(Bucket.Key, key);

@@ -36,8 +36,9 @@ export interface ScanEnd {
 const BYTES_MAX = 2 * 1024 * 1024;
 
 /**
- * Visits the changes from a position on, and moves the position behind the last one: to {toRevision + 1, 0} when none is
- * left. Stops after `changesMax` changes, and sooner when they are large or it is late, maybe in the middle of a revision.
+ * Visits the changes from a position on, and moves the position behind the last one: to {toRevision + 1, 0} when none
+ * is left. Stops after `changesMax` changes, and sooner when they are large or it is late, maybe in the middle of a
+ * revision.
  */
 export function scanEvents(
   backend: Backend,

@@ -1,4 +1,6 @@
-/** Golden vectors of etcd server/storage/mvcc/hash_test.go: other values would make our members disagree with etcd's. */
+/**
+ * Golden vectors of etcd server/storage/mvcc/hash_test.go: other values would make our members disagree with etcd's.
+ */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";

@@ -1,11 +1,13 @@
 /**
- * Hashes of the key space that members compare (etcd server/storage/mvcc/hash.go): CRC32C over the bucket name and the raw backend keys
- * and values up to a revision, in order. Left out: revisions at or below the last compaction that a compaction at the hashed revision
- * would not keep, and a tombstone exactly at the last compaction. So members agree however far their deletion of compacted entries has come.
+ * Hashes of the key space that members compare (etcd server/storage/mvcc/hash.go): CRC32C over the bucket name and the
+ * raw backend keys and values up to a revision, in order. Left out: revisions at or below the last compaction that a
+ * compaction at the hashed revision would not keep, and a tombstone exactly at the last compaction. So members agree
+ * however far their deletion of compacted entries has come.
  *
- * If no key exists at the hashed revision (one that was deleted and put again in it does not count), what the last compaction keeps counts instead.
- * DIVERGES: etcd then hashes whatever is stored, which is the same only once that compaction has ended.
- * Until then its members disagree, and may raise the alarm CORRUPT.
+ * If no key exists at the hashed revision (one that was deleted and put again in it does not count), what the last
+ * compaction keeps counts instead.
+ * DIVERGES: etcd then hashes whatever is stored, which is the same only once that compaction has ended. Until then its
+ * members disagree, and may raise the alarm CORRUPT.
  */
 import { assert } from "../../base/assert.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -23,15 +25,19 @@ export interface KeyValueHash {
   readonly compactRevision: number;
   readonly revision: number;
   /**
-   * No key is kept at the revision, and there was a compaction before. As in etcd, HashKV then covers what that compaction left, and the hash of a
-   * compaction at the revision does not. A member answers with either, so another hash than this one is no sign of damage. Known of own hashes only.
+   * No key is kept at the revision, and there was a compaction before. As in etcd, HashKV then covers what that
+   * compaction left, and the hash of a compaction at the revision does not. A member answers with either, so another
+   * hash than this one is no sign of damage. Known of own hashes only.
    */
   readonly isAmbiguous?: boolean;
 }
 
 const GATHER_BYTES = 64 * 1024;
 
-/** Hashes entries in order. Short entries are gathered, because a call into a native CRC costs more than the CRC of a short entry. */
+/**
+ * Hashes entries in order. Short entries are gathered, because a call into a native CRC costs more than the CRC of a
+ * short entry.
+ */
 export class KeyValueHasher {
   readonly #crc32c: Crc32c;
   readonly #gathered: Uint8Array = new Uint8Array(GATHER_BYTES);
@@ -81,8 +87,8 @@ export interface HashedStore {
 }
 
 /**
- * One HashKV request. Until it is closed no later compaction starts: one at or below the hashed revision could delete entries that belong to the
- * hash before the reader is pinned.
+ * One HashKV request. Until it is closed no later compaction starts: one at or below the hashed revision could delete
+ * entries that belong to the hash before the reader is pinned.
  *
  *     const job = store.startHash(0);
  *     const reader = await backend.pin();
@@ -99,7 +105,9 @@ export class HashJob {
   readonly #kv: KeyValueReader = new KeyValueReader();
   /** Undefined before the first compaction, and while one has yet to delete what the index has forgotten. */
   readonly #history: HistoryFilter | undefined;
-  /** Where the search of the index goes on, for keys with a history and for one that is kept; undefined when it is over. */
+  /**
+   * Where the search of the index goes on, for keys with a history and for one that is kept; undefined when it is over.
+   */
   #searchFrom: string | undefined;
   #keepsAny: boolean;
 

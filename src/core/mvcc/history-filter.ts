@@ -1,9 +1,10 @@
 /**
- * Which keys may have a history: a Bloom filter with one hash function. A walk over the backend asks it before it looks a key up in the index, which takes a
- * string and several misses of the processor's cache. Between two compactions most keys of a large store do not change (ADR 0010).
+ * Which keys may have a history: a Bloom filter with one hash function. A walk over the backend asks it before it looks
+ * a key up in the index, which takes a string and several misses of the processor's cache. Between two compactions most
+ * keys of a large store do not change (ADR 0010).
  *
- * It is right only if it was shown every entry of an index that knows all puts in the backend. An index does so unless a compaction has begun and not ended.
- * A wrong answer could keep garbage and change a hash, but never deletes.
+ * It is right only if it was shown every entry of an index that knows all puts in the backend. An index does so unless
+ * a compaction has begun and not ended. A wrong answer could keep garbage and change a hash, but never deletes.
  */
 import type { KeyEntry } from "./key-entry.ts";
 import { HASHED_BYTES_MAX, hashOfKey, hashOfStoredKey } from "./key-hash.ts";
@@ -31,8 +32,8 @@ export class HistoryFilter {
   }
 
   /**
-   * True when an entry of the backend is certain to be a put, and the only revision of its key up to the first {@link note}. False says nothing.
-   * `kv` has parsed its value.
+   * True when an entry of the backend is certain to be a put, and the only revision of its key up to the first
+   * {@link note}. False says nothing. `kv` has parsed its value.
    */
   isSolePut(revisionKey: Uint8Array, kv: KeyValueReader): boolean {
     // An index leaves out a second tombstone in a row, and entries of revision 0 (`store-restore.ts`).

@@ -83,7 +83,9 @@ export class KeyEntry {
     return this.locate().newestBytes(this.#slot);
   }
 
-  /** For how many keys it counts where work is divided by keys, and may read their values: 1, or more for a large value. */
+  /**
+   * For how many keys it counts where work is divided by keys, and may read their values: 1, or more for a large value.
+   */
   get weight(): number {
     return 1 + Math.floor(this.newestBytes / BYTES_PER_WEIGHT);
   }
@@ -121,17 +123,17 @@ export class KeyEntry {
   }
 
   /**
-   * True when (main, sub) is known here. After a compaction that is what stays of the revisions at or below its target: one, or two
-   * when the key was deleted and put again in the transaction of exactly that revision (DIVERGES: etcd keeps the
-   * tombstone only and cannot read the key any more; ADR 0011).
+   * True when (main, sub) is known here. After a compaction that is what stays of the revisions at or below its target:
+   * one, or two when the key was deleted and put again in the transaction of exactly that revision (DIVERGES: etcd
+   * keeps the tombstone only and cannot read the key any more; ADR 0011).
    */
   retains(main: number, sub: number): boolean {
     return this.locate().retains(this.#slot, main, sub);
   }
 
   /**
-   * True when a compaction at a revision would keep (main, sub) and it is no tombstone: etcd leaves tombstones out here so that hashes
-   * equal those of versions that deleted them (key_index.go `keep`).
+   * True when a compaction at a revision would keep (main, sub) and it is no tombstone: etcd leaves tombstones out here
+   * so that hashes equal those of versions that deleted them (key_index.go `keep`).
    */
   keepsAt(atRevision: number, main: number, sub: number): boolean {
     return this.locate().keepsAt(this.#slot, atRevision, main, sub);

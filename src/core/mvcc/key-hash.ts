@@ -1,4 +1,7 @@
-/** A hash that is the same for a key's string and for its stored bytes: 32 bits with sign, never 0. It has no secret, so a client can make keys collide. */
+/**
+ * A hash that is the same for a key's string and for its stored bytes: 32 bits with sign, never 0. It has no secret, so
+ * a client can make keys collide.
+ */
 import type { KeyValueReader } from "./key-value.ts";
 
 /** Of a longer key only the end counts. */

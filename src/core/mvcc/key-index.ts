@@ -2,7 +2,8 @@
  * All keys of the store in byte order, with their revisions (etcd server/storage/mvcc/index.go). They are kept outside
  * V8's heap (ADR 0010): the keys in `key-table.ts`, the revisions in `block-revisions.ts`.
  *
- * Ranges are given as on the wire: `end` empty = the single key, `"\0"` = everything from the key on, else key <= k < end.
+ * Ranges are given as on the wire: `end` empty = the single key, `"\0"` = everything from the key on, else key <= k <
+ * end.
  */
 import { assert } from "../../base/assert.ts";
 import { BlockRevisions, type KeyRevision, TOMBSTONE } from "./block-revisions.ts";
@@ -69,8 +70,9 @@ export class KeyIndex {
   }
 
   /**
-   * Visits the entries of a range in key order, live or not, at most `entriesMax` of them and none after the visitor returned false. Returns the key to
-   * go on from, undefined at the end. The visitor must not change the index. `atRevision`: those that do not exist then may be left out.
+   * Visits the entries of a range in key order, live or not, at most `entriesMax` of them and none after the visitor
+   * returned false. Returns the key to go on from, undefined at the end. The visitor must not change the index.
+   * `atRevision`: those that do not exist then may be left out.
    */
   scan(
     key: string,
@@ -86,8 +88,9 @@ export class KeyIndex {
   }
 
   /**
-   * Collects the keys of a range that exist at a revision into `hits`, up to `limit` (0: all), looking at no more than `entriesMax`
-   * entries. Returns the key to go on from when it stopped early for either reason, undefined at the end of the range.
+   * Collects the keys of a range that exist at a revision into `hits`, up to `limit` (0: all), looking at no more than
+   * `entriesMax` entries. Returns the key to go on from when it stopped early for either reason, undefined at the end
+   * of the range.
    */
   collect(
     key: string,
@@ -109,7 +112,10 @@ export class KeyIndex {
     return this.scan(key, end, entriesMax, visit, atRevision);
   }
 
-  /** The weight of the keys that {@link collect} would find; infinite when it would have to look at more than `entriesMax` entries. */
+  /**
+   * The weight of the keys that {@link collect} would find; infinite when it would have to look at more than
+   * `entriesMax` entries.
+   */
   weighCollected(key: string, end: string, atRevision: number, limit: number, entriesMax: number): number {
     let count = 0;
     let weight = 0;
@@ -130,14 +136,17 @@ export class KeyIndex {
     return counting.count;
   }
 
-  /** The same in slices: looks at about `entriesMax` entries or blocks; true when the range is counted. `end` is not empty here. */
+  /**
+   * The same in slices: looks at about `entriesMax` entries or blocks; true when the range is counted. `end` is not
+   * empty here.
+   */
   countSome(cursor: CountCursor, entriesMax: number): boolean {
     return countBlocks(this.#table, cursor, entriesMax);
   }
 
   /**
-   * Compacts the keys from one on until about `entriesMax` entries were seen. Returns the key to go on from, undefined at the end,
-   * and adds to `result`.
+   * Compacts the keys from one on until about `entriesMax` entries were seen. Returns the key to go on from, undefined
+   * at the end, and adds to `result`.
    */
   compactSome(from: string, atRevision: number, entriesMax: number, result: IndexCompaction): string | undefined {
     return compactBlocks(this.#table, from, atRevision, entriesMax, result);

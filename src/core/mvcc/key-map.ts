@@ -1,6 +1,7 @@
 /**
- * A map from keys of the store that may hold millions of them. V8 copies a whole Map when it grows, and again whenever as many entries have come and gone as it
- * holds: with 600,000 keys that stops the event loop for 0.1 to 0.2 s. So the keys are spread over 64 maps.
+ * A map from keys of the store that may hold millions of them. V8 copies a whole Map when it grows, and again whenever
+ * as many entries have come and gone as it holds: with 600,000 keys that stops the event loop for 0.1 to 0.2 s. So the
+ * keys are spread over 64 maps.
  */
 import { isLongKey, LongKeys } from "./long-keys.ts";
 

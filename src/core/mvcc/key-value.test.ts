@@ -54,7 +54,8 @@ test("encoded entries equal those of the generated codec, and are read back", ()
 
 test("random bytes never make the reader crash or reach beyond them", () => {
   const reader = new KeyValueReader();
-  // Bytes that are all alike in chance hardly ever make an entry with a key or a value: these are tags, short lengths and long numbers.
+  // Bytes that are all alike in chance hardly ever make an entry with a key or a value: these are tags, short lengths
+  // and long numbers.
   const likely = fc.oneof(fc.constantFrom(0x0a, 0x10, 0x18, 0x20, 0x2a, 0x30), fc.nat(3), fc.constantFrom(0x80, 0xff));
   const nearlyEntries = fc.array(likely, { maxLength: 6 }).map((bytes) => Uint8Array.from(bytes));
   let entries = 0;

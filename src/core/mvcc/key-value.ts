@@ -1,6 +1,6 @@
 /**
- * `mvccpb.KeyValue` on the byte level. The bytes are made once per put and are what the disk, range responses, watch events and
- * HashKV hold, so they must equal what Go's protobuf writes: fields ascending, zero fields left out.
+ * `mvccpb.KeyValue` on the byte level. The bytes are made once per put and are what the disk, range responses, watch
+ * events and HashKV hold, so they must equal what Go's protobuf writes: fields ascending, zero fields left out.
  *
  *   0a len key | 10 create_revision | 18 mod_revision | 20 version | 2a len value | 30 lease (int64 as 64-bit varint)
  */

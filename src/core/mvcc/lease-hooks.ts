@@ -1,6 +1,7 @@
 /**
- * What the store asks of the leases. Implemented by core/lease; all calls are synchronous and made while a write is applied or a store
- * is restored (etcd server/lease: Lessor.Attach, Detach, GetLease, Lookup). Lease 0 means none. Keys are latin1 strings.
+ * What the store asks of the leases. Implemented by core/lease; all calls are synchronous and made while a write is
+ * applied or a store is restored (etcd server/lease: Lessor.Attach, Detach, GetLease, Lookup). Lease 0 means none. Keys
+ * are latin1 strings.
  */
 import { assert } from "../../base/assert.ts";
 

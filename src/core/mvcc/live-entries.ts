@@ -1,7 +1,9 @@
 /**
- * Entries of live keys in byte order, in slices: the input of `StagedWrite.delete`. No other key may be created or deleted between slices.
+ * Entries of live keys in byte order, in slices: the input of `StagedWrite.delete`. No other key may be created or
+ * deleted between slices.
  *
- * A slice ends when its keys weigh `perSlice` ({@link KeyEntry.weight}): the response, or a watcher, may want their values.
+ * A slice ends when its keys weigh `perSlice` ({@link KeyEntry.weight}): the response, or a watcher, may want their
+ * values.
  */
 import { assert } from "../../base/assert.ts";
 import type { KeyEntry } from "./key-entry.ts";

@@ -1,6 +1,7 @@
 /**
- * A map for keys that are too long for a `Map` or a `Set`. V8 hashes such a string by its length alone, so each look-up would compare it with all others of
- * that length: 8000 keys of 17 kB on one lease took a minute. They are kept sorted instead; a database has room for few enough of them.
+ * A map for keys that are too long for a `Map` or a `Set`. V8 hashes such a string by its length alone, so each look-up
+ * would compare it with all others of that length: 8000 keys of 17 kB on one lease took a minute. They are kept sorted
+ * instead; a database has room for few enough of them.
  */
 import { countBelow } from "../../base/collections/sorted-keys.ts";
 

@@ -1,7 +1,7 @@
 /**
  * Revisions that a restore has read and not yet put into the index. They come out sorted by key, so that a block of the
- * index takes many while it is in the processor's cache. In the order of the database, nearly each revision of scattered
- * keys waits for memory several times.
+ * index takes many while it is in the processor's cache. In the order of the database, nearly each revision of
+ * scattered keys waits for memory several times.
  *
  *   offset 0  main, sub, created, version   f64 each
  *         32  stored bytes, key length      u32 each

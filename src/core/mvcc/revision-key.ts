@@ -6,7 +6,8 @@
  *   | main   | _ | sub    | t |     main, sub: uint64 big-endian; `t` only for a tombstone
  *   +--------+---+--------+---+
  *
- * Main is the revision of the transaction, sub the position within it. Both are checked to be safe integers when read from disk.
+ * Main is the revision of the transaction, sub the position within it. Both are checked to be safe integers when read
+ * from disk.
  */
 import { putUint64, uint64At } from "../../base/uint64.ts";
 

@@ -1,6 +1,7 @@
 /**
- * The changes of a staged write, by sub revision. A deletion takes one byte: the slot of its key in a block of the index,
- * which names that key forever (`key-block.ts`). With an object for each, two million deletions took 230 MB of heap.
+ * The changes of a staged write, by sub revision. A deletion takes one byte: the slot of its key in a block of the
+ * index, which names that key forever (`key-block.ts`). With an object for each, two million deletions took 230 MB of
+ * heap.
  *
  *   sub revision   0       1  2  3     4  5
  *   sources        [put]   [block A]   [block B]

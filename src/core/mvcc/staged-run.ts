@@ -1,4 +1,7 @@
-/** Takes the work on one {@link StagedWrite} from its first step to its end: of a long deletion, a heavy transaction, or the revocation of a lease. */
+/**
+ * Takes the work on one {@link StagedWrite} from its first step to its end: of a long deletion, a heavy transaction, or
+ * the revocation of a lease.
+ */
 
 import { assert } from "../../base/assert.ts";
 import type { Sequence } from "../../base/collections/sequence.ts";

@@ -1,4 +1,6 @@
-/** Deletions that take several turns: reads in between see nothing of them, and what they leave is what one turn leaves. */
+/**
+ * Deletions that take several turns: reads in between see nothing of them, and what they leave is what one turn leaves.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -1,10 +1,11 @@
 /**
- * A write transaction that is spread over several turns of the event loop (ADR 0050). In one turn, the deletion of a million keys blocked it for seconds:
- * no reader was answered, and the other members elected a new leader.
+ * A write transaction that is spread over several turns of the event loop (ADR 0050). In one turn, the deletion of a
+ * million keys blocked it for seconds: no reader was answered, and the other members elected a new leader.
  *
- * It sees its own changes; other readers see the old state until the end. The index holds the changes at the next revision, which no other read asks for
- * yet, and the backend gets nothing before {@link StagedWrite.finish}, so neither a commit in between nor a crash leaves half a transaction. It cannot be
- * undone, and the owner begins no other write transaction before its end.
+ * It sees its own changes; other readers see the old state until the end. The index holds the changes at the next
+ * revision, which no other read asks for yet, and the backend gets nothing before {@link StagedWrite.finish}, so
+ * neither a commit in between nor a crash leaves half a transaction. It cannot be undone, and the owner begins no other
+ * write transaction before its end.
  */
 
 import { assert } from "../../base/assert.ts";

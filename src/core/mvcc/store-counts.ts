@@ -1,4 +1,7 @@
-/** What a store counts of its operations, as plain numbers (etcd server/storage/mvcc/metrics_txn.go). Read at scrape time. */
+/**
+ * What a store counts of its operations, as plain numbers (etcd server/storage/mvcc/metrics_txn.go). Read at scrape
+ * time.
+ */
 export class StoreCounts {
   puts: number;
   /** Key and value bytes of all puts. */

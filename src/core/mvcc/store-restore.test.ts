@@ -1,4 +1,7 @@
-/** What a restore makes of more keys than a block or a slice holds. `store.test.ts` has restarts of small stores, and damage. */
+/**
+ * What a restore makes of more keys than a block or a slice holds. `store.test.ts` has restarts of small stores, and
+ * damage.
+ */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { MapLeases } from "../../../test/support/map-leases.ts";

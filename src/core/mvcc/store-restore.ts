@@ -1,13 +1,15 @@
 /**
- * Builds a store from the entries of a backend (etcd server/storage/mvcc/kvstore.go `restore`). The boot pass, which walks every leaf
- * of the file anyway, feeds the entries of the `key` bucket in order; it yields between them as it likes.
+ * Builds a store from the entries of a backend (etcd server/storage/mvcc/kvstore.go `restore`). The boot pass, which
+ * walks every leaf of the file anyway, feeds the entries of the `key` bucket in order; it yields between them as it
+ * likes.
  *
  *     const restore = new StoreRestore({ backend, leases, crc32c });
  *     backend.scan(Bucket.Key, ..., (key, kv) => restore.add(StoredEntry.of(key, kv)));     // in slices
  *     const { store, resumed } = await inTurns(clock, restore.finish(5_000));
  *
- * The revision after a restart is the greatest of: revisions seen, the finished and the scheduled compaction; the entries up to a
- * compaction may all be gone. A compaction that was scheduled and not finished is scheduled again (`resumed`).
+ * The revision after a restart is the greatest of: revisions seen, the finished and the scheduled compaction; the
+ * entries up to a compaction may all be gone. A compaction that was scheduled and not finished is scheduled again
+ * (`resumed`).
  */
 import { NOT_LIVE, ResourceUsage } from "../space/resource-usage.ts";
 import { TOMBSTONE } from "./block-revisions.ts";
@@ -59,7 +61,9 @@ export class StoreRestore {
     this.#usage = new ResourceUsage(parts.watchedPrefixes);
   }
 
-  /** Takes the next entry; nothing of it is kept. False when it is damaged: no revision, no KeyValue or out of order. */
+  /**
+   * Takes the next entry; nothing of it is kept. False when it is damaged: no revision, no KeyValue or out of order.
+   */
   add(stored: StoredEntry): boolean {
     if (!this.#revisions.add(stored)) return false;
     if (mainOf(stored.keyMemory, stored.keyStart) === 0) return true;

@@ -418,7 +418,8 @@ test("restore refuses damaged entries and takes odd ones that etcd takes", () =>
   assert.equal(store.index.check(), undefined);
 });
 
-// Those of a connection with 15,000 transactions of large ranges end in one turn. A search in a list for each would not end in time.
+// Those of a connection with 15,000 transactions of large ranges end in one turn. A search in a list for each would not
+// end in time.
 test("two million holds of a revision end with the last release", () => {
   const f = new Fixture();
   const holds = 2_000_000;

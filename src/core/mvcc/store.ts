@@ -1,13 +1,17 @@
 /**
- * The multi-version store: an index of all keys in memory, their bytes in the backend (etcd server/storage/mvcc/kvstore*.go).
+ * The multi-version store: an index of all keys in memory, their bytes in the backend (etcd
+ * server/storage/mvcc/kvstore*.go).
  *
- * - Every transaction that changes something gets the next revision; its changes are numbered by sub revision in order of execution.
- *   An empty store is at revision 1, the first write makes 2. A transaction that changed nothing uses no revision.
+ * - Every transaction that changes something gets the next revision; its changes are numbered by sub revision in order
+ *   of execution. An empty store is at revision 1, the first write makes 2. A transaction that changed nothing uses no
+ *   revision.
  * - A deletion is a change too: it stores a tombstone.
- * - Reads at revisions below `compactRevision` are refused; the compact revision itself is readable. -1: never compacted.
+ * - Reads at revisions below `compactRevision` are refused; the compact revision itself is readable. -1: never
+ *   compacted.
  *
- * One write transaction at a time, begun and ended within one turn of the event loop; reads between `beginWrite` and `endWrite` go
- * through it. The owner ends the backend's batch (`endBatch`) after adding what must land with it (consistent index, term).
+ * One write transaction at a time, begun and ended within one turn of the event loop; reads between `beginWrite` and
+ * `endWrite` go through it. The owner ends the backend's batch (`endBatch`) after adding what must land with it
+ * (consistent index, term).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -110,7 +114,7 @@ export class Store {
     return this.#events.length > 0 ? this.#revision + 1 : this.#revision;
   }
 
-  // --- Reading -----------------------------------------------------------------------------------------------------------------
+  // --- Reading -------------------------------------------------------------------------------------------------------
 
   /**
    * The revision a read at `requested` sees (0 or less: the newest). Throws FutureRev or Compacted.
@@ -130,7 +134,10 @@ export class Store {
     return this.storedAt(reader, this.#found.main, this.#found.sub);
   }
 
-  /** Stored bytes of a revision that the index named: a view, valid in this turn. Its absence is damage and stops the member. */
+  /**
+   * Stored bytes of a revision that the index named: a view, valid in this turn. Its absence is damage and stops the
+   * member.
+   */
   storedAt(reader: KeyReader, main: number, sub: number): Uint8Array {
     writeRevisionKey(this.#lookupKey, 0, main, sub);
     const stored = reader.get(Bucket.Key, this.#lookupKey);
@@ -139,9 +146,9 @@ export class Store {
   }
 
   /**
-   * Stored bytes of a key as of a revision (a view, valid in this turn); undefined when the key did not exist then, or the revision is
-   * compacted. What prev_kv of an event is read with: revision = mod revision of the event - 1. `floor` may be as low as
-   * {@link retainedRevision}.
+   * Stored bytes of a key as of a revision (a view, valid in this turn); undefined when the key did not exist then, or
+   * the revision is compacted. What prev_kv of an event is read with: revision = mod revision of the event - 1. `floor`
+   * may be as low as {@link retainedRevision}.
    */
   valueAt(key: string, revision: number, floor: number = this.#compactRevision): Uint8Array | undefined {
     return revision < floor ? undefined : this.get(key, revision);
@@ -158,7 +165,7 @@ export class Store {
     scanEvents(this.backend, position, { toRevision, changesMax, isLate }, visitor);
   }
 
-  // --- Writing -----------------------------------------------------------------------------------------------------------------
+  // --- Writing -------------------------------------------------------------------------------------------------------
 
   beginWrite(): void {
     assert(!this.#writing, "one write transaction at a time");
@@ -167,8 +174,8 @@ export class Store {
   }
 
   /**
-   * Puts a key. `keyBytes` and `value` are copied. The lease must exist (callers check): a missing one is a broken invariant.
-   * Returns the stored bytes.
+   * Puts a key. `keyBytes` and `value` are copied. The lease must exist (callers check): a missing one is a broken
+   * invariant. Returns the stored bytes.
    */
   put(key: string, keyBytes: Uint8Array, value: Uint8Array, lease: bigint): Uint8Array {
     assert(this.#writing, "puts belong to a transaction");
@@ -185,7 +192,10 @@ export class Store {
     return event.kv;
   }
 
-  /** The part of a put that readers do not notice: encodes it, and records it in the index at the next revision. `entry`: what the index has of the key. */
+  /**
+   * The part of a put that readers do not notice: encodes it, and records it in the index at the next revision.
+   * `entry`: what the index has of the key.
+   */
   indexPut(
     entry: KeyEntry | undefined,
     key: string,
@@ -247,7 +257,10 @@ export class Store {
     return changes.entries;
   }
 
-  /** Ends the transaction: the revision moves when it changed something. Returns its changes in order; the caller owns the array. */
+  /**
+   * Ends the transaction: the revision moves when it changed something. Returns its changes in order; the caller owns
+   * the array.
+   */
   endWrite(): readonly WatchEvent[] {
     assert(this.#writing, "a transaction is open");
     this.#writing = false;
@@ -259,20 +272,24 @@ export class Store {
     return events;
   }
 
-  /** Deletes the keys in order of their bytes as one transaction (what a lease revoke does). Keys that do not exist are passed over. */
+  /**
+   * Deletes the keys in order of their bytes as one transaction (what a lease revoke does). Keys that do not exist are
+   * passed over.
+   */
   deleteKeys(keys: Iterable<string>): readonly WatchEvent[] {
     this.beginWrite();
     for (const key of Array.from(keys).sort()) this.deleteRange(key, "");
     return this.endWrite();
   }
 
-  // --- Compaction --------------------------------------------------------------------------------------------------------------
+  // --- Compaction ----------------------------------------------------------------------------------------------------
 
   /**
-   * Accepts a compaction: from now on older reads are refused, and the target is recorded in the backend as part of the open batch.
-   * The caller then runs the job's steps (see {@link CompactionJob.step}). Jobs run one after another. If one waits already, it takes this
-   * target and is returned again. DIVERGES: etcd reads the whole database for each, and never catches up with compactions that come faster.
-   * Throws Compacted for a revision at or below the last one, FutureRev for one that does not exist yet.
+   * Accepts a compaction: from now on older reads are refused, and the target is recorded in the backend as part of the
+   * open batch. The caller then runs the job's steps (see {@link CompactionJob.step}). Jobs run one after another. If
+   * one waits already, it takes this target and is returned again. DIVERGES: etcd reads the whole database for each,
+   * and never catches up with compactions that come faster. Throws Compacted for a revision at or below the last one,
+   * FutureRev for one that does not exist yet.
    */
   scheduleCompaction(revision: number): CompactionJob {
     if (revision <= this.#compactRevision) throw etcdError("Compacted");
@@ -307,9 +324,10 @@ export class Store {
   }
 
   /**
-   * While a revision is held, no compaction above it starts on the index, so that a long read in slices sees one state. Compactions at or
-   * below it take nothing away from that read, so reads at the newest revision delay none. A hash covers all entries since the last compaction,
-   * so it holds the revision of that one. Every hold is released exactly once.
+   * While a revision is held, no compaction above it starts on the index, so that a long read in slices sees one state.
+   * Compactions at or below it take nothing away from that read, so reads at the newest revision delay none. A hash
+   * covers all entries since the last compaction, so it holds the revision of that one. Every hold is released exactly
+   * once.
    */
   hold(revision: number): void {
     this.#holds.set(revision, (this.#holds.get(revision) ?? 0) + 1);
@@ -328,12 +346,13 @@ export class Store {
     return false;
   }
 
-  // --- Hashing -----------------------------------------------------------------------------------------------------------------
+  // --- Hashing -------------------------------------------------------------------------------------------------------
 
   /**
-   * Starts hashing the state at a revision (0: the newest). Run its steps on a reader pinned after this call, then `close` it.
-   * Throws Compacted or FutureRev. Look into `hashes` first: hashes of compacted revisions are kept there. With a later `compactRevision` than its own,
-   * which the caller must hold, it gives the hash of a store that has compacted there.
+   * Starts hashing the state at a revision (0: the newest). Run its steps on a reader pinned after this call, then
+   * `close` it. Throws Compacted or FutureRev. Look into `hashes` first: hashes of compacted revisions are kept there.
+   * With a later `compactRevision` than its own, which the caller must hold, it gives the hash of a store that has
+   * compacted there.
    */
   startHash(revision: number, compactRevision: number = this.#compactRevision): HashJob {
     if (revision > 0 && revision < this.#compactRevision) throw etcdError("Compacted");

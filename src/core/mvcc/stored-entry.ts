@@ -1,4 +1,7 @@
-/** Key and value of a bucket's entry, where they lie. A walk moves one of these over millions of entries: two views for each took a tenth of a restart. */
+/**
+ * Key and value of a bucket's entry, where they lie. A walk moves one of these over millions of entries: two views for
+ * each took a tenth of a restart.
+ */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 
 export class StoredEntry {

@@ -14,7 +14,10 @@ export class StoredRevisions {
     this.sub = -1;
   }
 
-  /** False when the entry is no revision, no KeyValue or out of order. One at revision 0 is passed over: etcd does not look at it either. */
+  /**
+   * False when the entry is no revision, no KeyValue or out of order. One at revision 0 is passed over: etcd does not
+   * look at it either.
+   */
   add({ keyMemory, keyStart, keyEnd, valueMemory, valueStart, valueEnd }: StoredEntry): boolean {
     if (!isRevisionKey(keyMemory, keyStart, keyEnd)) return false;
     const main = mainOf(keyMemory, keyStart);

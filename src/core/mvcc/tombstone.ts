@@ -1,6 +1,7 @@
 /**
- * The deletion of one key: its watch event and its entry in the backend. It has no bytes of its own, but makes them when asked. One request may delete
- * millions of keys, and views for the three encodings of each took more memory than all the rest (bench/stalls.ts).
+ * The deletion of one key: its watch event and its entry in the backend. It has no bytes of its own, but makes them
+ * when asked. One request may delete millions of keys, and views for the three encodings of each took more memory than
+ * all the rest (bench/stalls.ts).
  */
 
 import { assert } from "../../base/assert.ts";

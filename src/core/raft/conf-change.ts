@@ -1,6 +1,6 @@
 /**
- * Configuration changes: the single form that etcd proposes, the general form (V2), and their text form in logs and tests.
- * A V2 change with no changes at all means "leave the joint configuration".
+ * Configuration changes: the single form that etcd proposes, the general form (V2), and their text form in logs and
+ * tests. A V2 change with no changes at all means "leave the joint configuration".
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { goQuoteBytes } from "../../base/go/go-quote.ts";
@@ -57,8 +57,8 @@ export function leavesJoint(change: ConfChangeV2): boolean {
 }
 
 /**
- * Whether the change goes through a joint configuration: when asked for, or when it has several parts. "auto" leaves it by
- * itself. (Some changes with several parts could do without; they are not worth the distinction.)
+ * Whether the change goes through a joint configuration: when asked for, or when it has several parts. "auto" leaves it
+ * by itself. (Some changes with several parts could do without; they are not worth the distinction.)
  */
 export function entersJoint(change: ConfChangeV2): "no" | "auto" | "explicit" {
   if (change.transition === ConfChangeTransition.ConfChangeTransitionJointExplicit) return "explicit";
@@ -66,7 +66,10 @@ export function entersJoint(change: ConfChangeV2): "no" | "auto" | "explicit" {
   return change.changes.length > 1 ? "auto" : "no";
 }
 
-/** Parses a list like "v1 l2 r3 u4" (add voter 1, add learner 2, remove 3, update 4); a string result says what is wrong. */
+/**
+ * Parses a list like "v1 l2 r3 u4" (add voter 1, add learner 2, remove 3, update 4); a string result says what is
+ * wrong.
+ */
 export function parseConfChanges(text: string): ConfChangeSingle[] | string {
   const changes: ConfChangeSingle[] = [];
   for (const token of text.trim().split(" ")) {

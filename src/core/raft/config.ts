@@ -17,7 +17,10 @@ export type ReadOnlyOption = (typeof ReadOnlyOption)[keyof typeof ReadOnlyOption
 export interface Config {
   /** This node; neither 0 nor one of the local threads. */
   readonly id: bigint;
-  /** Ticks without a leader before an election; the actual timeout is random in [electionTick, 2 * electionTick). Use 10 * heartbeatTick. */
+  /**
+   * Ticks without a leader before an election; the actual timeout is random in [electionTick, 2 * electionTick). Use 10
+   * * heartbeatTick.
+   */
   readonly electionTick: number;
   /** Ticks between heartbeats of a leader. */
   readonly heartbeatTick: number;
@@ -44,20 +47,26 @@ export interface Config {
   readonly maxInflightBytes?: number;
   /** What each entry counts for there beside its payload. Unset: 0, as in etcd-io/raft. */
   readonly inflightEntryBytes?: number;
-  /** The leader steps down when it has not heard from a quorum for an election timeout, and voters ignore candidates while they hear a leader. */
+  /**
+   * The leader steps down when it has not heard from a quorum for an election timeout, and voters ignore candidates
+   * while they hear a leader.
+   */
   readonly checkQuorum?: boolean;
   /** Ask before standing for election (Raft thesis, 9.6). */
   readonly preVote?: boolean;
   readonly readOnlyOption?: ReadOnlyOption;
   /** Followers drop proposals instead of passing them on to the leader. */
   readonly disableProposalForwarding?: boolean;
-  /** Accept configuration changes without comparing them with the active configuration; for applications that serialize them. */
+  /**
+   * Accept configuration changes without comparing them with the active configuration; for applications that serialize
+   * them.
+   */
   readonly disableConfChangeValidation?: boolean;
   /** A leader that is removed or demoted steps down at once. */
   readonly stepDownOnRemoval?: boolean;
   /**
-   * With asyncStorageWrites: vote requests leave before the candidate's own term and vote are durable, as in etcd-io/raft. Unsafe
-   * (see Raft.send); for comparing output with etcd-io/raft only.
+   * With asyncStorageWrites: vote requests leave before the candidate's own term and vote are durable, as in
+   * etcd-io/raft. Unsafe (see Raft.send); for comparing output with etcd-io/raft only.
    */
   readonly earlyVoteRequests?: boolean;
 }
@@ -65,7 +74,10 @@ export interface Config {
 /** Config with every choice made. */
 export type ResolvedConfig = Required<Config>;
 
-/** Fills in the defaults; throws AssertionError for a configuration that cannot work (a mistake of the program, not of a user). */
+/**
+ * Fills in the defaults; throws AssertionError for a configuration that cannot work (a mistake of the program, not of a
+ * user).
+ */
 export function resolveConfig(config: Config): ResolvedConfig {
   const maxInflightBytes = config.maxInflightBytes ?? 0;
   const isLeaseBased = config.readOnlyOption === ReadOnlyOption.ReadOnlyLeaseBased;

@@ -1,4 +1,6 @@
-/** Readable forms of states, entries, messages and Ready, in etcd raft's wording (the data-driven tests compare them). */
+/**
+ * Readable forms of states, entries, messages and Ready, in etcd raft's wording (the data-driven tests compare them).
+ */
 import { goQuoteBytes } from "../../base/go/go-quote.ts";
 import { asConfChangeV2, confChangesText } from "./conf-change.ts";
 import { entryConfChange } from "./conf-change-codec.ts";

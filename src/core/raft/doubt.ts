@@ -21,7 +21,9 @@ export interface Position {
 export interface DoubtOptions {
   /** The last entry that the node has applied. Its log may end before it. */
   readonly applied: Position;
-  /** After this many election timeouts it votes like any node. Infinity if there is evidence that entries are missing. */
+  /**
+   * After this many election timeouts it votes like any node. Infinity if there is evidence that entries are missing.
+   */
   readonly patienceTimeouts: number;
   /** Its storage is an older copy. A leader that counts on entries which it lacks is then no sign of a faulty disk. */
   readonly isCopy: boolean;

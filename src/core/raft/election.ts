@@ -1,4 +1,6 @@
-/** Elections: standing for leader, counting votes, and voting (Raft paper, 5.2 and 5.4.1; thesis, 9.6 for pre-votes). */
+/**
+ * Elections: standing for leader, counting votes, and voting (Raft paper, 5.2 and 5.4.1; thesis, 9.6 for pre-votes).
+ */
 import { AssertionError } from "../../base/assert.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { messageTypeName } from "./names.ts";
@@ -122,8 +124,8 @@ export function poll(raft: RaftState, message: Message): VoteResult {
 }
 
 /**
- * Votes on a request that is not about a lower term. Learners vote, too: one that was promoted may not know it yet, and its
- * vote may be needed to elect the leader that tells it.
+ * Votes on a request that is not about a lower term. Learners vote, too: one that was promoted may not know it yet, and
+ * its vote may be needed to elect the leader that tells it.
  */
 export function handleVoteRequest(raft: RaftState, message: Message): void {
   const { type, from } = message;

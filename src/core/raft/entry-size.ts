@@ -25,7 +25,9 @@ export function payloadsSize(entries: readonly Entry[]): number {
   return size;
 }
 
-/** End (exclusive) of the longest run from `from` that stays within maxSize bytes; at least one entry when there is one. */
+/**
+ * End (exclusive) of the longest run from `from` that stays within maxSize bytes; at least one entry when there is one.
+ */
 export function limitedEnd(entries: readonly Entry[], from: number, to: number, maxSize: number): number {
   if (from >= to) return from;
   let size = entrySize(entries[from]!);

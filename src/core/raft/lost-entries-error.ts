@@ -3,7 +3,9 @@ import { AssertionError } from "../../base/assert.ts";
 
 export class LostEntriesError extends AssertionError {}
 
-/** A follower has committed entries that its leader lacks. Not repaired automatically: either log may be the wanted one. */
+/**
+ * A follower has committed entries that its leader lacks. Not repaired automatically: either log may be the wanted one.
+ */
 export class StaleLeaderLogError extends AssertionError {
   /** Hexadecimal. */
   readonly followerId: string;

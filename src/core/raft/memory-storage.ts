@@ -1,9 +1,9 @@
 /**
- * A Storage in memory: the newest snapshot and the entries behind it. etcd keeps one in front of its write-ahead log, so
- * `entries`, `term` and `append` are on the path of every batch.
+ * A Storage in memory: the newest snapshot and the entries behind it. etcd keeps one in front of its write-ahead log,
+ * so `entries`, `term` and `append` are on the path of every batch.
  *
- * Invariant: `#entries[0]` is a dummy that carries index and term of the position before the first entry; `#entries[i]` has
- * index `#entries[0].index + i`. Snapshots and entries are never changed in place, so handing them out is safe.
+ * Invariant: `#entries[0]` is a dummy that carries index and term of the position before the first entry; `#entries[i]`
+ * has index `#entries[0].index + i`. Snapshots and entries are never changed in place, so handing them out is safe.
  */
 import { assert } from "../../base/assert.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -89,8 +89,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Makes `data` the snapshot at an index of the log; entries stay until {@link compact}. Without a confState the one of
-   * the previous snapshot stays, so pass it whenever a configuration change was applied in between.
+   * Makes `data` the snapshot at an index of the log; entries stay until {@link compact}. Without a confState the one
+   * of the previous snapshot stays, so pass it whenever a configuration change was applied in between.
    */
   createSnapshot(index: number, confState: ConfState | undefined, data: Uint8Array): Snapshot | RaftError {
     if (index <= snapshotIndex(this.#snapshot)) return SNAPSHOT_OUT_OF_DATE;

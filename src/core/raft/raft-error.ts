@@ -1,6 +1,6 @@
 /**
- * Expected refusals of raft and of its storage. They are values, returned and compared by `kind` (or by identity), never thrown by raft.
- * The texts are those of etcd-io/raft v3.7.0, because they reach logs and clients.
+ * Expected refusals of raft and of its storage. They are values, returned and compared by `kind` (or by identity),
+ * never thrown by raft. The texts are those of etcd-io/raft v3.7.0, because they reach logs and clients.
  */
 
 export type RaftErrorKind =

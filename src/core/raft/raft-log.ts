@@ -143,8 +143,8 @@ export class RaftLog {
   }
 
   /**
-   * Best guess at where our log ends matching one that has `term` at `index`: the highest position at or below `index` whose
-   * term does not exceed `term` or is unknown. Probing there skips whole terms instead of single entries.
+   * Best guess at where our log ends matching one that has `term` at `index`: the highest position at or below `index`
+   * whose term does not exceed `term` or is unknown. Probing there skips whole terms instead of single entries.
    */
   findConflictByTerm(index: number, term: number): { index: number; term: number } {
     for (let at = index; at > 0; at--) {

@@ -1,11 +1,12 @@
 /**
- * What one raft node knows, and what it wants done: `messages`, `messagesAfterAppend`, `readStates` and the log, where RawNode collects it.
+ * What one raft node knows, and what it wants done: `messages`, `messagesAfterAppend`, `readStates` and the log, where
+ * RawNode collects it.
  *
- * Internal to this folder: the modules for elections, replication, membership and roles read and write it, hence the public fields. Its inputs
- * are in raft.ts.
+ * Internal to this folder: the modules for elections, replication, membership and roles read and write it, hence the
+ * public fields. Its inputs are in raft.ts.
  *
- * Invariants: term and vote never go back; at most one vote per term; `messagesAfterAppend` (answers that promise something)
- * leave only after everything unstable is durable (Raft thesis, 3.8).
+ * Invariants: term and vote never go back; at most one vote per term; `messagesAfterAppend` (answers that promise
+ * something) leave only after everything unstable is durable (Raft thesis, 3.8).
  * Keeps the behaviour of raft.go (etcd-io/raft v3.7.0).
  */
 
@@ -40,8 +41,8 @@ export class RaftState {
   /** Target of the leadership transfer in progress (Raft thesis, 3.10), else NONE. */
   leadTransferee: bigint;
   /**
-   * No configuration change may be proposed before this index is applied: at or above the last pending change, so that only
-   * one is under way.
+   * No configuration change may be proposed before this index is applied: at or above the last pending change, so that
+   * only one is under way.
    */
   pendingConfIndex: number;
   /** Payload bytes of the uncommitted tail, as far as this leader proposed it. Never above the truth. */
@@ -114,9 +115,10 @@ export class RaftState {
       // Forwarded proposals and reads count as local to the leader and carry no term.
       if (type !== MessageType.MsgProp && type !== MessageType.MsgReadIndex) message.term = this.term;
     }
-    // DIVERGES: etcd-io/raft lets vote requests leave before the term is durable when storage writes are asynchronous. A candidate
-    // can then win and replicate, crash, come back in the term before, and win the same term a second time, because its
-    // voters repeat their votes: two different entries get one (index, term). test/raft/async-storage.test.ts shows it.
+    // DIVERGES: etcd-io/raft lets vote requests leave before the term is durable when storage writes are asynchronous.
+    // A candidate can then win and replicate, crash, come back in the term before, and win the same term a second time,
+    // because its voters repeat their votes: two different entries get one (index, term).
+    // test/raft/async-storage.test.ts shows it.
     const request = type === MessageType.MsgVote && this.config.asyncStorageWrites && !this.config.earlyVoteRequests;
     if (
       request ||
@@ -147,8 +149,9 @@ export class RaftState {
   }
 
   /**
-   * Appends proposed entries, giving them term and index. A fresh entry (index 0) is taken over as it is; one that has been in
-   * a log before (a proposal delivered twice within one process) is replaced by another object with the same payload.
+   * Appends proposed entries, giving them term and index. A fresh entry (index 0) is taken over as it is; one that has
+   * been in a log before (a proposal delivered twice within one process) is replaced by another object with the same
+   * payload.
    */
   appendEntries(entries: readonly Entry[]): RaftError | undefined {
     const size = payloadsSize(entries);
@@ -187,7 +190,9 @@ export class RaftState {
     return this.log.maybeCommit(this.tracker.committed(), this.term);
   }
 
-  /** True when an entry of this term is committed: before that, a new leader's commit index may lag (Raft thesis, 6.4). */
+  /**
+   * True when an entry of this term is committed: before that, a new leader's commit index may lag (Raft thesis, 6.4).
+   */
   committedEntryInCurrentTerm(): boolean {
     return this.log.termOrZero(this.log.committed) === this.term;
   }

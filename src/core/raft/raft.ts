@@ -1,6 +1,7 @@
 /**
- * One raft node: its state and its two inputs, `step` (a message) and `tick` (time). What a message does is decided by the role that the node
- * has: step-leader, step-follower, step-candidate. Keeps the behaviour of raft.go (etcd-io/raft v3.7.0).
+ * One raft node: its state and its two inputs, `step` (a message) and `tick` (time). What a message does is decided by
+ * the role that the node has: step-leader, step-follower, step-candidate. Keeps the behaviour of raft.go (etcd-io/raft
+ * v3.7.0).
  */
 import { AssertionError } from "../../base/assert.ts";
 import { equalBytes } from "../../base/bytes.ts";
@@ -157,8 +158,8 @@ export class Raft extends RaftState {
         return false;
       }
     }
-    // A pre-vote asks about a future term without entering it, and a grant repeats the term asked for. A rejected pre-vote
-    // names the term of the voter, which is one to follow.
+    // A pre-vote asks about a future term without entering it, and a grant repeats the term asked for. A rejected
+    // pre-vote names the term of the voter, which is one to follow.
     if (type === MessageType.MsgPreVote || (type === MessageType.MsgPreVoteResp && !message.reject)) return true;
     this.logger.info(
       `${this.hexId} [term: ${this.term}] received a ${messageTypeName(type)} message with higher term from ` +
@@ -167,7 +168,8 @@ export class Raft extends RaftState {
     const fromLeader = type === MessageType.MsgApp || type === MessageType.MsgHeartbeat || type === MessageType.MsgSnap;
     const { electionElapsed } = this;
     becomeFollower(this, message.term, fromLeader ? message.from : NONE);
-    // DIVERGES: only a vote that is granted makes this node wait again. A candidate that nobody can elect would keep it from its turn.
+    // DIVERGES: only a vote that is granted makes this node wait again. A candidate that nobody can elect would keep it
+    // from its turn.
     if (type === MessageType.MsgVote) this.electionElapsed = electionElapsed;
     return true;
   }
@@ -178,8 +180,8 @@ export class Raft extends RaftState {
       (this.config.checkQuorum || this.config.preVote) &&
       (type === MessageType.MsgHeartbeat || type === MessageType.MsgApp)
     ) {
-      // A leader of a lower term: either an old message, or we advanced our term while cut off and our vote requests are
-      // ignored. Our higher term in this answer makes it step down, so that we are not stuck.
+      // A leader of a lower term: either an old message, or we advanced our term while cut off and our vote requests
+      // are ignored. Our higher term in this answer makes it step down, so that we are not stuck.
       this.send(newMessage(MessageType.MsgAppResp, message.from));
     } else if (type === MessageType.MsgPreVote) {
       // Silence could deadlock candidates of different terms when pre-vote was switched on in a running group.
@@ -214,8 +216,8 @@ export class Raft extends RaftState {
     const applied = Math.max(index, this.log.applied);
     this.log.appliedTo(applied, size);
     if (this.tracker.config.autoLeave && applied >= this.pendingConfIndex && this.state === StateType.StateLeader) {
-      // The joint configuration is applied: propose to leave it. Only a leadership transfer can drop this proposal; then
-      // the next applied entry tries again, or the next leader does.
+      // The joint configuration is applied: propose to leave it. Only a leadership transfer can drop this proposal;
+      // then the next applied entry tries again, or the next leader does.
       const proposal = newMessage(MessageType.MsgProp, NONE);
       proposal.entries = [confChangeEntry(undefined)];
       const error = this.step(proposal);

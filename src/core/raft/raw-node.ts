@@ -4,9 +4,9 @@
  *   node.tick() now and then; node.step(message) for what peers send; node.propose(data)
  *   while (node.hasReady()) { const ready = node.ready(); save; send; apply; node.advance(); }
  *
- * Invariant: between ready() and advance() the owner handles that Ready; there is never a second one (unless storage writes
- * are asynchronous, where the answers of the storage threads take the place of advance()).
- * Keeps the behaviour of rawnode.go and bootstrap.go (etcd-io/raft v3.7.0).
+ * Invariant: between ready() and advance() the owner handles that Ready; there is never a second one (unless storage
+ * writes are asynchronous, where the answers of the storage threads take the place of advance()). Keeps the behaviour
+ * of rawnode.go and bootstrap.go (etcd-io/raft v3.7.0).
  */
 import { AssertionError, assert } from "../../base/assert.ts";
 import { asConfChangeV2, newConfChange } from "./conf-change.ts";
@@ -52,7 +52,10 @@ import {
   snapshotIndex,
 } from "./types.ts";
 
-/** One raft node as a state machine: give it ticks, messages and proposals, take what it has `ready()`, do that, and `advance()`. */
+/**
+ * One raft node as a state machine: give it ticks, messages and proposals, take what it has `ready()`, do that, and
+ * `advance()`.
+ */
 export class RawNode {
   readonly #raft: Raft;
   readonly #asyncStorageWrites: boolean;
@@ -62,7 +65,9 @@ export class RawNode {
   /** What advance() feeds back: own acknowledgements, then "entries are stable", then "entries are applied". */
   #stepsOnAdvance: Message[];
 
-  /** Starts or restarts a node from its storage. Throws AssertionError when configuration or storage are inconsistent. */
+  /**
+   * Starts or restarts a node from its storage. Throws AssertionError when configuration or storage are inconsistent.
+   */
   constructor(config: Config) {
     this.#raft = new Raft(config);
     this.#asyncStorageWrites = config.asyncStorageWrites ?? false;
@@ -77,8 +82,8 @@ export class RawNode {
   }
 
   /**
-   * First start of a group: puts one configuration change per peer into the log and commits them. Refused (NonemptyStorage)
-   * when the log has entries. Applications with a storage of their own may store a ConfState instead.
+   * First start of a group: puts one configuration change per peer into the log and commits them. Refused
+   * (NonemptyStorage) when the log has entries. Applications with a storage of their own may store a ConfState instead.
    */
   bootstrap(peers: readonly Peer[]): RaftError | undefined {
     if (peers.length === 0) return NO_PEERS;
@@ -137,8 +142,8 @@ export class RawNode {
   }
 
   /**
-   * Index of a snapshot that was received and is not applied yet, else 0. Its configuration is active already, so with asynchronous
-   * storage writes the configuration changes up to it that are still waiting to be applied must not be.
+   * Index of a snapshot that was received and is not applied yet, else 0. Its configuration is active already, so with
+   * asynchronous storage writes the configuration changes up to it that are still waiting to be applied must not be.
    */
   get pendingSnapshotIndex(): number {
     return snapshotIndex(this.#raft.log.unstable.snapshot);
@@ -173,8 +178,9 @@ export class RawNode {
   }
 
   /**
-   * Why a change of the configuration that is proposed now commits as an empty entry: this leader has yet to commit or to apply another one, or no more than
-   * entries that it found in its log. Undefined: nothing stands in the way, or this member does not lead.
+   * Why a change of the configuration that is proposed now commits as an empty entry: this leader has yet to commit or
+   * to apply another one, or no more than entries that it found in its log. Undefined: nothing stands in the way, or
+   * this member does not lead.
    */
   get confChangeObstacle(): "uncommitted change" | "unapplied change" | "earlier entries" | undefined {
     const { state, pendingConfIndex, log } = this.#raft;
@@ -184,7 +190,10 @@ export class RawNode {
     return hasConfChanges(log, applied, Math.min(committed, pendingConfIndex)) ? "unapplied change" : "earlier entries";
   }
 
-  /** To be called for every committed configuration change that the owner does not reject; returns the new configuration. */
+  /**
+   * To be called for every committed configuration change that the owner does not reject; returns the new
+   * configuration.
+   */
   applyConfChange(change: ConfChange | ConfChangeV2): ConfState {
     return applyConfChange(this.#raft, asConfChangeV2(change));
   }
@@ -247,7 +256,10 @@ export class RawNode {
     return ready;
   }
 
-  /** Without storage threads: others' share of the delayed messages leaves with this Ready, the own share waits for advance(). */
+  /**
+   * Without storage threads: others' share of the delayed messages leaves with this Ready, the own share waits for
+   * advance().
+   */
   #planAdvance(ready: Ready): void {
     assert(this.#stepsOnAdvance.length === 0, "two accepted Ready structs without call to Advance");
     const raft = this.#raft;
@@ -324,12 +336,18 @@ export class RawNode {
     this.#raft.step(message);
   }
 
-  /** A follower stops regarding its leader as one, so that it votes for others before the lease ends. Nothing with lease-based reads. */
+  /**
+   * A follower stops regarding its leader as one, so that it votes for others before the lease ends. Nothing with
+   * lease-based reads.
+   */
   forgetLeader(): void {
     this.#raft.step(newMessage(MessageType.MsgForgetLeader, NONE));
   }
 
-  /** Asks for an index at which a read is linearizable; it comes as a ReadState with this context, or gets lost: ask again. */
+  /**
+   * Asks for an index at which a read is linearizable; it comes as a ReadState with this context, or gets lost: ask
+   * again.
+   */
   readIndex(requestCtx: Uint8Array): void {
     const message = newMessage(MessageType.MsgReadIndex, NONE);
     message.entries = [newEntry(requestCtx)];
@@ -341,7 +359,10 @@ export class RawNode {
     return ownReadIndex(this.#raft);
   }
 
-  /** Makes a candidate campaign again within half an election timeout after `graceTicks`, if that is sooner. False when this node is no candidate. */
+  /**
+   * Makes a candidate campaign again within half an election timeout after `graceTicks`, if that is sooner. False when
+   * this node is no candidate.
+   */
   standAgainSoon(graceTicks = 0): boolean {
     const raft = this.#raft;
     if (raft.state !== StateType.StateCandidate) return false;

@@ -9,8 +9,8 @@ import { StateType } from "./state-type.ts";
 import { type Message, MessageType, NONE, newMessage } from "./types.ts";
 
 /**
- * Takes a read: answers it, or has a quorum confirm this leader first, or waits for the first commit of the term. DIVERGES: etcd-io/raft answers in a group
- * of one at once (ADR 0035).
+ * Takes a read: answers it, or has a quorum confirm this leader first, or waits for the first commit of the term.
+ * DIVERGES: etcd-io/raft answers in a group of one at once (ADR 0035).
  */
 export function handleReadIndex(raft: RaftState, message: Message): void {
   if (raft.committedEntryInCurrentTerm()) confirmOrAnswer(raft, message);
@@ -56,9 +56,10 @@ function confirmOrAnswer(raft: RaftState, message: Message): void {
 }
 
 /**
- * Whether this leader and the voter that asks are a quorum, as in a group of three. Then nobody else has to confirm the leader. DIVERGES: etcd-io/raft
- * asks all the same (ADR 0037). When the voter sent its request, after the read began, its term was at most ours, since it took us for its leader. So a newer leader did not have its vote by then, nor
- * ours by now, and whatever was acknowledged before the read began is in our log, up to our commit index.
+ * Whether this leader and the voter that asks are a quorum, as in a group of three. Then nobody else has to confirm the
+ * leader. DIVERGES: etcd-io/raft asks all the same (ADR 0037). When the voter sent its request, after the read began,
+ * its term was at most ours, since it took us for its leader. So a newer leader did not have its vote by then, nor ours
+ * by now, and whatever was acknowledged before the read began is in our log, up to our commit index.
  */
 function isQuorumWithAsker(raft: RaftState, asker: bigint): boolean {
   if (asker === NONE || asker === raft.id) return false;

@@ -1,9 +1,9 @@
 /**
  * Reads that wait until a quorum has confirmed the leader (Raft thesis, 6.4).
  *
- * Reads are numbered in the order in which they come. A heartbeat carries the number of the newest read; whoever answers it
- * confirms the leader for all reads up to that number. So the confirmed reads are a prefix of the waiting ones, and their
- * count is found like a committed index.
+ * Reads are numbered in the order in which they come. A heartbeat carries the number of the newest read; whoever
+ * answers it confirms the leader for all reads up to that number. So the confirmed reads are a prefix of the waiting
+ * ones, and their count is found like a committed index.
  *
  *   heartbeat context: number of the newest read, 8 bytes little endian; empty when no read waits
  */

@@ -10,11 +10,11 @@ export interface SoftState {
 }
 
 /**
- * One batch of work, in this order: save hardState, entries and snapshot; send messages; apply committedEntries; advance().
- * The arrays belong to the receiver, the entries in them are shared and never to be changed.
+ * One batch of work, in this order: save hardState, entries and snapshot; send messages; apply committedEntries;
+ * advance(). The arrays belong to the receiver, the entries in them are shared and never to be changed.
  *
- * With asyncStorageWrites everything to be saved or applied also travels as MsgStorageAppend and MsgStorageApply in `messages`;
- * then only those count, and the other messages may leave at once.
+ * With asyncStorageWrites everything to be saved or applied also travels as MsgStorageAppend and MsgStorageApply in
+ * `messages`; then only those count, and the other messages may leave at once.
  */
 export interface Ready {
   /** Set when the leader or the own role changed. */

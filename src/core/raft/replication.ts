@@ -15,8 +15,8 @@ export function sendAppend(raft: RaftState, progress: Progress): void {
 }
 
 /**
- * Sends an append (or a snapshot, when the entries are gone) if the member's flow allows it. Without sendIfEmpty only when there
- * are entries. True when something was sent.
+ * Sends an append (or a snapshot, when the entries are gone) if the member's flow allows it. Without sendIfEmpty only
+ * when there are entries. True when something was sent.
  */
 export function maybeSendAppend(raft: RaftState, progress: Progress, sendIfEmpty: boolean): boolean {
   if (progress.isPaused()) return false;

@@ -96,7 +96,10 @@ export function stepFollower(raft: RaftState, message: Message): RaftError | und
   }
 }
 
-/** Passes on what only a leader can do. What a peer forwarded before carries that peer's term, which is not for the leader. */
+/**
+ * Passes on what only a leader can do. What a peer forwarded before carries that peer's term, which is not for the
+ * leader.
+ */
 function forwardToLeader(raft: RaftState, message: Message): void {
   message.to = raft.lead;
   message.term = 0;

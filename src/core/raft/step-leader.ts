@@ -91,8 +91,8 @@ function handleProposal(raft: RaftState, message: Message): RaftError | undefine
 }
 
 /**
- * Checks a proposed configuration change against the active configuration; a refused one becomes an empty entry. The check is
- * a best effort: the active configuration may lag behind the log. False when the bytes are malformed.
+ * Checks a proposed configuration change against the active configuration; a refused one becomes an empty entry. The
+ * check is a best effort: the active configuration may lag behind the log. False when the bytes are malformed.
  */
 function admitConfChange(raft: RaftState, message: Message, position: number): boolean {
   const change = entryConfChange(message.entries[position]!);
@@ -124,15 +124,15 @@ function admitConfChange(raft: RaftState, message: Message, position: number): b
 }
 
 /**
- * The member's log does not contain the position before our append. It hints at its own position (rejectHint, logTerm) below
- * which the logs may match. Example:
+ * The member's log does not contain the position before our append. It hints at its own position (rejectHint, logTerm)
+ * below which the logs may match. Example:
  *
  *   index     1 2 3 4 5 6 7 8 9
  *   leader    1 3 3 3 5 5 5 5 5
  *   member    1 1 1 1 2 2            hint: index 6, term 2
  *
- * At 6 down to 2 our terms exceed 2, and terms never fall within a log, so none of these can match: the next probe goes to 1.
- * Together with the member's own search this takes one probe per term instead of one per entry.
+ * At 6 down to 2 our terms exceed 2, and terms never fall within a log, so none of these can match: the next probe goes
+ * to 1. Together with the member's own search this takes one probe per term instead of one per entry.
  */
 function handleRejection(raft: RaftState, progress: Progress, message: Message): void {
   const from = message.from.toString(16);
@@ -154,8 +154,8 @@ function handleRejection(raft: RaftState, progress: Progress, message: Message):
 
 /** A member (or this node itself, once its entries are durable) has our log up to an index. */
 function handleAcknowledgement(raft: RaftState, progress: Progress, index: number): void {
-  // An old acknowledgement still ends probing when it confirms the known position. Not so while a snapshot is under way:
-  // the member lacks what comes next.
+  // An old acknowledgement still ends probing when it confirms the known position. Not so while a snapshot is under
+  // way: the member lacks what comes next.
   const confirmsProbe = progress.match === index && progress.state === ProgressState.StateProbe;
   if (!progress.maybeUpdate(index) && !confirmsProbe) return;
   if (progress.state === ProgressState.StateProbe) {

@@ -1,6 +1,7 @@
 /**
- * What a node asks of its storage, as messages, and the answers that it wants back when the work is done. Without storage threads there are only the answers,
- * which advance() gives. Keeps the behaviour of rawnode.go (etcd-io/raft v3.7.0).
+ * What a node asks of its storage, as messages, and the answers that it wants back when the work is done. Without
+ * storage threads there are only the answers, which advance() gives. Keeps the behaviour of rawnode.go (etcd-io/raft
+ * v3.7.0).
  */
 import type { RaftState } from "./raft-state.ts";
 import type { Ready } from "./ready.ts";
@@ -57,12 +58,12 @@ export function needsAppendResponse(raft: RaftState, ready: Ready): boolean {
 /**
  * Tells raft that all appends so far are durable, by the (index, term) of the last entry.
  *
- * That pair alone is not enough: entries may be replaced by others and come back while writes are under way (A writes x, then
- * y over it, then x again; the first write's answer would vouch for x although y is still to be written over it). Each
- * replacement comes with a new term, so the answer carries the term, and one of a lower term is ignored.
+ * That pair alone is not enough: entries may be replaced by others and come back while writes are under way (A writes
+ * x, then y over it, then x again; the first write's answer would vouch for x although y is still to be written over
+ * it). Each replacement comes with a new term, so the answer carries the term, and one of a lower term is ignored.
  *
- * An ignored answer must not leave entries unstable for ever. A new term causes a write of the hard state, and its answer
- * vouches for the last entry again, although that write has no entries itself; hence "any unstable entries".
+ * An ignored answer must not leave entries unstable for ever. A new term causes a write of the hard state, and its
+ * answer vouches for the last entry again, although that write has no entries itself; hence "any unstable entries".
  */
 export function storageAppendResponse(raft: RaftState, ready: Ready): Message {
   const message = newMessage(MessageType.MsgStorageAppendResp, raft.id);

@@ -1,9 +1,10 @@
 /**
- * The raftpb vocabulary: entries, messages, snapshots and configurations as plain objects of one shape each, generated from
- * proto/raft.proto together with their codecs; here with the constants and questions that raft adds.
- * Node IDs are bigint, terms and indexes are numbers (whoever decodes them from disk or peers asserts that they are safe integers).
+ * The raftpb vocabulary: entries, messages, snapshots and configurations as plain objects of one shape each, generated
+ * from proto/raft.proto together with their codecs; here with the constants and questions that raft adds. Node IDs are
+ * bigint, terms and indexes are numbers (whoever decodes them from disk or peers asserts that they are safe integers).
  *
- * Objects of these types are immutable once raft has seen them. Payloads (`Entry.data`, `Snapshot.data`) are shared, never copied.
+ * Objects of these types are immutable once raft has seen them. Payloads (`Entry.data`, `Snapshot.data`) are shared,
+ * never copied.
  * Source: raftpb/raft.proto of etcd-io/raft v3.7.0 (names and numbers).
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";

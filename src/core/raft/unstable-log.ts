@@ -6,9 +6,9 @@
  *          |  in progress  |   not handed out   |
  *   -------+---------------+--------------------+   index
  *
- * Invariants: entries[i].index === offset + i; offset <= offsetInProgress <= offset + entries.length. `offset` may lie below the
- * last stable index: then the next write replaces the stable tail. Arrays that leave this class are copies; entries are shared.
- * Keeps the behaviour of log_unstable.go (etcd-io/raft v3.7.0).
+ * Invariants: entries[i].index === offset + i; offset <= offsetInProgress <= offset + entries.length. `offset` may lie
+ * below the last stable index: then the next write replaces the stable tail. Arrays that leave this class are copies;
+ * entries are shared. Keeps the behaviour of log_unstable.go (etcd-io/raft v3.7.0).
  */
 import { assert } from "../../base/assert.ts";
 import type { RaftLogger } from "./raft-logger.ts";
@@ -78,8 +78,9 @@ export class UnstableLog {
   }
 
   /**
-   * Drops the entries up to an index: they are stable. Only the (index, term) that is still here counts; a write of entries that
-   * were replaced meanwhile changes nothing. The caller vouches that no write in progress can overwrite them.
+   * Drops the entries up to an index: they are stable. Only the (index, term) that is still here counts; a write of
+   * entries that were replaced meanwhile changes nothing. The caller vouches that no write in progress can overwrite
+   * them.
    */
   stableTo(index: number, term: number): void {
     const ourTerm = this.term(index);

@@ -29,7 +29,9 @@ const WINDOW_MS = 24 * 3_600_000;
 const ABSENCE_MS_MAX = 120_000;
 const TURN_MS = 2000;
 
-/** Local sources come before the archive, which may be slow. `own` is `unusable` if it is absent, in use or outvoted. */
+/**
+ * Local sources come before the archive, which may be slow. `own` is `unusable` if it is absent, in use or outvoted.
+ */
 export function databaseSources(own: "outdated" | "damaged" | "unusable"): DatabaseSource[] {
   if (own === "outdated") return ["outdated", "log", "peer", "backup"];
   return own === "damaged" ? ["log", "peer", "previous-transaction", "backup"] : ["log", "peer", "backup"];
@@ -50,7 +52,9 @@ export interface OtherMember {
   readonly isLearner: boolean;
   /** For how long it has been connected without a break; undefined if it is not. */
   readonly connectedMs: number | undefined;
-  /** False if its files have vanished, or it has yet to say. Without them it stays connected, but acknowledges nothing. */
+  /**
+   * False if its files have vanished, or it has yet to say. Without them it stays connected, but acknowledges nothing.
+   */
   readonly keepsFiles: boolean;
 }
 

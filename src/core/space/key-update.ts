@@ -72,7 +72,9 @@ export function isTerminating({ contents, isNew, growthBytes }: KeyUpdate): bool
   }
 }
 
-/** Whether it may be part of a deletion that cannot be seen, because the object is encrypted or otherwise unreadable. */
+/**
+ * Whether it may be part of a deletion that cannot be seen, because the object is encrypted or otherwise unreadable.
+ */
 export function isSmallUnreadableUpdate(update: KeyUpdate): boolean {
   return isSmall(update) && update.contents() === undefined;
 }

@@ -11,8 +11,8 @@ import type { WatchedPrefix } from "./resource-usage.ts";
 const SMALL_UPDATE_FACTOR = 1.05;
 
 /**
- * Within a prefix: a size with a unit, a number before a separator, or a separator before another path. A prefix such as
- * `/shard=1/` is none of these.
+ * Within a prefix: a size with a unit, a number before a separator, or a separator before another path. A prefix such
+ * as `/shard=1/` is none of these.
  */
 const SEVERAL_LIMITS = /=\s*[\d.]+\s*[kmgt]i?b(?![a-z])|=\s*[\d.]+\s*[a-z]*[\s;|&:+]|[\s;|]\//i;
 

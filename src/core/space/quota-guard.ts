@@ -3,7 +3,8 @@
  * DIVERGES: etcd raises NOSPACE, which refuses every write (ADR 0058).
  *
  * A write that fits below the quota is never refused, as in etcd. A restriction begins with the first that does not,
- * and ends when the data is below the quota. It is this member's own state: nothing of it is in the log or the database.
+ * and ends when the data is below the quota. It is this member's own state: nothing of it is in the log or the
+ * database.
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { countedBytes } from "../apply/quota-cost.ts";
@@ -99,7 +100,9 @@ export class QuotaGuard {
     return lists(this.blame?.large ?? [], prefix);
   }
 
-  /** Continues the restriction from before a restart or a snapshot, unless the file has room or the quota was raised. */
+  /**
+   * Continues the restriction from before a restart or a snapshot, unless the file has room or the quota was raised.
+   */
   resume(blame: Blame, nowMs: number): void {
     const sizeBytes = countedBytes(this.#store.backend);
     const { quotaBytes } = this.#settings;

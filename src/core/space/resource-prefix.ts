@@ -28,7 +28,9 @@ const HEARTBEATS = /^\/[^/]+\/(?:registry\/)?(?:master)?leases\/$/;
 /** kube-apiserver records its compactions in this key, which shows that history is disposable. Never write it. */
 export const COMPACT_REV_KEY = "compact_rev_key";
 
-/** The length of the key's resource prefix. `rootLength`: of its storage prefix, if that is known. Allocates nothing. */
+/**
+ * The length of the key's resource prefix. `rootLength`: of its storage prefix, if that is known. Allocates nothing.
+ */
 export function resourcePrefixLength(key: string, rootLength: number = 0): number {
   const limit = Math.min(key.length, rootLength + PREFIX_BYTES_MAX);
   let start = rootLength > 0 ? rootLength : key.charCodeAt(0) === SLASH ? 1 : 0;
@@ -49,7 +51,9 @@ export function resourcePrefixLength(key: string, rootLength: number = 0): numbe
   return start;
 }
 
-/** Whether every key that starts with this resource prefix has it as its own. `/registry/` is not: it has deeper ones. */
+/**
+ * Whether every key that starts with this resource prefix has it as its own. `/registry/` is not: it has deeper ones.
+ */
 export function isInnermost(prefix: string, rootLength: number): boolean {
   const isShort = prefix.length + 2 <= rootLength + PREFIX_BYTES_MAX;
   return isShort && resourcePrefixLength(`${prefix}x/`, rootLength) === prefix.length;

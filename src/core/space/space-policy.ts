@@ -9,9 +9,13 @@ const ROUTINE_BYTES_MIN = 100 * 1024 * 1024;
 const ADVICE_RATIO = 0.7;
 /** During a restriction, less expired history than this share of the quota is left to the next regular compaction. */
 const RESCUE_RATIO = 0.025;
-/** A defragmentation that leaves this share of the quota free ends a restriction. A runaway would refill less at once. */
+/**
+ * A defragmentation that leaves this share of the quota free ends a restriction. A runaway would refill less at once.
+ */
 const CURE_ROOM_RATIO = 0.02;
-/** Of the reserve: the room that is kept for a compaction's next commit, and the least growth between two urgent runs. */
+/**
+ * Of the reserve: the room that is kept for a compaction's next commit, and the least growth between two urgent runs.
+ */
 const RESERVE_MARGIN_SHARE = 1 / 4;
 
 /**
@@ -113,8 +117,8 @@ function relievesRestriction(usage: SpaceUsage): boolean {
 }
 
 /**
- * During a restriction: whether the file is about to pass the reserve, so that a defragmentation cannot wait. A compaction
- * joins leaves of large values into longer ones, which fit none of the runs that it frees.
+ * During a restriction: whether the file is about to pass the reserve, so that a defragmentation cannot wait. A
+ * compaction joins leaves of large values into longer ones, which fit none of the runs that it frees.
  *
  * `smallestBytes` is the file's least size since the last defragmentation. Growth since then counts, not free pages,
  * since pages that a reader pins are in use. That also rules out a series of runs that gain nothing.

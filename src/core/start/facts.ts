@@ -77,7 +77,9 @@ export interface Facts {
   readonly log: LogFacts;
   readonly database: DatabaseFacts;
   readonly markers: Markers;
-  /** The files were copied or restored, and the member has not caught up since: the marker `identity` is another file's. */
+  /**
+   * The files were copied or restored, and the member has not caught up since: the marker `identity` is another file's.
+   */
   readonly isCopy: boolean;
   /** The names in `member/snap`; undefined if that folder is absent. */
   readonly snapNames: readonly string[] | undefined;

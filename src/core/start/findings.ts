@@ -31,7 +31,8 @@ export const FINDINGS = {
    * - `copied`: the member's own files, copied or put back from a file backup.
    * - `restored`: never started since a restore. `earlier`: from before an earlier start of the only voter.
    * - `swapped`: one member's data, with the name and the peer URLs of another member of its list.
-   * - `unflagged`: a follower's copy, without --follow. `uncopied`: no copy, with --follow. `discarded`: a copy that was given up.
+   * - `unflagged`: a follower's copy, without --follow. `uncopied`: no copy, with --follow. `discarded`: a copy that
+   *   was given up.
    */
   origin: ["own", "copied", "restored", "earlier", "foreign", "swapped", "unflagged", "uncopied", "discarded"],
   /** `readmitted`: removed, under another --join-incarnation. */
@@ -126,8 +127,8 @@ export function knownVoters(facts: Facts, { origin }: Pick<Findings, "origin">):
 }
 
 /**
- * The member whose data this is, and the other member of its list that the flags describe. A name alone, or a URL alone,
- * changes in ordinary procedures. The default name describes nobody: a restart needs neither flag.
+ * The member whose data this is, and the other member of its list that the flags describe. A name alone, or a URL
+ * alone, changes in ordinary procedures. The default name describes nobody: a restart needs neither flag.
  */
 export function swapOf(
   { log, database }: Facts,

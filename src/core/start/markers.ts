@@ -82,7 +82,9 @@ export interface FollowRecord {
   readonly budget: Budget;
   /** Of the source's users, when they were last copied. */
   readonly authRevision: number;
-  /** For the status after a restart: the source's last revision, and the Unix time at which the copy was last current. */
+  /**
+   * For the status after a restart: the source's last revision, and the Unix time at which the copy was last current.
+   */
   readonly sourceRevision: number;
   readonly currentMs: number;
 }

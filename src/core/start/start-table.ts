@@ -31,7 +31,10 @@ export const QUESTIONS = {
   archived: [false, true],
   /** Do the other initial members have no cluster, this one, this one with this member already run, or another one? */
   founders: ["none", "running", "known", "rival"],
-  /** Does a quorum of the other voters run, and list this member at its peer URLs? After a restore: of those that dial it. */
+  /**
+   * Does a quorum of the other voters run, and list this member at its peer URLs? After a restore: of those that dial
+   * it.
+   */
   quorum: [false, true],
   /** Does this very member still run at its peer URLs, in another process? */
   cloned: [false, true],

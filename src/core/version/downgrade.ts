@@ -1,6 +1,7 @@
 /**
  * Downgrade jobs and which cluster versions may follow one another.
- * Source of behaviour: etcd server/etcdserver/version/downgrade.go and version.go, etcdserver/cluster_util.go (convertToClusterVersion).
+ * Source of behaviour: etcd server/etcdserver/version/downgrade.go and version.go, etcdserver/cluster_util.go
+ * (convertToClusterVersion).
  */
 import type { EtcdErrorName } from "../../base/errors/etcd-error.ts";
 import {

@@ -1,9 +1,10 @@
 /**
- * The storage version of a backend: key `storageVersion` in bucket `meta`, "3.7.0". It exists since 3.6; a file without it is 3.5 when it
- * has a raft term, and of unknown version before the first entry was applied by a 3.5 server.
+ * The storage version of a backend: key `storageVersion` in bucket `meta`, "3.7.0". It exists since 3.6; a file without
+ * it is 3.5 when it has a raft term, and of unknown version before the first entry was applied by a 3.5 server.
  *
- * Each member follows the cluster version: within MONITOR_VERSION_INTERVAL_MS of a change (or at once when told) it migrates its own file,
- * step by step through the minor versions. 3.6 added the key, 3.7 changed nothing; a downgrade below 3.6 removes it.
+ * Each member follows the cluster version: within MONITOR_VERSION_INTERVAL_MS of a change (or at once when told) it
+ * migrates its own file, step by step through the minor versions. 3.6 added the key, 3.7 changed nothing; a downgrade
+ * below 3.6 removes it.
  * Source of behaviour: etcd server/storage/schema/schema.go, migration.go, version.go; etcdserver/version/monitor.go.
  */
 import { utf8, utf8Text } from "../../base/bytes.ts";
@@ -47,7 +48,9 @@ export function validateStorageVersion(reader: BackendReader): MigrationResult {
   return current === undefined ? { ok: true } : checkPlan(minorVersion(current), SERVER_MINOR_VERSION);
 }
 
-/** The version that the file should be migrated to now, by the cluster version; undefined when nothing is to be done. */
+/**
+ * The version that the file should be migrated to now, by the cluster version; undefined when nothing is to be done.
+ */
 export function storageVersionToSet(
   clusterVersion: Version | undefined,
   current: Version | undefined,
@@ -58,8 +61,8 @@ export function storageVersionToSet(
 }
 
 /**
- * Migrates the file. `walMinimum` is the lowest etcd version that can read the entries still in the WAL (undefined: any): a downgrade
- * below it is refused, and succeeds later, when a snapshot has released those entries.
+ * Migrates the file. `walMinimum` is the lowest etcd version that can read the entries still in the WAL (undefined:
+ * any): a downgrade below it is refused, and succeeds later, when a snapshot has released those entries.
  */
 export function migrateStorage(backend: Backend, target: Version, walMinimum: Version | undefined): MigrationResult {
   const current = detectStorageVersion(backend);

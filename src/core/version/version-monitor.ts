@@ -1,6 +1,6 @@
 /**
- * How the leader decides the cluster version, ends downgrades, and what versions a joining server accepts: pure functions over the
- * versions that members report (`/version` of each peer; undefined for one that did not answer).
+ * How the leader decides the cluster version, ends downgrades, and what versions a joining server accepts: pure
+ * functions over the versions that members report (`/version` of each peer; undefined for one that did not answer).
  * Source of behaviour: etcd server/etcdserver/version/monitor.go, etcdserver/cluster_util.go (isCompatibleWithVers).
  */
 import {
@@ -77,8 +77,9 @@ export function lowestServerVersion(members: readonly (MemberVersions | undefine
 }
 
 /**
- * True when this server may join a cluster whose other members reported these versions: at least one must have answered with a cluster
- * version in the window, none with one outside. While a downgrade runs, the window is exactly one minor version above this server.
+ * True when this server may join a cluster whose other members reported these versions: at least one must have answered
+ * with a cluster version in the window, none with one outside. While a downgrade runs, the window is exactly one minor
+ * version above this server.
  */
 export function isCompatibleWithCluster(
   others: readonly (MemberVersions | undefined)[],

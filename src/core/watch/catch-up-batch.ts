@@ -1,9 +1,10 @@
 /**
- * Up to 512 watchers that catch up together: one scan of the history serves all of them (etcd mvcc/watchable_store.go syncWatchers).
- * The position is kept between slices, so a watcher 500,000 revisions behind costs one pass over them, in slices.
+ * Up to 512 watchers that catch up together: one scan of the history serves all of them (etcd mvcc/watchable_store.go
+ * syncWatchers). The position is kept between slices, so a watcher 500,000 revisions behind costs one pass over them,
+ * in slices.
  *
- * Within a slice every watcher gathers one response. It is queued when the slice ends, unless its last event belongs to the revision in
- * whose middle the slice ended: a revision is never cut in two.
+ * Within a slice every watcher gathers one response. It is queued when the slice ends, unless its last event belongs to
+ * the revision in whose middle the slice ended: a revision is never cut in two.
  */
 import type { EventPosition, EventVisitor } from "../mvcc/event-scan.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
@@ -15,18 +16,23 @@ import type { WatcherGroup } from "./watcher-group.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
 /**
- * Events given to watchers in one slice, about: a millisecond (60 ns each). When many watch the same keys, slices look at fewer changes.
+ * Events given to watchers in one slice, about: a millisecond (60 ns each). When many watch the same keys, slices look
+ * at fewer changes.
  */
 const DELIVERIES_PER_SLICE = 16_000;
 const CHANGES_PER_SLICE_MIN = 8;
 
 /**
- * DIVERGES: a response that has this takes no further revision. gRPC clients other than clientv3 refuse messages above 4 MiB by default, and would ask for
- * the same again and again; etcd puts a thousand revisions into one. With one more revision, which may be 1.5 MiB twice with previous values, it stays below.
+ * DIVERGES: a response that has this takes no further revision. gRPC clients other than clientv3 refuse messages above
+ * 4 MiB by default, and would ask for the same again and again; etcd puts a thousand revisions into one. With one more
+ * revision, which may be 1.5 MiB twice with previous values, it stays below.
  */
 const RESPONSE_BYTES_MAX = 512 * 1024;
 
-/** A response with more events joins its short ones after each slice: it is sent in one turn, which looks at each of its parts. */
+/**
+ * A response with more events joins its short ones after each slice: it is sent in one turn, which looks at each of its
+ * parts.
+ */
 const SEPARATE_EVENTS_MAX = 1000;
 
 /** etcd's maxWatchersPerSync. */
@@ -107,8 +113,8 @@ export class CatchUpBatch implements EventVisitor {
   }
 
   /**
-   * One slice up to the current revision: queues what was gathered. Returns the watchers whose stream is full (they are no longer
-   * members). Finished when `position.revision` is beyond `revision`. Nothing below `floor` is read.
+   * One slice up to the current revision: queues what was gathered. Returns the watchers whose stream is full (they are
+   * no longer members). Finished when `position.revision` is beyond `revision`. Nothing below `floor` is read.
    */
   slice(revision: number, floor: number, changesMax: number): readonly Watcher[] {
     const { position } = this;

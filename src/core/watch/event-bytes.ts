@@ -1,6 +1,6 @@
 /**
- * A change as the bytes of a watch response: made once for an event and shared by all its watchers (a second form, also made once,
- * carries prev_kv).
+ * A change as the bytes of a watch response: made once for an event and shared by all its watchers (a second form, also
+ * made once, carries prev_kv).
  *
  * ```
  *   5a <len> Event                  WatchResponse.events (field 11)
@@ -16,12 +16,15 @@ import { putUint32, sizeOfDelimited } from "../../proto/writer.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "./event-source.ts";
 
-/** Of a block with several events. DIVERGES: a message to watchers that take fragments is cut between blocks; etcd cuts between any two events. */
+/**
+ * Of a block with several events. DIVERGES: a message to watchers that take fragments is cut between blocks; etcd cuts
+ * between any two events.
+ */
 const BLOCK_BYTES = 64 * 1024;
 
 /**
- * Encoded field 11 of a WatchResponse, whole or in parts, or several of them in a block. Immutable. It does not hold the event: a queued one must not
- * keep the slab that its KeyValue was cut from.
+ * Encoded field 11 of a WatchResponse, whole or in parts, or several of them in a block. Immutable. It does not hold
+ * the event: a queued one must not keep the slab that its KeyValue was cut from.
  */
 export class EncodedEvent {
   readonly modRevision: number;
@@ -63,7 +66,10 @@ export class EventBytes {
     return (this.#plain ??= encodeEvent(this.event, undefined));
   }
 
-  /** With prev_kv, read at modRevision - 1. The same as {@link plain} for create events and when that version is compacted. */
+  /**
+   * With prev_kv, read at modRevision - 1. The same as {@link plain} for create events and when that version is
+   * compacted.
+   */
   withPrev(source: EventSource, floor?: number): EncodedEvent {
     if (this.#withPrev !== undefined) return this.#withPrev;
     const { event } = this;
@@ -78,8 +84,9 @@ function previousOf(event: WatchEvent, source: EventSource, floor?: number): Uin
 }
 
 /**
- * Events of one revision in blocks of up to {@link BLOCK_BYTES}, with prev_kv if there is a `source`. They are written straight into their blocks: memory of its own
- * for each held the loop for tens of milliseconds (bench/large-values.ts).
+ * Events of one revision in blocks of up to {@link BLOCK_BYTES}, with prev_kv if there is a `source`. They are written
+ * straight into their blocks: memory of its own for each held the loop for tens of milliseconds
+ * (bench/large-values.ts).
  */
 export function encodeBlocks(events: readonly WatchEvent[], source: EventSource | undefined): EncodedEvent[] {
   const all = events.map((event) => {

@@ -1,6 +1,7 @@
 /**
- * Consecutive changes of a long transaction that the same watchers want, encoded as blocks. The events of a message are a repeated field, so encoded events
- * can be joined as they are: a million deletions become a few thousand blocks, made before the turn in which the deletions become visible.
+ * Consecutive changes of a long transaction that the same watchers want, encoded as blocks. The events of a message are
+ * a repeated field, so encoded events can be joined as they are: a million deletions become a few thousand blocks, made
+ * before the turn in which the deletions become visible.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -115,7 +116,10 @@ function isSame<T>(a: readonly T[], b: readonly T[]): boolean {
   return a.length === b.length && a.every((each, i) => each === b[i]);
 }
 
-/** Puts blocks in the place of the short events of a revision that each list ends with. Lists that shared these events share the blocks. */
+/**
+ * Puts blocks in the place of the short events of a revision that each list ends with. Lists that shared these events
+ * share the blocks.
+ */
 export function joinShortTails(lists: readonly EncodedEvent[][], revision: number): void {
   const stays = ({ count, bytes, modRevision }: EncodedEvent): boolean =>
     count > 1 || bytes >= SHORT_EVENT_BYTES || modRevision !== revision;

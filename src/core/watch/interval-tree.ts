@@ -1,7 +1,7 @@
 /**
- * Half-open intervals [start, end) of strings, to find all that hold a point: the ranges of watchers. A treap ordered by (start, end);
- * every node knows the greatest end of its subtree, so a search leaves out what ends before the point. Insert, remove and find are
- * O(log n), a stab with k answers O(k log n).
+ * Half-open intervals [start, end) of strings, to find all that hold a point: the ranges of watchers. A treap ordered
+ * by (start, end); every node knows the greatest end of its subtree, so a search leaves out what ends before the point.
+ * Insert, remove and find are O(log n), a stab with k answers O(k log n).
  *
  * ```
  *   point "c":            [b,d) max z
@@ -35,7 +35,10 @@ export class IntervalTree<T> {
   /** State of a xorshift generator for node priorities: any sequence does, it only has to look random to the keys. */
   #random: number;
 
-  /** `secret`: a random integer where strangers choose the intervals. With known priorities they could choose an order that makes the tree a list. */
+  /**
+   * `secret`: a random integer where strangers choose the intervals. With known priorities they could choose an order
+   * that makes the tree a list.
+   */
   constructor(secret: number = 0x2545f491) {
     this.#root = undefined;
     this.#size = 0;
@@ -84,8 +87,8 @@ export class IntervalTree<T> {
   /** Whether any interval holds the point. */
   covers(point: string): boolean {
     let node = this.#root;
-    // Standard interval search: if the left subtree reaches beyond the point and still has no answer, its last starts are all
-    // above the point, and so are all starts to the right.
+    // Standard interval search: if the left subtree reaches beyond the point and still has no answer, its last starts
+    // are all above the point, and so are all starts to the right.
     while (node !== undefined) {
       if (node.start <= point && point < node.end) return true;
       node = node.left !== undefined && node.left.maxEnd > point ? node.left : node.right;

@@ -1,6 +1,6 @@
 /**
- * WatchResponse messages as bytes. The header comes encoded from the caller (it carries the member's ids and term); events come encoded
- * once from `event-bytes.ts`.
+ * WatchResponse messages as bytes. The header comes encoded from the caller (it carries the member's ids and term);
+ * events come encoded once from `event-bytes.ts`.
  *
  * ```
  *   0a <len> ResponseHeader   1 header (given with its tag and length)
@@ -9,8 +9,9 @@
  *   5a <len> Event ...       11 events
  * ```
  *
- * Splitting into fragments keeps etcd's rule (etcdserver/api/v3rpc/watch.go sendFragments): split only what is at least `bytesMax` and
- * has two or more events; each fragment takes events while it stays below; `fragment` is false on the last one only.
+ * Splitting into fragments keeps etcd's rule (etcdserver/api/v3rpc/watch.go sendFragments): split only what is at least
+ * `bytesMax` and has two or more events; each fragment takes events while it stays below; `fragment` is false on the
+ * last one only.
  */
 import { putInt64, putText, sizeOfInt64, sizeOfText } from "../../proto/writer.ts";
 import type { EncodedEvent } from "./event-bytes.ts";

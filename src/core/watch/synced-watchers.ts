@@ -1,9 +1,10 @@
 /**
- * Watchers that have every change up to the present (etcd's `synced`): a further one is queued for them in the turn in which it happens. Those whose
- * stream has no room for it fall behind (`unsynced-watchers.ts`), and read it later.
+ * Watchers that have every change up to the present (etcd's `synced`): a further one is queued for them in the turn in
+ * which it happens. Those whose stream has no room for it fall behind (`unsynced-watchers.ts`), and read it later.
  *
- * So do watchers of ranges when a write has too many changes for too many of them: the work is the product of both. They are taken out of the index before
- * anything of the revision is queued, so they get it whole. A watcher of a single key has one change of a revision at most, and stays.
+ * So do watchers of ranges when a write has too many changes for too many of them: the work is the product of both.
+ * They are taken out of the index before anything of the revision is queued, so they get it whole. A watcher of a
+ * single key has one change of a revision at most, and stays.
  */
 import { itemsOf, type Sequence } from "../../base/collections/sequence.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
@@ -132,8 +133,8 @@ export class SyncedWatchers {
   }
 
   /**
-   * Appends the groups of a key. Those of ranges cost a look each, or one for each bundle, and are taken out if earlier keys have spent all looks. Also
-   * watchers that want nothing of the change: to find that out is a look too.
+   * Appends the groups of a key. Those of ranges cost a look each, or one for each bundle, and are taken out if earlier
+   * keys have spent all looks. Also watchers that want nothing of the change: to find that out is a look too.
    */
   #lookUp(key: string, into: WatcherGroup[], lookFor: "group" | "bundle"): void {
     const from = into.length;
@@ -177,7 +178,10 @@ export class SyncedWatchers {
     this.#notifyEach(others, told, others.length, revision);
   }
 
-  /** Watchers for which not all events were encoded have to catch up: to do it here would mean to look at each of a million changes, and to read old values. */
+  /**
+   * Watchers for which not all events were encoded have to catch up: to do it here would mean to look at each of a
+   * million changes, and to read old values.
+   */
   #putUnpreparedAside(runs: readonly EventRun[], revision: number): void {
     let { lowestKey, highestKey } = runs[0]!;
     for (const run of runs) {

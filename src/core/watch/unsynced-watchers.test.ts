@@ -168,7 +168,8 @@ test("the more watchers share the changes, the fewer of these a slice looks at",
     hub.catchUp();
     looked.push(position.revision - before);
   }
-  // 80 changes for 200 watchers are 16,000 events. Twice as many after a slice with few, half as many after one with more.
+  // 80 changes for 200 watchers are 16,000 events. Twice as many after a slice with few, half as many after one with
+  // more.
   assert.deepEqual(looked, [80, 160, 320, 160, 80]);
 });
 

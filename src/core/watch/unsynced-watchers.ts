@@ -1,16 +1,21 @@
 /**
- * Watchers that are behind the present (etcd's `unsynced`). They wait until their stream has room, and then read the history in slices, up to 512 of
- * them with one scan (`catch-up-batch.ts`). One that reaches the present, or whose history was compacted, is handed back.
+ * Watchers that are behind the present (etcd's `unsynced`). They wait until their stream has room, and then read the
+ * history in slices, up to 512 of them with one scan (`catch-up-batch.ts`). One that reaches the present, or whose
+ * history was compacted, is handed back.
  *
- * There is one scan at a time for each class of distances from the present: up to 64 revisions, 256, 1024, and so on. So a watch that follows a list does not
- * wait for those from the far past, and clients that come back one after another from about the same revision gather for the next scan.
+ * There is one scan at a time for each class of distances from the present: up to 64 revisions, 256, 1024, and so on.
+ * So a watch that follows a list does not wait for those from the far past, and clients that come back one after
+ * another from about the same revision gather for the next scan.
  */
 import { BATCH_WATCHERS_MAX, CatchUpBatch } from "./catch-up-batch.ts";
 import type { EventSource } from "./event-source.ts";
 import type { WatchStream } from "./watch-stream.ts";
 import { type Watcher, WatcherState } from "./watcher.ts";
 
-/** Changes that one slice of catching up looks at: a millisecond or two. Keeps a response well below etcd's 1000 revisions too. */
+/**
+ * Changes that one slice of catching up looks at: a millisecond or two. Keeps a response well below etcd's 1000
+ * revisions too.
+ */
 const SLICE_CHANGES_MAX = 500;
 /** For each new change a batch is to look at so many, or it would never reach the present. */
 const LOOKS_PER_CHANGE = 2;
@@ -18,10 +23,15 @@ const LOOKS_PER_CHANGE = 2;
 const OWED_LOOKS_MAX = 100 * SLICE_CHANGES_MAX;
 const NEAREST_CLASS_REVISIONS = 64;
 const CLASS_FACTOR = 4;
-/** Those who wait move into other classes as the history grows: a scan that writers outpace does not hold them for ever. */
+/**
+ * Those who wait move into other classes as the history grows: a scan that writers outpace does not hold them for ever.
+ */
 const SLICES_PER_SEARCH = 16;
 
-/** The largest distance in its class, in revisions. Negative for interrupted watchers, which would else wait for a whole scan of others after each full queue. */
+/**
+ * The largest distance in its class, in revisions. Negative for interrupted watchers, which would else wait for a whole
+ * scan of others after each full queue.
+ */
 function classOf(watcher: Watcher, revision: number): number {
   let bound = NEAREST_CLASS_REVISIONS;
   while (bound < revision - watcher.minRevision) bound *= CLASS_FACTOR;
@@ -34,7 +44,10 @@ function sharesEvents(a: Watcher, b: Watcher): boolean {
 }
 
 export interface UnsyncedWatchersOwner {
-  /** There is something to catch up with, where there was nothing before: `catchUp` is to be called. Names one of the streams. */
+  /**
+   * There is something to catch up with, where there was nothing before: `catchUp` is to be called. Names one of the
+   * streams.
+   */
   catchUpReady(stream: WatchStream): void;
   /** The watcher has every change up to the present. */
   caughtUp(watcher: Watcher): void;

@@ -1,6 +1,6 @@
 /**
- * The hub against its naive twin: what a watcher has to see is a filter over the list of all changes. Random writes, watches, cancels,
- * slow readers, compactions, snapshots and slices of catching up.
+ * The hub against its naive twin: what a watcher has to see is a filter over the list of all changes. Random writes,
+ * watches, cancels, slow readers, compactions, snapshots and slices of catching up.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

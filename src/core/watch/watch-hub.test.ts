@@ -14,9 +14,10 @@ import type { WatchSignals, WatchStream } from "./watch-stream.ts";
 import { watchSpec } from "./watcher.ts";
 
 /**
- * Commands: `put k=v ...`, `delete k ...`, `txn k=v k ...` (a bare key is deleted), `compact rev`, `restore rev k=v...`,
- * `open s`, `close s`, `watch s key=a [end=b|prefix|from] [rev=] [id=] [noput] [nodelete] [prevkv] [progress] [fragment]`,
- * `cancel s id`, `progress s`, `tick s`, `catchup [changes]`, `read s [count]`, `stats`, `bound bytes`, `join messages`, `fragment bytes`, `fill k bytes`.
+ * Commands: `put k=v ...`, `delete k ...`, `txn k=v k ...` (a bare key is deleted), `compact rev`, `restore rev
+ * k=v...`, `open s`, `close s`, `watch s key=a [end=b|prefix|from] [rev=] [id=] [noput] [nodelete] [prevkv] [progress]
+ * [fragment]`, `cancel s id`, `progress s`, `tick s`, `catchup [changes]`, `read s [count]`, `stats`, `bound bytes`,
+ * `join messages`, `fragment bytes`, `fill k bytes`.
  */
 class World implements WatchSignals {
   history = new EventHistory();

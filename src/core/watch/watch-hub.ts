@@ -3,15 +3,17 @@
  * server/storage/mvcc/watchable_store.go and watcher_group.go.
  *
  * Invariants:
- * - A watcher sees each change of its range from its start revision on exactly once, in order, and all changes of one revision in
- *   one response (fragments aside). A response holds one revision while its stream keeps up, and several when it is behind: as etcd, whose
- *   streams hold 128 responses before their watchers have to catch up.
- * - A synced watcher has every change up to the hub's revision in its stream's queue. So a progress response, queued behind
- *   them, is never ahead of an event.
- * - `notify` never waits and keeps nothing for a stream at its bound: its watchers are put aside and read the history later, in slices
- *   (`catchUp`), up to 512 of them with one scan. So do the watchers of ranges for which a write has too many changes (`synced-watchers.ts`).
+ * - A watcher sees each change of its range from its start revision on exactly once, in order, and all changes of one
+ *   revision in one response (fragments aside). A response holds one revision while its stream keeps up, and several
+ *   when it is behind: as etcd, whose streams hold 128 responses before their watchers have to catch up.
+ * - A synced watcher has every change up to the hub's revision in its stream's queue. So a progress response, queued
+ *   behind them, is never ahead of an event.
+ * - `notify` never waits and keeps nothing for a stream at its bound: its watchers are put aside and read the history
+ *   later, in slices (`catchUp`), up to 512 of them with one scan. So do the watchers of ranges for which a write has
+ *   too many changes (`synced-watchers.ts`).
  *
- * Single-threaded use: `notify` is called once per write transaction, in revision order, before control returns to the event loop.
+ * Single-threaded use: `notify` is called once per write transaction, in revision order, before control returns to the
+ * event loop.
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
@@ -59,11 +61,14 @@ export interface WatchHubOptions {
   readonly totalEventsMax?: number;
   /** Messages that a stream has waiting from which on further revisions join them; default {@link JOIN_FROM}. */
   readonly joinFrom?: number;
-  /** Pairs of a change and a stream's watchers of a range around it that one turn looks at, about; default {@link LOOKS_MAX}. */
+  /**
+   * Pairs of a change and a stream's watchers of a range around it that one turn looks at, about; default
+   * {@link LOOKS_MAX}.
+   */
   readonly looksMax?: number;
   /**
-   * The memory for the encoded events of revisions that are not complete yet; no bound by default. Watchers whose events
-   * exceed it together get them one after another. A watcher whose own events exceed it is cancelled.
+   * The memory for the encoded events of revisions that are not complete yet; no bound by default. Watchers whose
+   * events exceed it together get them one after another. A watcher whose own events exceed it is cancelled.
    */
   readonly revisionBytesMax?: () => number;
   /** Told of each watcher that is cancelled for that reason. */
@@ -179,7 +184,10 @@ export class WatchHub {
     return stream;
   }
 
-  /** Ends all watches of a stream and drops its queue. Its watchers leave the index in slices, as part of {@link catchUp}; nothing is queued for them meanwhile. */
+  /**
+   * Ends all watches of a stream and drops its queue. Its watchers leave the index in slices, as part of
+   * {@link catchUp}; nothing is queued for them meanwhile.
+   */
   closeStream(stream: WatchStream): void {
     if (stream.closed) return;
     for (const watcher of stream.watchers.values()) {
@@ -228,7 +236,10 @@ export class WatchHub {
     stream.enqueueControl(controlResponse(INVALID_WATCH_ID, this.#revision, { created: true, canceled: true, reason }));
   }
 
-  /** Ends a watch and queues the "canceled" reply; an unknown id is ignored, as in etcd. Events queued before it are still sent. */
+  /**
+   * Ends a watch and queues the "canceled" reply; an unknown id is ignored, as in etcd. Events queued before it are
+   * still sent.
+   */
   cancel(stream: WatchStream, watchId: number, reason?: string): void {
     const watcher = stream.watchers.get(watchId);
     if (watcher === undefined) return;
@@ -249,7 +260,10 @@ export class WatchHub {
     stream.enqueueControl(controlResponse(INVALID_WATCH_ID, this.#revision));
   }
 
-  /** Periodic progress: tells each synced watcher that asked for it and was sent nothing since the last tick. Not who does not read. */
+  /**
+   * Periodic progress: tells each synced watcher that asked for it and was sent nothing since the last tick. Not who
+   * does not read.
+   */
   progressTick(stream: WatchStream): void {
     if (stream.full) return;
     for (const watcher of stream.watchers.values()) {
@@ -288,8 +302,8 @@ export class WatchHub {
   }
 
   /**
-   * Encodes changes that will be among those of the next {@link notify}, for their present watchers. They are consecutive, and so many that encoding
-   * them in `notify` would block the event loop.
+   * Encodes changes that will be among those of the next {@link notify}, for their present watchers. They are
+   * consecutive, and so many that encoding them in `notify` would block the event loop.
    */
   prepare(events: Sequence<WatchEvent>): void {
     this.#synced.prepare(events);
@@ -304,8 +318,8 @@ export class WatchHub {
   }
 
   /**
-   * One slice of catching up: about `changesMax` stored changes looked at. Returns whether there is more to do now; when not,
-   * `catchUpReady` announces the next work.
+   * One slice of catching up: about `changesMax` stored changes looked at. Returns whether there is more to do now;
+   * when not, `catchUpReady` announces the next work.
    */
   catchUp(changesMax?: number): boolean {
     this.#detachSome();
@@ -327,8 +341,8 @@ export class WatchHub {
   }
 
   /**
-   * The store was replaced by a snapshot: the source already shows the new one. Every watcher has what was before the old revision, and
-   * reads the rest from the new history; watchers of a revision that is still to come stay synced.
+   * The store was replaced by a snapshot: the source already shows the new one. Every watcher has what was before the
+   * old revision, and reads the rest from the new history; watchers of a revision that is still to come stay synced.
    */
   restore(): void {
     const seen = this.#revision;

@@ -1,8 +1,8 @@
 /**
  * Messages for a watch stream, in the order in which they are to be sent. They become bytes in `response-bytes.ts`.
  *
- * One response stands for one message, or for one message to each of its recipients: the same events, the watch_id apart. The stream
- * then gives it out once per recipient, each time with `watchId` and `watcher` of the next one.
+ * One response stands for one message, or for one message to each of its recipients: the same events, the watch_id
+ * apart. The stream then gives it out once per recipient, each time with `watchId` and `watcher` of the next one.
  */
 import type { EncodedEvent } from "./event-bytes.ts";
 import type { Watcher } from "./watcher.ts";

@@ -1,16 +1,18 @@
 /**
- * The state of one client's watch stream: its watchers by id and the queue of responses that wait to be sent, bounded in bytes and in events.
+ * The state of one client's watch stream: its watchers by id and the queue of responses that wait to be sent, bounded
+ * in bytes and in events.
  *
- * What one change means for a hundred watchers of one bundle is one entry here. While a stream is behind, further changes join the newest
- * entry of their bundle, and each watcher gets them in one message: the slower the reader, the less its messages cost. A control reply is
- * a barrier: nothing that happened after it joins an entry before it.
+ * What one change means for a hundred watchers of one bundle is one entry here. While a stream is behind, further
+ * changes join the newest entry of their bundle, and each watcher gets them in one message: the slower the reader, the
+ * less its messages cost. A control reply is a barrier: nothing that happened after it joins an entry before it.
  *
- * The owner is told once through {@link WatchSignals.streamReady} when the queue stops being empty; it then takes responses until
- * `take()` gives undefined, pausing as it likes. What a slow client leaves in the queue holds up nobody: beyond the bound its watchers
- * leave the live path and catch up from the store once the queue is below half of it.
+ * The owner is told once through {@link WatchSignals.streamReady} when the queue stops being empty; it then takes
+ * responses until `take()` gives undefined, pausing as it likes. What a slow client leaves in the queue holds up
+ * nobody: beyond the bound its watchers leave the live path and catch up from the store once the queue is below half of
+ * it.
  *
- * Charging: every entry costs a constant, every shared event its bytes once per stream while it is the newest one queued. Events are counted
- * in the same way, a block as one: the objects of one of 30 bytes take 370 on the heap.
+ * Charging: every entry costs a constant, every shared event its bytes once per stream while it is the newest one
+ * queued. Events are counted in the same way, a block as one: the objects of one of 30 bytes take 370 on the heap.
  */
 import { filledArray } from "../../base/collections/filled-array.ts";
 import type { EncodedEvent } from "./event-bytes.ts";
@@ -45,7 +47,10 @@ const RING_SLOTS_MIN = 4;
 export interface WatchStreamOptions {
   /** Bound in bytes of what is queued. */
   readonly queuedBytesMax: number;
-  /** When all streams together have so much queued, none takes more than its share: two thousand that nobody reads could fill any heap. */
+  /**
+   * When all streams together have so much queued, none takes more than its share: two thousand that nobody reads could
+   * fill any heap.
+   */
   totalBytesMax: number;
   /** The same for the number of events. */
   readonly totalEventsMax: number;
@@ -173,8 +178,8 @@ export class WatchStream {
   }
 
   /**
-   * Puts a change of a bundle's watchers into the response queued for them last: always when that is of the same revision, and otherwise
-   * when the stream is behind. Returns false when it cannot.
+   * Puts a change of a bundle's watchers into the response queued for them last: always when that is of the same
+   * revision, and otherwise when the stream is behind. Returns false when it cannot.
    */
   join(bundle: WatcherBundle, encoded: EncodedEvent, revision: number): boolean {
     const { tail } = bundle;
@@ -262,8 +267,8 @@ export class WatchStream {
   }
 
   /**
-   * Next response, or undefined when there is none: `streamReady` is then signalled again for the next one. The object is the same for
-   * all recipients of a response: it is valid until the next call. For the hub.
+   * Next response, or undefined when there is none: `streamReady` is then signalled again for the next one. The object
+   * is the same for all recipients of a response: it is valid until the next call. For the hub.
    */
   shift(): WatchResponse | undefined {
     if (this.#count === 0) {

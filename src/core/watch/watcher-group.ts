@@ -1,5 +1,6 @@
 /**
- * Watchers of one key or range, gathered by stream: what the hub does for a change is done once per bundle, not once per watcher.
+ * Watchers of one key or range, gathered by stream: what the hub does for a change is done once per bundle, not once
+ * per watcher.
  *
  * ```
  *   WatcherGroup "k"
@@ -8,8 +9,8 @@
  *     bundle stream 2, plain      watchers 0 1
  * ```
  *
- * The array of a bundle is handed out to queued responses as their recipients. From then on it is not changed but replaced, so a watcher
- * that is cancelled or comes later makes no difference to what is queued.
+ * The array of a bundle is handed out to queued responses as their recipients. From then on it is not changed but
+ * replaced, so a watcher that is cancelled or comes later makes no difference to what is queued.
  */
 import { assert } from "../../base/assert.ts";
 import type { EncodedEvent, EventBytes } from "./event-bytes.ts";

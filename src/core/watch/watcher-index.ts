@@ -1,4 +1,7 @@
-/** Finds the watchers of a key: a Map for single keys, an interval tree for ranges and very long keys. A watcher stands in at most one index at a time. */
+/**
+ * Finds the watchers of a key: a Map for single keys, an interval tree for ranges and very long keys. A watcher stands
+ * in at most one index at a time.
+ */
 import { assert } from "../../base/assert.ts";
 import { isLongKey } from "../mvcc/long-keys.ts";
 import { IntervalTree } from "./interval-tree.ts";

@@ -96,7 +96,10 @@ export class Watcher {
   end: string | undefined;
   readonly startRevision: number;
   state: WatcherState;
-  /** Changes below this revision are delivered (or not wanted). Kept exact except while synced, where it only bounds a future start. */
+  /**
+   * Changes below this revision are delivered (or not wanted). Kept exact except while synced, where it only bounds a
+   * future start.
+   */
   minRevision: number;
   /** Its place in an index; set by the bundle. */
   bundle: WatcherBundle | undefined;

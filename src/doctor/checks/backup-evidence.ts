@@ -1,4 +1,6 @@
-/** Backups from which a restore could pick the wrong data: histories that do not continue each other, and wrong clocks. */
+/**
+ * Backups from which a restore could pick the wrong data: histories that do not continue each other, and wrong clocks.
+ */
 import { changing, reading } from "../../base/text/printed-command.ts";
 import { metricsOf, nameOf, responding } from "../cluster-facts.ts";
 import type { Finding, Results } from "../finding.ts";

@@ -1,4 +1,6 @@
-/** So many members have lost their data that the rest is no quorum. They need a quorum to rejoin, so no wait ends that. */
+/**
+ * So many members have lost their data that the rest is no quorum. They need a quorum to rejoin, so no wait ends that.
+ */
 import type { Activity, DataState } from "../../base/member-activity.ts";
 import { reading } from "../../base/text/printed-command.ts";
 import { damageOf, isServing, metricsOf, nameOf, namesOf, responding, restoreFlags } from "../cluster-facts.ts";

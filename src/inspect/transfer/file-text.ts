@@ -1,4 +1,6 @@
-/** The text of an import file as people save it: UTF-8 or UTF-16, with or without a byte order mark, with any line ends. */
+/**
+ * The text of an import file as people save it: UTF-8 or UTF-16, with or without a byte order mark, with any line ends.
+ */
 import { TextDecoder } from "node:util";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { markedEncoding } from "../../base/text/byte-order-mark.ts";

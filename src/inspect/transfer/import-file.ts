@@ -1,4 +1,7 @@
-/** An import file that was read to its end and checked. It is read once, so a pipe works, and later edits have no effect. */
+/**
+ * An import file that was read to its end and checked. It is read once, so a pipe works, and later edits have no
+ * effect.
+ */
 
 import { createHash } from "node:crypto";
 import { compareBytes, concatBytes, EMPTY_BYTES, sharedPrefixLength } from "../../base/bytes.ts";

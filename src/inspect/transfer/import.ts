@@ -1,6 +1,7 @@
 /**
- * Plans and writes an import. Both passes compare the file with the cluster batch by batch, so memory does not grow with
- * the file, and a repeated import writes only the keys that still differ. No old revision is read: a compaction does no harm.
+ * Plans and writes an import. Both passes compare the file with the cluster batch by batch, so memory does not grow
+ * with the file, and a repeated import writes only the keys that still differ. No old revision is read: a compaction
+ * does no harm.
  */
 
 import { equalBytes } from "../../base/bytes.ts";

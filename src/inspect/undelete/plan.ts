@@ -16,7 +16,10 @@ export type Selection = { readonly key: Uint8Array } | { readonly prefix: Uint8A
 /** `revision` is the source's. By default it is the last one before the most recent deletion began. */
 export interface UndeleteOptions extends ScanOptions {
   readonly source: Source;
-  /** The cluster that lacks the keys; it may be the source. Without one, all keys count as absent, and the plan must not be applied. */
+  /**
+   * The cluster that lacks the keys; it may be the source. Without one, all keys count as absent, and the plan must not
+   * be applied.
+   */
   readonly cluster: Source | undefined;
   readonly selection: Selection;
   /** The API servers' prefixes, each with a final slash. Default: detected. */

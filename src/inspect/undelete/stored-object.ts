@@ -50,7 +50,8 @@ export function storedObject(entry: Entry, roots: readonly string[]): StoredObje
   const hasHeader = hasKubernetesHeader(entry.value);
   const keyPath = parseObjectKey(key, roots);
   const unreadable = keyPath !== undefined || hasHeader ? unreadableReason(value) : undefined;
-  // Other programs use /registry too, and their values need no checks. A Service in an unknown format is not one of them.
+  // Other programs use /registry too, and their values need no checks. A Service in an unknown format is not one of
+  // them.
   const isService = unreadable !== undefined && keyPath?.resourcePrefix.endsWith("/services/specs/") === true;
   const path = isReadable || hasHeader || damage !== undefined || isService ? keyPath : undefined;
   const metadata = isReadable ? valueAt(value.object, "metadata") : undefined;

@@ -1,6 +1,7 @@
 /**
- * Memory that begins at a page, as writes with O_DIRECT need it. Node has no call for that, but V8 maps a resizable ArrayBuffer by itself, where it takes
- * others from `malloc`. Should that ever change, the system refuses the write and `durable-writes.ts` does without.
+ * Memory that begins at a page, as writes with O_DIRECT need it. Node has no call for that, but V8 maps a resizable
+ * ArrayBuffer by itself, where it takes others from `malloc`. Should that ever change, the system refuses the write and
+ * `durable-writes.ts` does without.
  */
 
 /** Only what was used is resident. A copy of this much holds the loop for 0.5 ms, and 3 ms the first time. */
@@ -23,7 +24,10 @@ export class AlignedMemory {
     this.#isLent = false;
   }
 
-  /** A copy of the parts, of `length` bytes in all, until {@link giveBack}. Undefined when they are too long, or another write has the memory. */
+  /**
+   * A copy of the parts, of `length` bytes in all, until {@link giveBack}. Undefined when they are too long, or another
+   * write has the memory.
+   */
   lend(parts: readonly Uint8Array[], length: number): Uint8Array | undefined {
     if (this.#isLent || length > ALIGNED_BYTES_MAX) return undefined;
     this.#bytes ??= alignedBytes(ALIGNED_BYTES_MAX);

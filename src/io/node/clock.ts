@@ -68,8 +68,9 @@ class OnceTimer implements Timer {
 }
 
 /**
- * Fires on a grid of its period, so that delays of the event loop do not add up: setInterval begins each period when the one before was served,
- * and twenty ticks of 100 ms on a busy machine take a fifth longer. Periods that were missed altogether are skipped, as by Go's ticker.
+ * Fires on a grid of its period, so that delays of the event loop do not add up: setInterval begins each period when
+ * the one before was served, and twenty ticks of 100 ms on a busy machine take a fifth longer. Periods that were missed
+ * altogether are skipped, as by Go's ticker.
  */
 class RepeatingTimer implements Timer {
   readonly #periodMs: number;

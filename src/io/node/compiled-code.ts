@@ -1,9 +1,10 @@
 /**
- * A bundle with the code that V8 compiled for it when it was built (ADR 0041). Without that, V8 reads the whole bundle and compiles each function that a
- * start calls, some 40 % of its work.
+ * A bundle with the code that V8 compiled for it when it was built (ADR 0041). Without that, V8 reads the whole bundle
+ * and compiles each function that a start calls, some 40 % of its work.
  *
- * Beside `etcd.cjs` stands `etcd.cjs.<version of V8>-<processor>`: SHA-256 over what follows and the bundle's text, then V8's data. V8 itself only
- * compares the text's length and its own version and flags. What does not fit is not used: the bundle then runs as any other script.
+ * Beside `etcd.cjs` stands `etcd.cjs.<version of V8>-<processor>`: SHA-256 over what follows and the bundle's text,
+ * then V8's data. V8 itself only compares the text's length and its own version and flags. What does not fit is not
+ * used: the bundle then runs as any other script.
  */
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
@@ -27,7 +28,10 @@ export function codeFile(bundle: URL): URL {
   return new URL(`${bundle.href}.${process.versions.v8}-${process.arch}`);
 }
 
-/** Reads a bundle whose text is one {@link BundleFunction} (scripts/build.mjs). It cannot use import(): V8 forgets who would answer that. */
+/**
+ * Reads a bundle whose text is one {@link BundleFunction} (scripts/build.mjs). It cannot use import(): V8 forgets who
+ * would answer that.
+ */
 export function loadBundle(bundle: URL): LoadedBundle {
   const text = readPackageFile(bundle);
   const code = readCode(codeFile(bundle), text);
@@ -40,7 +44,8 @@ export function loadBundle(bundle: URL): LoadedBundle {
     isPrepared: script.cachedDataRejected === false,
     run: () => {
       const module = { exports: {} };
-      // The bundle runs outside of Jest's context, and so must its packages: in there bcrypt refuses our objects, and jose does not load.
+      // The bundle runs outside of Jest's context, and so must its packages: in there bcrypt refuses our objects, and
+      // jose does not load.
       (script.runInThisContext() as BundleFunction)(packageRequire(bundle), bundle.href, module);
       return module.exports;
     },

@@ -10,8 +10,8 @@ export interface CpuWait {
   /** Of the main thread, behind other threads. */
   readonly queuedMs: number;
   /**
-   * Of its control group or an ancestor, such as a pod or a systemd slice, which had used up its CPU limit. Many kernels
-   * count this in `queuedMs` too.
+   * Of its control group or an ancestor, such as a pod or a systemd slice, which had used up its CPU limit. Many
+   * kernels count this in `queuedMs` too.
    */
   readonly throttledMs: number;
 }

@@ -1,9 +1,10 @@
 /**
- * Runs a small program of the operating system on one of our open files: the way to flock(2) and fallocate(2), which Node does not offer.
- * The child inherits the descriptor as its number 3, so it works on our open file description.
+ * Runs a small program of the operating system on one of our open files: the way to flock(2) and fallocate(2), which
+ * Node does not offer. The child inherits the descriptor as its number 3, so it works on our open file description.
  *
- * Starting a child copies the page tables of what it inherits, and holds the loop meanwhile: 2 to 3 ms for each 100 MB. From {@link INHERITED_BYTES_MAX} on,
- * a worker thread starts the child instead; then the loop only waits for page faults, less than half as long.
+ * Starting a child copies the page tables of what it inherits, and holds the loop meanwhile: 2 to 3 ms for each 100 MB.
+ * From {@link INHERITED_BYTES_MAX} on, a worker thread starts the child instead; then the loop only waits for page
+ * faults, less than half as long.
  */
 import { spawn } from "node:child_process";
 import { Worker } from "node:worker_threads";
@@ -11,7 +12,10 @@ import { memoryUsage } from "./memory-usage.ts";
 
 const INHERITED_BYTES_MAX = 200e6;
 
-/** V8 keeps its heap from children (MADV_DONTFORK). Its many mappings still take a fifth of the time that other memory does, on Node 20 to 26. */
+/**
+ * V8 keeps its heap from children (MADV_DONTFORK). Its many mappings still take a fifth of the time that other memory
+ * does, on Node 20 to 26.
+ */
 function inheritedBytes(): number {
   const { rss, heapTotal } = memoryUsage();
   return rss - 0.8 * heapTotal;
@@ -23,7 +27,10 @@ export type ProgramEnd =
   | { readonly kind: "missing" }
   | { readonly kind: "failed"; readonly cause: unknown };
 
-/** Runs `program args` with descriptor 3 = fd and no other input or output. Without a `thread` it may hold the loop. Never rejects. */
+/**
+ * Runs `program args` with descriptor 3 = fd and no other input or output. Without a `thread` it may hold the loop.
+ * Never rejects.
+ */
 export function runOnDescriptor(
   program: string,
   args: readonly string[],
@@ -70,8 +77,9 @@ interface StartedWorker {
 const IDLE_MS = 10_000;
 
 /**
- * A worker thread that runs programs one after the other. It has a heap of its own, and its start takes up to 0.1 s of CPU: so it comes with the first program and goes when
- * there was none for a while. It keeps the process alive only while a program runs.
+ * A worker thread that runs programs one after the other. It has a heap of its own, and its start takes up to 0.1 s of
+ * CPU: so it comes with the first program and goes when there was none for a while. It keeps the process alive only
+ * while a program runs.
  */
 export class ProgramThread {
   readonly #idleMs: number;
@@ -82,7 +90,10 @@ export class ProgramThread {
     this.#running = undefined;
   }
 
-  /** As {@link runOnDescriptor}. The loop starts the program if the thread fails, as it does in a working directory that was removed. */
+  /**
+   * As {@link runOnDescriptor}. The loop starts the program if the thread fails, as it does in a working directory that
+   * was removed.
+   */
   async run(program: string, args: readonly string[], fd: number): Promise<ProgramEnd> {
     const end = await new Promise<ProgramEnd | undefined>((resolve) => {
       const { worker, waiting } = (this.#running ??= this.#start());

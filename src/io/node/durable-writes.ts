@@ -1,10 +1,12 @@
 /**
  * Writes that are durable when they end, through further descriptors of an open file (Linux).
  *
- * With O_DSYNC that takes one trip to the thread pool instead of two. 1-kB appends into a preallocated file on ext4: 133-139 us against 159-211 us for
- * write + fdatasync, and a third of the CPU time (600 writes each, 3 runs). Such a write makes only its own range durable.
+ * With O_DSYNC that takes one trip to the thread pool instead of two. 1-kB appends into a preallocated file on ext4:
+ * 133-139 us against 159-211 us for write + fdatasync, and a third of the CPU time (600 writes each, 3 runs). Such a
+ * write makes only its own range durable.
  *
- * Whole blocks also go past the system's cache, with O_DIRECT (ADR 0044). A file system that refuses this gets them through the cache.
+ * Whole blocks also go past the system's cache, with O_DIRECT (ADR 0044). A file system that refuses this gets them
+ * through the cache.
  */
 import * as fs from "node:fs";
 import { totalLength } from "../../base/bytes.ts";
@@ -77,7 +79,9 @@ export class DurableWrites {
     return length % BLOCK_BYTES === 0 ? this.#memory.lend(parts, length) : undefined;
   }
 
-  /** Some file systems take the flag and refuse the write, and some want larger blocks. Any other error is thrown again. */
+  /**
+   * Some file systems take the flag and refuse the write, and some want larger blocks. Any other error is thrown again.
+   */
   #refused(error: unknown): false {
     if (!(error instanceof FileError) || error.code !== "EINVAL") throw error;
     this.#directFd = undefined;

@@ -6,7 +6,10 @@ import { ERRNO_TEXTS } from "../../base/errors/errno-text.ts";
 import { FileError } from "../file-system.ts";
 import { systemPath } from "./system-path.ts";
 
-/** libuv has no name for some numbers, and says so in the place of the code. One of them is EDQUOT: a full disk to a user with a quota, and on ZFS. */
+/**
+ * libuv has no name for some numbers, and says so in the place of the code. One of them is EDQUOT: a full disk to a
+ * user with a quota, and on ZFS.
+ */
 const UNNAMED = /^Unknown system error -(\d+)$/;
 /** Linux's answer for a damaged file system, which Node's table lacks too. */
 const EUCLEAN = 117;

@@ -1,13 +1,16 @@
 /**
  * Locks on open files.
  *
- * The lock is flock(2) on our open file description, taken by a short-lived child (`flock -xn 3`) and left with us; it ends with the description,
- * also after kill -9. bbolt takes the same lock on `db`, so one of us and one of etcd exclude each other there. On WAL segments Linux etcd takes
- * OFD locks (fcntl F_OFD_SETLK), which do not see flock: /proc/locks is read as well and any lock of another kind on the same inode refuses us.
+ * The lock is flock(2) on our open file description, taken by a short-lived child (`flock -xn 3`) and left with us; it
+ * ends with the description, also after kill -9. bbolt takes the same lock on `db`, so one of us and one of etcd
+ * exclude each other there. On WAL segments Linux etcd takes OFD locks (fcntl F_OFD_SETLK), which do not see flock:
+ * /proc/locks is read as well and any lock of another kind on the same inode refuses us.
  *
- * Without the program: a file `.lock-<inode>` beside it (the name of the locked file may change) naming a live process (its id and start time, so that
- * a reused id does not count), plus the look into /proc/locks. It keeps our own processes apart and sees running foreign ones, but a foreign one does not see us; so it is logged.
- * Processes of other containers have ids that mean nothing here: the file names a socket beside it too, which answers as long as its process lives.
+ * Without the program: a file `.lock-<inode>` beside it (the name of the locked file may change) naming a live process
+ * (its id and start time, so that a reused id does not count), plus the look into /proc/locks. It keeps our own
+ * processes apart and sees running foreign ones, but a foreign one does not see us; so it is logged. Processes of other
+ * containers have ids that mean nothing here: the file names a socket beside it too, which answers as long as its
+ * process lives.
  */
 import { randomBytes } from "node:crypto";
 import { link, readFile, readlink, rename, unlink, writeFile } from "node:fs/promises";
@@ -59,7 +62,8 @@ const UNWRITABLE = ["EROFS", "EACCES", "EPERM", "ENOSPC", "EDQUOT"];
 /** Takes the lock or resolves to undefined when another open of the file holds it. Rejects with FileError. */
 export async function takeLock(target: LockTarget, program: string | null, log: Logger): Promise<HeldLock | undefined> {
   if (program !== null) {
-    // Side by side, since Linux takes 10 ms to list the locks. Neither kind sees the other: the order of the two does not matter.
+    // Side by side, since Linux takes 10 ms to list the locks. Neither kind sees the other: the order of the two does
+    // not matter.
     const [end, isLockedByOthers] = await Promise.all([
       flock(program, target),
       target.flockOnly ? false : lockedByOthers(target, ["OFDLCK", "POSIX"]),
@@ -124,7 +128,9 @@ async function lockFilePath(target: Pick<LockTarget, "fd" | "path" | "inode">): 
   return join(dirname(path), `${LOCK_FILE_PREFIX}${target.inode}`);
 }
 
-/** `1: FLOCK  ADVISORY  WRITE 1234 fe:00:5678 0 EOF`: kind, mode, access, process, device:inode in hexadecimal and decimal, range. */
+/**
+ * `1: FLOCK  ADVISORY  WRITE 1234 fe:00:5678 0 EOF`: kind, mode, access, process, device:inode in hexadecimal and decimal, range.
+ */
 const PROC_LOCK_LINE = /^\d+: (\S+)\s+\S+\s+\S+ -?\d+ ([0-9a-f]+):([0-9a-f]+):(\d+) /;
 
 async function lockedByOthers(target: LockTarget, kinds: readonly string[]): Promise<boolean> {
@@ -221,7 +227,10 @@ async function removeSocket(lockFile: string, name: string): Promise<void> {
   await succeeds(() => unlink(systemPath(path)), "ENOENT", path);
 }
 
-/** Start time of a process in clock ticks since boot (field 22 of its stat line); {@link UNKNOWN_START} without /proc; undefined when there is no such process. */
+/**
+ * Start time of a process in clock ticks since boot (field 22 of its stat line); {@link UNKNOWN_START} without /proc;
+ * undefined when there is no such process.
+ */
 async function processStart(pid: number): Promise<string | undefined> {
   const stat = await readSmall(`/proc/${pid}/stat`);
   if (stat !== undefined) {

@@ -1,8 +1,10 @@
 /**
- * One open file: node:fs callbacks, wrapped thinly (a FileHandle costs a second promise and a reference count per operation).
+ * One open file: node:fs callbacks, wrapped thinly (a FileHandle costs a second promise and a reference count per
+ * operation).
  *
- * `writevDurable` takes one step (`durable-writes.ts`), which makes only its own range durable. So when plain writes went before it, write + fdatasync is
- * used: after writevDurable everything written to the file earlier is durable as well.
+ * `writevDurable` takes one step (`durable-writes.ts`), which makes only its own range durable. So when plain writes
+ * went before it, write + fdatasync is used: after writevDurable everything written to the file earlier is durable as
+ * well.
  */
 
 import * as fs from "node:fs";
@@ -31,19 +33,22 @@ export interface FileEnvironment {
   readonly programThread: ProgramThread;
   readonly alignedMemory: AlignedMemory;
   /**
-   * Nobody else knows the files: locks are given without asking the system, and space is not reserved while there is enough. Both take a child and 10 ms
-   * each.
+   * Nobody else knows the files: locks are given without asking the system, and space is not reserved while there is
+   * enough. Both take a child and 10 ms each.
    */
   readonly isPrivate: boolean;
 }
 
-/** A piece of zeros: large enough to be quick, small enough that a durable write of the WAL beside it waits 1 ms and not 20. */
+/**
+ * A piece of zeros: large enough to be quick, small enough that a durable write of the WAL beside it waits 1 ms and not
+ * 20.
+ */
 const ZERO_PIECE_BYTES = 1 << 20;
 /** What st_blocks counts. */
 const STAT_BLOCK_BYTES = 512;
 /**
- * A number that no open file has. Reads may go on when a member stops, or its database was replaced: they are to fail with EBADF, though the descriptor
- * that the file had may be another one's by now.
+ * A number that no open file has. Reads may go on when a member stops, or its database was replaced: they are to fail
+ * with EBADF, though the descriptor that the file had may be another one's by now.
  */
 const CLOSED_FD = 2 ** 31 - 1;
 
@@ -173,10 +178,11 @@ export class NodeFile implements File {
   }
 
   /**
-   * By a child `fallocate` (64 MB in 3 ms; durable writes beside it stay below 2 ms). Zeros, where there is no such program or the file system
-   * does not know the call, take 57-161 ms in pieces that are durable each; durable writes beside them stay below 13 ms, against 29 ms with one
-   * fdatasync at the end. Zeros are added from the present end only: holes below stay. On ext4 the first write to each block that was only
-   * reserved costs a journal entry, and twice the time of one that holds zeros (ADR 0036).
+   * By a child `fallocate` (64 MB in 3 ms; durable writes beside it stay below 2 ms). Zeros, where there is no such
+   * program or the file system does not know the call, take 57-161 ms in pieces that are durable each; durable writes
+   * beside them stay below 13 ms, against 29 ms with one fdatasync at the end. Zeros are added from the present end
+   * only: holes below stay. On ext4 the first write to each block that was only reserved costs a journal entry, and
+   * twice the time of one that holds zeros (ADR 0036).
    * A private file is only made longer while there is room: its start need not wait for a child.
    */
   async preallocate(size: number): Promise<void> {
@@ -247,7 +253,10 @@ export class NodeFile implements File {
   }
 }
 
-/** On FUSE and network file systems a signal can interrupt a call, such as that of a child's end. libuv repeats writes and syncs then, but not reads. */
+/**
+ * On FUSE and network file systems a signal can interrupt a call, such as that of a child's end. libuv repeats writes
+ * and syncs then, but not reads.
+ */
 function isInterruption(error: unknown): boolean {
   return codeOf(error) === "EINTR";
 }

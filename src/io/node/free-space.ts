@@ -21,8 +21,9 @@ export async function freeBytes(path: string): Promise<number> {
 }
 
 /**
- * False when so many more bytes surely do not fit. To be asked before fallocate(2): on ext4 that takes all free blocks before it fails, and until they are
- * given back nobody can write. Root may use the blocks that are kept from others, and some file systems tell no numbers.
+ * False when so many more bytes surely do not fit. To be asked before fallocate(2): on ext4 that takes all free blocks
+ * before it fails, and until they are given back nobody can write. Root may use the blocks that are kept from others,
+ * and some file systems tell no numbers.
  */
 export async function mayFit(path: string, bytes: number): Promise<boolean> {
   const stat = await statOf(path).catch(() => undefined);

@@ -1,4 +1,6 @@
-/** Where log lines go. Writing never waits: lines gather and are written at the end of the turn, off the main thread. */
+/**
+ * Where log lines go. Writing never waits: lines gather and are written at the end of the turn, off the main thread.
+ */
 import { close, fstatSync, open, openSync, write, writeSync } from "node:fs";
 import { promisify } from "node:util";
 import { codeOf } from "./file-error.ts";

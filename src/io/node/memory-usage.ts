@@ -32,7 +32,10 @@ export interface MemoryLimits {
   readonly heapBytes: number;
 }
 
-/** The limit that V8 tells includes the young generation, which does not shrink with the old one: 48 MiB in Node 20, 192 in Node 24. */
+/**
+ * The limit that V8 tells includes the young generation, which does not shrink with the old one: 48 MiB in Node 20, 192
+ * in Node 24.
+ */
 export function memoryLimits(): MemoryLimits {
   const memoryBytes = memoryLimit();
   const chosenBytes = chosenOldSpaceBytes([process.env.NODE_OPTIONS ?? "", ...process.execArgv], memoryBytes);
@@ -42,7 +45,10 @@ export function memoryLimits(): MemoryLimits {
   return { memoryBytes, heapBytes: Math.min(getHeapStatistics().heap_size_limit, oldBytes) };
 }
 
-/** Of the last `--max-old-space-size-percentage` among Node's options, or else of the last `--max-old-space-size`; Infinity without one. */
+/**
+ * Of the last `--max-old-space-size-percentage` among Node's options, or else of the last `--max-old-space-size`;
+ * Infinity without one.
+ */
 export function chosenOldSpaceBytes(options: readonly string[], memoryBytes: number): number {
   const last = (option: RegExp): number => Number([...options.join(" ").matchAll(option)].at(-1)?.[1]);
   const percent = last(/--max[-_]old[-_]space[-_]size[-_]percentage[= ]([\d.]+)/g);

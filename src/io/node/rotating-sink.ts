@@ -1,6 +1,7 @@
 /**
- * A log file that is set aside when it is full: `etcd.log` becomes `etcd-2026-01-02T15-04-05.000.log`, old ones are removed by number and age and
- * packed on request. Source of behaviour: lumberjack v2 (what etcd uses), whose file names are kept so that its settings mean the same here.
+ * A log file that is set aside when it is full: `etcd.log` becomes `etcd-2026-01-02T15-04-05.000.log`, old ones are
+ * removed by number and age and packed on request. Source of behaviour: lumberjack v2 (what etcd uses), whose file
+ * names are kept so that its settings mean the same here.
  */
 import {
   closeSync,
@@ -121,7 +122,10 @@ export class RotatingSink implements LogSink {
     this.#file = undefined;
   }
 
-  /** Writes until nothing is pending. A failed write drops its lines, and the file stays open: a server must not stop because of its log. */
+  /**
+   * Writes until nothing is pending. A failed write drops its lines, and the file stays open: a server must not stop
+   * because of its log.
+   */
   async #drain(): Promise<void> {
     await new Promise((resolve) => setImmediate(resolve));
     while (this.#pending.length + this.#reopenings.length > 0) {

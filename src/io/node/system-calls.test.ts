@@ -1,4 +1,7 @@
-/** What the system is asked to make durable, and what becomes of its answers. No simulated disk shows that, and no killed process. */
+/**
+ * What the system is asked to make durable, and what becomes of its answers. No simulated disk shows that, and no
+ * killed process.
+ */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
@@ -28,7 +31,10 @@ function failure(code: string): Call {
   };
 }
 
-/** A new file. `calls` tells the writes and syncs since it was asked last; `next` takes the place of one call, and is given the real one. */
+/**
+ * A new file. `calls` tells the writes and syncs since it was asked last; `next` takes the place of one call, and is
+ * given the real one.
+ */
 async function watched(t: TestContext) {
   const folder = fs.mkdtempSync(join(tmpdir(), "etcd-ts-calls-"));
   const fileSystem = new NodeFileSystem();

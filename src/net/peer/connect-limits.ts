@@ -2,12 +2,21 @@
 import { isIP, type Socket } from "node:net";
 import type { Clock } from "../../io/clock.ts";
 
-/** DIVERGES (ADR 0046): not a part of the time for the connection, which is 2 s by default. A slow name server would keep the members apart for good. */
+/**
+ * DIVERGES (ADR 0046): not a part of the time for the connection, which is 2 s by default. A slow name server would
+ * keep the members apart for good.
+ */
 const LOOKUP_TIMEOUT_MS = 10_000;
-/** As in Go: on a machine with too much to do a handshake takes seconds, and one that is given up was work for nothing on both sides. */
+/**
+ * As in Go: on a machine with too much to do a handshake takes seconds, and one that is given up was work for nothing
+ * on both sides.
+ */
 const TLS_HANDSHAKE_TIMEOUT_MS = 10_000;
 
-/** Calls `onTimeout` with the reason when a step of a socket that has just begun to connect to `host` takes too long, and `onStep` when one is done. */
+/**
+ * Calls `onTimeout` with the reason when a step of a socket that has just begun to connect to `host` takes too long,
+ * and `onStep` when one is done.
+ */
 export function limitConnecting(
   socket: Socket,
   host: string,

@@ -1,6 +1,6 @@
 /**
- * What a member asks of its peers before it starts for the first time: who is in the running cluster that it joins, and whether versions fit
- * (etcd server/etcdserver/bootstrap.go, cluster_util.go).
+ * What a member asks of its peers before it starts for the first time: who is in the running cluster that it joins, and
+ * whether versions fit (etcd server/etcdserver/bootstrap.go, cluster_util.go).
  */
 import { parseGoUrl } from "../../base/go/go-url.ts";
 import { assignIds, learnersRefusal, staticMembers } from "../../core/membership/bootstrap-members.ts";
@@ -36,9 +36,9 @@ export async function joinExistingCluster(requests: JoinRequests, options: JoinO
 }
 
 /**
- * DIVERGES: etcd believes the first that answers. One that lags may not know yet that this member was added, and the start fails; or it still names the
- * one that had this address before, whose ID is refused everywhere else. So another is asked when an answer does not fit, or when it says that this
- * member, which has no data, was started already.
+ * DIVERGES: etcd believes the first that answers. One that lags may not know yet that this member was added, and the
+ * start fails; or it still names the one that had this address before, whose ID is refused everywhere else. So another
+ * is asked when an answer does not fit, or when it says that this member, which has no data, was started already.
  */
 async function findPlace(
   requests: JoinRequests,

@@ -1,6 +1,6 @@
 /**
- * Finds a path to a peer that drops full-size packets, as a wrong MTU does. Heartbeats pass there and entries do not, so
- * the peer looks connected and falls behind. The evidence is a padded probe that gets no response, twice in a row,
+ * Finds a path to a peer that drops full-size packets, as a wrong MTU does. Heartbeats pass there and entries do not,
+ * so the peer looks connected and falls behind. The evidence is a padded probe that gets no response, twice in a row,
  * while small ones do. Any response counts, and etcd ignores the padding.
  */
 import { idHex } from "../../base/bytes.ts";

@@ -1,6 +1,7 @@
 /**
- * Leases asked of the leader by other members: `/leases` renews one, `/leases/internal` tells its time to live. Bodies are protobuf
- * (etcd server/lease/leasehttp/http.go). `/leases/batch` is ours, and renews many (`codec/lease-batch.ts`).
+ * Leases asked of the leader by other members: `/leases` renews one, `/leases/internal` tells its time to live. Bodies
+ * are protobuf (etcd server/lease/leasehttp/http.go). `/leases/batch` is ours, and renews many
+ * (`codec/lease-batch.ts`).
  */
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";

@@ -1,6 +1,7 @@
 /**
- * What peers ask a member about itself and its cluster: `/members`, `/members/promote/<id>`, `/members/hashkv`, `/downgrade/enabled`, `/version`
- * (etcd server/etcdserver/api/etcdhttp/peer.go, corrupt.go, server.go), and our own `/members/disk`.
+ * What peers ask a member about itself and its cluster: `/members`, `/members/promote/<id>`, `/members/hashkv`,
+ * `/downgrade/enabled`, `/version` (etcd server/etcdserver/api/etcdhttp/peer.go, corrupt.go, server.go), and our own
+ * `/members/disk`.
  */
 
 import { idHex, utf8Text } from "../../base/bytes.ts";

@@ -1,6 +1,7 @@
 /**
- * The dialer over node:http and node:https. Connections are kept open and used again; TLS material is asked for before each request, so that new
- * certificates are used without a restart (Go reads the files at each handshake). Streams over TCP go past node:http.
+ * The dialer over node:http and node:https. Connections are kept open and used again; TLS material is asked for before
+ * each request, so that new certificates are used without a restart (Go reads the files at each handshake). Streams
+ * over TCP go past node:http.
  */
 import {
   type ClientRequest,
@@ -34,18 +35,24 @@ import { type DialSource, StreamExchange } from "./stream-exchange.ts";
 
 export interface NodeDialerOptions {
   readonly clock: Clock;
-  /** Time for a connection, milliseconds. The lookup of its host and its TLS handshake have ten seconds each of their own. */
+  /**
+   * Time for a connection, milliseconds. The lookup of its host and its TLS handshake have ten seconds each of their
+   * own.
+   */
   readonly dialTimeoutMs: number;
   /**
-   * Key, certificate, CAs and checks for https URLs, asked for before each request: return the same object until something changed.
-   * Absent: the system's CAs, no certificate. What it throws fails the request.
+   * Key, certificate, CAs and checks for https URLs, asked for before each request: return the same object until
+   * something changed. Absent: the system's CAs, no certificate. What it throws fails the request.
    */
   readonly tls?: (() => DialTls) | undefined;
   /** The local address to connect from (feature SetMemberLocalAddr). */
   readonly localAddress?: string | undefined;
 }
 
-/** A peer may take minutes before it answers a request with a body in pieces: the system then asks whether the connection still lives, as Go has it do. */
+/**
+ * A peer may take minutes before it answers a request with a body in pieces: the system then asks whether the
+ * connection still lives, as Go has it do.
+ */
 const LONG_REQUEST_KEEPALIVE_MS = 15_000;
 
 export class NodeDialer implements PeerDialer {
@@ -134,7 +141,8 @@ export class NodeDialer implements PeerDialer {
       agent: isOwn ? false : tls.agent,
     };
     const opened = httpsRequest(secureOptions, onResponse);
-    // An agent asks for it, but node:tls does not take the option. A write would wait up to 40 ms for the acknowledgement of the one before.
+    // An agent asks for it, but node:tls does not take the option. A write would wait up to 40 ms for the
+    // acknowledgement of the one before.
     opened.setNoDelay(true);
     return askIfRequestRefused(opened, tls.material.secondOpinion);
   }

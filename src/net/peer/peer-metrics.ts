@@ -41,7 +41,10 @@ const SNAPSHOT_BOUNDS = exponentialBounds(0.1, 2, 10);
 
 /** How many different failing remote addresses are told apart. */
 const ADDRESSES_MAX = 1000;
-/** How many members are counted. A message may come from any ID: without certificates whoever reaches the port says who it is. */
+/**
+ * How many members are counted. A message may come from any ID: without certificates whoever reaches the port says who
+ * it is.
+ */
 const PEERS_MAX = 1000;
 
 export class PeerMetrics {

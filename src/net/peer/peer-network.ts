@@ -1,8 +1,8 @@
 /**
  * All connections of a member with the others, both ways, in etcd's peer protocol (etcd rafthttp/transport.go).
  *
- * Members are peers once the membership says so; before that, whoever asks is remembered as a remote, so that answers reach it by single requests
- * (a member that joins is known to others before it knows them).
+ * Members are peers once the membership says so; before that, whoever asks is remembered as a remote, so that answers
+ * reach it by single requests (a member that joins is known to others before it knows them).
  */
 import { idHex } from "../../base/bytes.ts";
 import { parseUrlList } from "../../base/go/go-url.ts";
@@ -194,7 +194,10 @@ export class PeerNetwork {
     for (const id of this.#peers.keys()) this.removePeer(id);
   }
 
-  /** Remembers how to answer a member that the membership does not know yet. Ignored when it does, or when the URLs are none. */
+  /**
+   * Remembers how to answer a member that the membership does not know yet. Ignored when it does, or when the URLs are
+   * none.
+   */
   addRemote(id: bigint, urls: readonly string[]): void {
     const { local, dialer, clock, logger, server } = this.#options;
     if (this.#stopped || id === local.memberId || this.#peers.has(id) || this.#remotes.has(id)) return;

@@ -1,6 +1,6 @@
 /**
- * Questions to other members over their peer URLs: who is in the cluster, which versions run, hashes of the key space, leases and promotions that
- * only the leader can handle. A question goes to one URL after the other until one answers
+ * Questions to other members over their peer URLs: who is in the cluster, which versions run, hashes of the key space,
+ * leases and promotions that only the leader can handle. A question goes to one URL after the other until one answers
  * (etcd server/etcdserver/cluster_util.go, corrupt.go, lease/leasehttp/http.go).
  */
 
@@ -68,7 +68,10 @@ export class PeerRequests {
     this.#urls = new UrlOrder(options.isStreaming ?? (() => false));
   }
 
-  /** The members of a running cluster, from the first URL that tells. Undefined when none does, or when it knows of no members. */
+  /**
+   * The members of a running cluster, from the first URL that tells. Undefined when none does, or when it knows of no
+   * members.
+   */
   async cluster(urls: readonly string[]): Promise<FetchedCluster | undefined> {
     for (const url of urls) {
       const address = `${url}/members`;
@@ -149,14 +152,18 @@ export class PeerRequests {
       if (answer.status === 412 && text === "cluster ID mismatch") throw etcdError("ClusterIDMismatch");
       const found = answer.status === 200 ? hashOf(parseJson(answer.body)) : undefined;
       if (found === undefined) throw new PeerResponseError(answer.status, `unknown error: ${text}`);
-      // DIVERGES: the revision is in the body, so a cache on the way may answer an earlier question. Older versions of etcd name none.
+      // DIVERGES: the revision is in the body, so a cache on the way may answer an earlier question. Older versions of
+      // etcd name none.
       if (revision !== 0 && found.hashRevision !== 0 && found.hashRevision !== revision)
         throw new PeerResponseError(200, `the hash is of revision ${found.hashRevision}, not of ${revision}`);
       return found;
     });
   }
 
-  /** Renews a lease on the leader; resolves to the TTL in seconds. Rejects with EtcdError LeaseNotFound, or any error when it could not be asked. */
+  /**
+   * Renews a lease on the leader; resolves to the TTL in seconds. Rejects with EtcdError LeaseNotFound, or any error
+   * when it could not be asked.
+   */
   async renewLease(urls: readonly string[], id: bigint): Promise<number> {
     return this.#leaseAnswer(urls, "/leases", LeaseKeepAliveRequest.encode({ id }), (body) => {
       const reply = LeaseKeepAliveResponse.decode(body);
@@ -175,7 +182,10 @@ export class PeerRequests {
     });
   }
 
-  /** What `PeerServer.renewLeases` gives on the leader; undefined if that, or a proxy before it, knows no such request. Rejects when it could not be asked. */
+  /**
+   * What `PeerServer.renewLeases` gives on the leader; undefined if that, or a proxy before it, knows no such request.
+   * Rejects when it could not be asked.
+   */
   async renewLeases(urls: readonly string[], ids: readonly bigint[]): Promise<readonly number[] | undefined> {
     try {
       return await this.#urls.firstAnswer(urls, async (url) => {
@@ -198,8 +208,8 @@ export class PeerRequests {
   }
 
   /**
-   * Promotes a learner on the leader; resolves to the members afterwards. `token`: the asking user's. Rejects with EtcdError MemberNotFound,
-   * MemberNotLearner or LearnerNotReady, or any error when it could not be asked.
+   * Promotes a learner on the leader; resolves to the members afterwards. `token`: the asking user's. Rejects with
+   * EtcdError MemberNotFound, MemberNotLearner or LearnerNotReady, or any error when it could not be asked.
    */
   async promoteMember(urls: readonly string[], id: bigint, token?: string): Promise<readonly Member[]> {
     return this.#urls.firstAnswer(urls, async (url) => {

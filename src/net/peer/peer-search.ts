@@ -1,6 +1,7 @@
 /**
- * How a peer is looked for that takes no connections. In etcd both streams dial every 100 ms, and so does whatever raft has to say; a refused try costs Node
- * about a millisecond. Here one of the streams dials as often, the other follows as soon as somebody answers, and messages are given up without a try.
+ * How a peer is looked for that takes no connections. In etcd both streams dial every 100 ms, and so does whatever raft
+ * has to say; a refused try costs Node about a millisecond. Here one of the streams dials as often, the other follows
+ * as soon as somebody answers, and messages are given up without a try.
  */
 import type { Clock } from "../../io/clock.ts";
 import { Pauses } from "../../io/pauses.ts";
@@ -26,8 +27,8 @@ export class PeerSearch {
   }
 
   /**
-   * `stream` came to no connection. Resolves when it is to dial again: for the one that searches at once, so that it keeps its usual pace; for others when
-   * the peer answers, and after a second without.
+   * `stream` came to no connection. Resolves when it is to dial again: for the one that searches at once, so that it
+   * keeps its usual pace; for others when the peer answers, and after a second without.
    */
   refused(stream: object, refusal: string): Promise<void> {
     this.#refusal = refusal;

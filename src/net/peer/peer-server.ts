@@ -15,7 +15,10 @@ export interface PeerServer {
   members(): readonly Member[];
   /** See `core/membership/cluster-recognition.ts`. */
   tokenClaim?(): string;
-  /** Stores the database of the snapshot at that index, durably; resolves to its bytes. Keeps nothing when the chunks fail. */
+  /**
+   * Stores the database of the snapshot at that index, durably; resolves to its bytes. Keeps nothing when the chunks
+   * fail.
+   */
   saveDatabase(index: number, chunks: AsyncIterable<Uint8Array>, announcedBytes?: number): Promise<number>;
   /** For a member that repairs its own. Rejects if this one's is known to be damaged. */
   openDatabase(): Promise<DatabaseCopy>;
@@ -34,7 +37,10 @@ export interface PeerServer {
   renewLease(id: bigint): Promise<number>;
   /** Likewise. */
   leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseTime>;
-  /** Renews those that need not be waited for: a TTL or NOT_RENEWED for each. Rejects with EtcdError: TimeoutWaitAppliedIndex, NotPrimaryLessor. */
+  /**
+   * Renews those that need not be waited for: a TTL or NOT_RENEWED for each. Rejects with EtcdError:
+   * TimeoutWaitAppliedIndex, NotPrimaryLessor.
+   */
   renewLeases(ids: readonly bigint[]): Promise<readonly number[]>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Whether a peer is reached: any stream or request that works makes it active, any stream that fails makes it inactive, and without streams any request
- * (etcd rafthttp/peer_status.go).
+ * Whether a peer is reached: any stream or request that works makes it active, any stream that fails makes it inactive,
+ * and without streams any request (etcd rafthttp/peer_status.go).
  */
 import { idHex } from "../../base/bytes.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -57,8 +57,8 @@ export class PeerStatus {
   }
 
   /**
-   * A single request failed. DIVERGES: where a stream works that says nothing about the peer; etcd takes it for inactive until a connection is made anew,
-   * and refuses changes of the membership for as long.
+   * A single request failed. DIVERGES: where a stream works that says nothing about the peer; etcd takes it for
+   * inactive until a connection is made anew, and refuses changes of the membership for as long.
    */
   requestFailed(source: string, action: string, reason: string): void {
     if (!this.#isStreaming()) this.deactivate(source, action, reason);

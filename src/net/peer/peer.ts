@@ -1,6 +1,6 @@
 /**
- * A known member: two streams each way, the pipeline as the way out until its streams are up, snapshots by requests of their own, and probes
- * (etcd rafthttp/peer.go).
+ * A known member: two streams each way, the pipeline as the way out until its streams are up, snapshots by requests of
+ * their own, and probes (etcd rafthttp/peer.go).
  */
 import { idHex } from "../../base/bytes.ts";
 import { type Message, MessageType } from "../../core/raft/types.ts";

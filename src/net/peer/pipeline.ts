@@ -1,6 +1,6 @@
 /**
- * Raft messages to a peer by single POST requests, at most four at a time: the way until streams are up, and the only one to members that are not
- * known yet. Source of behaviour: etcd rafthttp/pipeline.go.
+ * Raft messages to a peer by single POST requests, at most four at a time: the way until streams are up, and the only
+ * one to members that are not known yet. Source of behaviour: etcd rafthttp/pipeline.go.
  */
 import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -18,8 +18,8 @@ const PIPELINE_QUEUE_MAX = 64;
 /** A request that takes longer has lost its connection: it must not hold one of the four for minutes. */
 const POST_TIMEOUT_MS = 10_000;
 /**
- * Besides, its body may travel as slowly as this: a quarter of 256 kbit/s. A member that has yet to learn of its leader opens no streams to it, and gets its
- * entries only this way, a megabyte at a time.
+ * Besides, its body may travel as slowly as this: a quarter of 256 kbit/s. A member that has yet to learn of its leader
+ * opens no streams to it, and gets its entries only this way, a megabyte at a time.
  */
 const BYTES_PER_MS_MIN = 8;
 

@@ -19,7 +19,8 @@ export async function postFailure(
     case 204:
       return undefined;
     case 403: {
-      // DIVERGES: etcd stops at every 403, also at that of a proxy, or of the member that took the place of the addressee at its URL.
+      // DIVERGES: etcd stops at every 403, also at that of a proxy, or of the member that took the place of the
+      // addressee at its URL.
       const reason = utf8Text(body.subarray(0, REASON_BYTES_MAX)).trimEnd();
       if (reason.includes("from removed member")) return new MemberRemovedError();
       return new PeerResponseError(403, `the message was refused: ${reason}`);

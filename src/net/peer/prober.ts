@@ -1,6 +1,6 @@
 /**
- * Asks a peer every 2.5 s for its time: round trips, and clocks that differ (etcd rafthttp/probing_status.go over the probing package).
- * A failed probe moves on to the peer's next URL.
+ * Asks a peer every 2.5 s for its time: round trips, and clocks that differ (etcd rafthttp/probing_status.go over the
+ * probing package). A failed probe moves on to the peer's next URL.
  */
 import { idHex, utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -12,7 +12,9 @@ import { LargeProbe } from "./large-probe.ts";
 import type { PeerCounters } from "./peer-metrics.ts";
 import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
 
-/** The connection of the last probe is still there: with a handshake before it a probe takes two or three round trips. */
+/**
+ * The connection of the last probe is still there: with a handshake before it a probe takes two or three round trips.
+ */
 const PROBE_INTERVAL_MS = IDLE_CONNECTION_MS - 500;
 const LOOK_INTERVAL_MS = 30_000;
 const LOOK_UNHEALTHY_INTERVAL_MS = 5000;

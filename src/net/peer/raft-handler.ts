@@ -1,6 +1,6 @@
 /**
- * The endpoints that carry raft: `/raft`, `/raft/stream/...`, `/raft/snapshot`, `/raft/probing` (etcd rafthttp/http.go and the probing package),
- * and our own `/raft/database`.
+ * The endpoints that carry raft: `/raft`, `/raft/stream/...`, `/raft/snapshot`, `/raft/probing` (etcd rafthttp/http.go
+ * and the probing package), and our own `/raft/database`.
  * Whatever arrives is refused with etcd's words and status, and costs no more memory than what was sent.
  */
 import { idHex } from "../../base/bytes.ts";
@@ -20,8 +20,9 @@ import { watchedChunks } from "./stall-watch.ts";
 import { MESSAGE_STREAM, MSGAPP_STREAM, type StreamKind } from "./stream-kind.ts";
 
 /**
- * Peers dial a member that stands still every 5 s. When it goes on it finds a dozen requests from each, all given up but the last, and hears of that some turns
- * after the request: in one it reads the end of the connection, in the next it closes it.
+ * Peers dial a member that stands still every 5 s. When it goes on it finds a dozen requests from each, all given up
+ * but the last, and hears of that some turns after the request: in one it reads the end of the connection, in the next
+ * it closes it.
  */
 const HANG_UP_TURNS = 3;
 
@@ -149,7 +150,8 @@ export class RaftHandler {
       httpError(exchange, 410, "removed member", headers);
       return undefined;
     }
-    // DIVERGES: etcd says this only of senders that it knows. A member that was replaced before its first entry knows none, and nobody tells it of its removal.
+    // DIVERGES: etcd says this only of senders that it knows. A member that was replaced before its first entry knows
+    // none, and nobody tells it of its removal.
     const to = exchange.header("x-raft-to") ?? "";
     const isForOther = to !== idHex(local.memberId);
     if (isForOther) logger.warn("ignored streaming request; ID mismatch", { ...fields, "remote-peer-id-header": to });

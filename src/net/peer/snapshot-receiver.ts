@@ -1,5 +1,6 @@
 /**
- * The receiving end of a posted snapshot (snapshot-sender.ts): stores the database, hands the message to raft, then answers.
+ * The receiving end of a posted snapshot (snapshot-sender.ts): stores the database, hands the message to raft, then
+ * answers.
  * Source of behaviour: etcd rafthttp/http.go (snapshotHandler).
  */
 import { idHex } from "../../base/bytes.ts";

@@ -3,7 +3,8 @@
  *
  *   | length n: 8, big-endian | raftpb.Message: n | database file |
  *
- * The receiver answers once it has stored the database and handed the message to raft. Source: etcd rafthttp/snapshot_sender.go.
+ * The receiver answers once it has stored the database and handed the message to raft. Source: etcd
+ * rafthttp/snapshot_sender.go.
  */
 import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -53,8 +54,8 @@ export class SnapshotSender {
     const base = picker.pick();
     let isSent = false;
     const onStall = (): void => {
-      // It writes the database to its disk, however slow that is. Should its connection be lost meanwhile, the system finds out.
-      // That it is heard of at another URL says nothing about whoever listens at this one.
+      // It writes the database to its disk, however slow that is. Should its connection be lost meanwhile, the system
+      // finds out. That it is heard of at another URL says nothing about whoever listens at this one.
       const isThere = status.isActive && (picker.streaming ?? base) === base;
       if (isSent && isThere) watch = new StallWatch(clock, STALL_TIMEOUT_MS, onStall);
       else dialed.abort("the receiver stalled");

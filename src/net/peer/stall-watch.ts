@@ -1,7 +1,13 @@
-/** Calls back when nothing has happened for a while: the read and write deadlines of connections between peers. One timer, however often it is touched. */
+/**
+ * Calls back when nothing has happened for a while: the read and write deadlines of connections between peers. One
+ * timer, however often it is touched.
+ */
 import type { Clock, Timer } from "../../io/clock.ts";
 
-/** The least read and write deadline that a peer can have, and the default, milliseconds (etcd DefaultConnReadTimeout, DefaultConnWriteTimeout). */
+/**
+ * The least read and write deadline that a peer can have, and the default, milliseconds (etcd DefaultConnReadTimeout,
+ * DefaultConnWriteTimeout).
+ */
 export const CONNECTION_TIMEOUT_MS = 5000;
 
 /** This member's deadlines for streams and messages: `--raft-read-timeout`, `--raft-write-timeout`. */

@@ -1,6 +1,7 @@
 /**
- * A request on a connection of its own whose response goes on for as long as both members live: how raft's messages arrive. Thousands a second
- * come this way, so they pass neither the stream of the socket nor node:http (ADR 0007): what was read goes through the response reader at once.
+ * A request on a connection of its own whose response goes on for as long as both members live: how raft's messages
+ * arrive. Thousands a second come this way, so they pass neither the stream of the socket nor node:http (ADR 0007):
+ * what was read goes through the response reader at once.
  */
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -15,7 +16,10 @@ import { dialFailure } from "./dial-failure.ts";
 import { DialError, type Dialed, type DialResponse } from "./dialer.ts";
 import { gatheredBody } from "./gathered-body.ts";
 
-/** Where connections come from. With a local address Node tries only the first address of a name: that must be of the same family. */
+/**
+ * Where connections come from. With a local address Node tries only the first address of a name: that must be of the
+ * same family.
+ */
 export interface DialSource {
   readonly localAddress: string;
   readonly family: number;

@@ -1,6 +1,7 @@
 /**
- * The receiving end of a stream from a peer: dials the peer's stream endpoint, hands on the messages that arrive, and dials again when the connection
- * ends, at most every 100 ms. A connection that is silent for the read timeout (5 s) is dead: the sender's link heartbeats come more often.
+ * The receiving end of a stream from a peer: dials the peer's stream endpoint, hands on the messages that arrive, and
+ * dials again when the connection ends, at most every 100 ms. A connection that is silent for the read timeout (5 s) is
+ * dead: the sender's link heartbeats come more often.
  * Source of behaviour: etcd rafthttp/stream.go (streamReader).
  */
 import { idHex, utf8Text } from "../../base/bytes.ts";
@@ -19,8 +20,8 @@ import { MESSAGE_STREAM, type StreamKind } from "./stream-kind.ts";
 const REDIAL_MS = 100;
 const REFUSAL_BYTES_MAX = 4096;
 /**
- * An unfinished message must arrive at least at this rate (16 kbit/s), or it counts as silence. When a proxy has dropped
- * its end, the heartbeats that follow would otherwise keep it alive for hours. DIVERGES: etcd waits (ADR 0059).
+ * An unfinished message must arrive at least at this rate (16 kbit/s), or it counts as silence. When a proxy has
+ * dropped its end, the heartbeats that follow would otherwise keep it alive for hours. DIVERGES: etcd waits (ADR 0059).
  */
 const BYTES_PER_MS_MIN = 2;
 

@@ -1,12 +1,12 @@
 /**
- * The sending end of a stream to a peer: messages go out on the response that the peer holds open by its GET. Without one it does not work and the
- * peer's other ways are used.
+ * The sending end of a stream to a peer: messages go out on the response that the peer holds open by its GET. Without
+ * one it does not work and the peer's other ways are used.
  *
- * - `queue` and `flush` never wait. One write is under way at a time; what is queued meanwhile leaves together with the next, so a busy stream
- *   batches by itself and an idle one sends at once.
+ * - `queue` and `flush` never wait. One write is under way at a time; what is queued meanwhile leaves together with the
+ *   next, so a busy stream batches by itself and an idle one sends at once.
  * - The queue is bounded in messages and bytes; beyond that messages are dropped, as raft expects of a network.
- * - A link heartbeat leaves every 5/3 s, so that the reader's deadline of 5 s or more tells a dead connection from an idle one. A write of which no part is
- *   taken within the write timeout (5 s) ends the connection.
+ * - A link heartbeat leaves every 5/3 s, so that the reader's deadline of 5 s or more tells a dead connection from an
+ *   idle one. A write of which no part is taken within the write timeout (5 s) ends the connection.
  *
  * Source of behaviour: etcd rafthttp/stream.go (streamWriter).
  */
@@ -31,8 +31,8 @@ const WRITE_BYTES_MAX = 1024 * 1024;
 /** After so many the event loop gets a turn: writes to a peer that keeps up never wait. */
 const BURST_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * The least part of a write; each part has its 5 s. DIVERGES: etcd's writes take longer over a megabit a second, and end there again and again: a member that is behind never
- * catches up.
+ * The least part of a write; each part has its 5 s. DIVERGES: etcd's writes take longer over a megabit a second, and
+ * end there again and again: a member that is behind never catches up.
  */
 const PART_BYTES_MIN = 256 * 1024;
 /** What a message takes in the queue besides its data, about; and each of its entries. */
@@ -117,8 +117,9 @@ export class StreamWriter {
   }
 
   /**
-   * Raft sends all entries from an index on again while it does not know whether they arrived: with each heartbeat, a megabyte at a time. Over a slow way
-   * the answer comes late, and copies would fill the queue faster than they leave. Those that still wait give way to the newest.
+   * Raft sends all entries from an index on again while it does not know whether they arrived: with each heartbeat, a
+   * megabyte at a time. Over a slow way the answer comes late, and copies would fill the queue faster than they leave.
+   * Those that still wait give way to the newest.
    */
   #dropRepeated(index: number): void {
     const queue = this.#queue;
@@ -175,7 +176,10 @@ export class StreamWriter {
     this.#link.logger.info("stopped TCP streaming connection with remote peer", this.#fields());
   }
 
-  /** What waits for the last write leaves before the end: it may tell a member that its removal is committed. Not behind a write that stands still. */
+  /**
+   * What waits for the last write leaves before the end: it may tell a member that its removal is committed. Not behind
+   * a write that stands still.
+   */
   #sendRest(): void {
     const exchange = this.#exchange;
     if (exchange === undefined || !this.#writing) return;

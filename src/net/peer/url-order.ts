@@ -1,6 +1,6 @@
 /**
- * At which of a member's URLs a question is asked. DIVERGES: etcd always begins with the first, and waits there if it is silent. Here the one from
- * which the member's messages stream comes first.
+ * At which of a member's URLs a question is asked. DIVERGES: etcd always begins with the first, and waits there if it
+ * is silent. Here the one from which the member's messages stream comes first.
  */
 import { EtcdError, type EtcdErrorName } from "../../base/errors/etcd-error.ts";
 import { DialError } from "./dialer.ts";
@@ -27,7 +27,10 @@ export class UrlOrder {
     return streaming === undefined ? urls : [streaming, ...urls.filter((url) => url !== streaming)];
   }
 
-  /** Asks one after the other: a refusal may be that of a proxy. If none gives an answer, rejects with the last refusal, or else with DialError. */
+  /**
+   * Asks one after the other: a refusal may be that of a proxy. If none gives an answer, rejects with the last refusal,
+   * or else with DialError.
+   */
   async firstAnswer<T>(urls: readonly string[], ask: (url: string) => Promise<T>): Promise<T> {
     let refusal: unknown;
     let lost: DialError | undefined;

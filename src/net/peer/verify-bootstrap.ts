@@ -1,6 +1,6 @@
 /**
- * Checks the static configuration of a member without data against itself, before it begins or joins a cluster. Source of behaviour: etcd
- * config.ServerConfig VerifyBootstrap and VerifyJoinExisting, pkg/netutil.
+ * Checks the static configuration of a member without data against itself, before it begins or joins a cluster. Source
+ * of behaviour: etcd config.ServerConfig VerifyBootstrap and VerifyJoinExisting, pkg/netutil.
  */
 import { joinHostPort, splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -14,7 +14,10 @@ export interface BootstrapSettings {
   readonly discovery: { readonly endpoints: readonly string[] };
 }
 
-/** The address of a host, of which there is one spelling, or undefined when it has none (after the retries that the resolver chooses to make). */
+/**
+ * The address of a host, of which there is one spelling, or undefined when it has none (after the retries that the
+ * resolver chooses to make).
+ */
 export type ResolveHost = (host: string) => Promise<string | undefined>;
 
 /** Why the configuration of a new cluster is refused, or undefined. `members` is the parsed initial cluster. */

@@ -11,8 +11,8 @@
  *   Event   1 time (fixed64), 2 name      Status   2 message, 3 code
  *   KeyValue   1 key, 2 value             AnyValue   1 string, 2 bool, 3 int
  *
- * Only one resource and its scopes go into a request, so that a handwritten encoder is shorter than a schema. Times become wall time here:
- * spans carry those of the monotonic clock.
+ * Only one resource and its scopes go into a request, so that a handwritten encoder is shorter than a schema. Times
+ * become wall time here: spans carry those of the monotonic clock.
  */
 import { putBig, putInt64, putText, putUint32 } from "../../proto/writer.ts";
 import type { Attributes, AttributeValue, Span, SpanEvent, SpanScope } from "./span.ts";
@@ -45,7 +45,8 @@ function textMax(text: string): number {
 }
 
 /**
- * The request with all spans. `wallOffsetMs`: what to add to the times of spans to have milliseconds since the Unix epoch.
+ * The request with all spans. `wallOffsetMs`: what to add to the times of spans to have milliseconds since the Unix
+ * epoch.
  */
 export function encodeExport(resource: Attributes, spans: readonly Span[], wallOffsetMs: number): Uint8Array {
   let bytesMax = SPAN_OVERHEAD_BYTES;

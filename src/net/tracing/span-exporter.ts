@@ -1,8 +1,10 @@
 /**
- * Sends spans that ended to a collector, in batches, over OTLP on gRPC. The queue is bounded in spans and bytes: what does not fit is dropped
- * and counted, and nobody waits. Numbers and retries are those of the Go SDK (sdk/trace/batch_span_processor.go, otlptracegrpc).
+ * Sends spans that ended to a collector, in batches, over OTLP on gRPC. The queue is bounded in spans and bytes: what
+ * does not fit is dropped and counted, and nobody waits. Numbers and retries are those of the Go SDK
+ * (sdk/trace/batch_span_processor.go, otlptracegrpc).
  *
- * A batch is tried for ten seconds at most and then lost, so that a collector that is away costs the queue and one call at a time.
+ * A batch is tried for ten seconds at most and then lost, so that a collector that is away costs the queue and one call
+ * at a time.
  */
 import { contiguous } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";

@@ -1,5 +1,6 @@
 /**
- * A span that is recorded: every span that exists is sampled, calls that are not have none. It is handed to its tracer's sink when it ends.
+ * A span that is recorded: every span that exists is sampled, calls that are not have none. It is handed to its
+ * tracer's sink when it ends.
  */
 
 export const SpanKind = { Internal: 1, Server: 2 } as const;

@@ -1,7 +1,8 @@
 /**
  * The headers by which a client says which trace a call belongs to: W3C Trace Context, `traceparent` and `tracestate`
- * (https://www.w3.org/TR/trace-context/). What is accepted is what the Go SDK accepts (go.opentelemetry.io/otel/propagation), which reads a
- * traceparent of version 0 strictly and ignores a tracestate that breaks a rule.
+ * (https://www.w3.org/TR/trace-context/). What is accepted is what the Go SDK accepts
+ * (go.opentelemetry.io/otel/propagation), which reads a traceparent of version 0 strictly and ignores a tracestate that
+ * breaks a rule.
  *
  *   traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01
  *                |  trace ID, 16 bytes               parent span, 8   flags
@@ -53,7 +54,9 @@ export function parseTraceparent(header: string, tracestate: string | undefined)
   };
 }
 
-/** The list without empty members and padding; empty when a member is malformed, given twice or there are more than 32. */
+/**
+ * The list without empty members and padding; empty when a member is malformed, given twice or there are more than 32.
+ */
 export function normalTraceState(header: string): string {
   const seen = new Set<string>();
   const members: string[] = [];

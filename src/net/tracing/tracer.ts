@@ -1,6 +1,7 @@
 /**
- * Begins spans: of gRPC calls as etcd's otelgrpc handler does, and of what the server does on its own. Sampling follows the parent; a trace
- * that begins here is sampled by its ID (go.opentelemetry.io/otel/sdk/trace, ParentBased and TraceIDRatioBased).
+ * Begins spans: of gRPC calls as etcd's otelgrpc handler does, and of what the server does on its own. Sampling follows
+ * the parent; a trace that begins here is sampled by its ID (go.opentelemetry.io/otel/sdk/trace, ParentBased and
+ * TraceIDRatioBased).
  */
 import { GRPC_STATUS_NAMES, GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";

@@ -145,7 +145,10 @@ export class ReplayedDatabase {
     }
   }
 
-  /** Opens the database, and closes it after `use`. If that rejects, nothing more is written: an entry may be half applied. */
+  /**
+   * Opens the database, and closes it after `use`. If that rejects, nothing more is written: an entry may be half
+   * applied.
+   */
   static async with(
     environment: Pick<ToolEnvironment, "fileSystem" | "clock" | "logger">,
     path: string,

@@ -4,8 +4,9 @@
  *   <data>/restore.unfinished   empty; locked while a restore runs, and removed when one has succeeded
  *   <data>/restore.db           the database, until it becomes <data>/member/snap/db
  *
- * DIVERGES: the original writes into `member` from the first byte on. What it leaves when it fails is in the way of the next attempt, and a member
- * that starts there may begin an empty cluster. Here the command can be repeated, and no member starts until then (`storage/data-dir.ts`).
+ * DIVERGES: the original writes into `member` from the first byte on. What it leaves when it fails is in the way of the
+ * next attempt, and a member that starts there may begin an empty cluster. Here the command can be repeated, and no
+ * member starts until then (`storage/data-dir.ts`).
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -26,7 +27,10 @@ export async function listContents(fileSystem: FileSystem, directory: string): P
   return (await fileSystem.list(directory)).filter((name) => name !== "lost+found");
 }
 
-/** Throws ToolError unless the directory is absent, empty, or holds nothing but what an unfinished restore has staged, and is in the right place. */
+/**
+ * Throws ToolError unless the directory is absent, empty, or holds nothing but what an unfinished restore has staged,
+ * and is in the right place.
+ */
 export async function requireVacant(fileSystem: FileSystem, dataDir: string): Promise<void> {
   const found = await fileSystem.stat(dataDir);
   if (found === undefined) return await requireRightPlace(fileSystem, dataDir);
@@ -69,7 +73,10 @@ export class RestoreStaging {
     this.#mark = mark;
   }
 
-  /** Makes the directory, marks it, and keeps other restores out until {@link close}. Rejects with ToolError or FileError. */
+  /**
+   * Makes the directory, marks it, and keeps other restores out until {@link close}. Rejects with ToolError or
+   * FileError.
+   */
   static async claim(fileSystem: FileSystem, dataDir: string): Promise<RestoreStaging> {
     await makeDurableDirectory(fileSystem, dataDir, true);
     const mark = await fileSystem.open(joinPath(dataDir, RESTORE_MARK), "write");

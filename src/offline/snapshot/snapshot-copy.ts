@@ -1,6 +1,7 @@
 /**
- * Copies a snapshot into a data directory and checks the SHA-256 that `snapshot save` put behind it: the last 32 bytes of a file whose size
- * leaves 32 when divided by 512. One pass: the next piece is read and the last one written while this one is hashed.
+ * Copies a snapshot into a data directory and checks the SHA-256 that `snapshot save` put behind it: the last 32 bytes
+ * of a file whose size leaves 32 when divided by 512. One pass: the next piece is read and the last one written while
+ * this one is hashed.
  *
  *   +-----------------------+---------+
  *   | database, n * 512 B   | SHA-256 |

@@ -1,9 +1,10 @@
 /**
- * `etcdutl snapshot restore`: a new data directory from a snapshot, as the first member of a new cluster would have it after its first
- * entries: the database without the old members, a log that adds the new ones at term 1, a raft snapshot of that.
+ * `etcdutl snapshot restore`: a new data directory from a snapshot, as the first member of a new cluster would have it
+ * after its first entries: the database without the old members, a log that adds the new ones at term 1, a raft
+ * snapshot of that.
  *
- * Everything is checked before the first byte is written. All changes to the database are one commit, so it is walked once (the original
- * opens it four times). Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Restore).
+ * Everything is checked before the first byte is written. All changes to the database are one commit, so it is walked
+ * once (the original opens it four times). Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Restore).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -65,7 +66,9 @@ export interface RestoreOptions {
   readonly revisionBump: number;
   /** Sees every entry, and throws for one on which a member would not start. */
   readonly checkEntry?: EntryVisitor | undefined;
-  /** The backup history that the data continues (see `backup/lineage/origin.ts`). Called after the database is written. */
+  /**
+   * The backup history that the data continues (see `backup/lineage/origin.ts`). Called after the database is written.
+   */
   readonly origin?: (() => { readonly kind: string }) | undefined;
 }
 
@@ -215,7 +218,8 @@ export async function rewriteDatabase(
     const revision = latest + revisionBump;
     // Before the first write: a backend cannot be closed in the middle of a batch.
     if (!Number.isSafeInteger(revision)) throw new ToolError(`revision ${latest} cannot grow by ${revisionBump}`);
-    // Alarms decide how entries apply. Other members may be restored by etcd's tool, which keeps them, and would diverge.
+    // Alarms decide how entries apply. Other members may be restored by etcd's tool, which keeps them, and would
+    // diverge.
     if (plan.members.length === 1) clearSpaceAlarms(environment, backend);
     logger.info("Trimming membership information from the backend...", { caller: "schema/membership.go" });
     trimMembership(backend);

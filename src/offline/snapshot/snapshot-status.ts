@@ -1,6 +1,6 @@
 /**
- * `etcdutl snapshot status`: checks the whole file as bbolt does, then counts and hashes what is in it: CRC32C over each bucket's name and
- * its keys and values. Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Status).
+ * `etcdutl snapshot status`: checks the whole file as bbolt does, then counts and hashes what is in it: CRC32C over
+ * each bucket's name and its keys and values. Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Status).
  */
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";

@@ -1,4 +1,7 @@
-/** The snapshot in a zip archive. k3s stores it alone, RKE beside its cluster state. Entry names are never used as paths. */
+/**
+ * The snapshot in a zip archive. k3s stores it alone, RKE beside its cluster state. Entry names are never used as
+ * paths.
+ */
 import { crc32 } from "node:zlib";
 import { type Entry, openPromise, type ZipFile } from "yauzl";
 import { ToolError } from "../../base/errors/tool-error.ts";

@@ -1,12 +1,14 @@
 /**
- * Which member a connection of the gateway goes to, by the rules of SRV records (RFC 2782): of the endpoints that answer, those with the lowest
- * priority number; among these in proportion to their weights, those without a weight one time in a hundred; in turn when none has a weight.
+ * Which member a connection of the gateway goes to, by the rules of SRV records (RFC 2782): of the endpoints that
+ * answer, those with the lowest priority number; among these in proportion to their weights, those without a weight one
+ * time in a hundred; in turn when none has a weight.
  *
  *   const picker = new EndpointPicker([{ target: "10.0.0.1", port: 2379, priority: 0, weight: 0 }], random);
  *   const remote = picker.pick();                  // undefined: none is active
  *   if (remote !== undefined) remote.active = false; // it did not answer
  *
- * DIVERGES from etcd (server/proxy/tcpproxy), whose draw favours the first of several weights and whose turns leave priorities out (ADR 0040).
+ * DIVERGES from etcd (server/proxy/tcpproxy), whose draw favours the first of several weights and whose turns leave
+ * priorities out (ADR 0040).
  */
 import { joinHostPort } from "../../base/go/go-address.ts";
 import type { SrvRecord } from "../../client/connection/srv-clients.ts";

@@ -1,7 +1,8 @@
 /**
- * The gateway: every connection that comes in goes to one member, byte for byte (etcd server/proxy/tcpproxy). A member that cannot be reached is
- * left out, and asked again after each interval; the connection tries the others. With none left it tries those as well: members that are restarted one
- * by one are back before the interval has passed. Then it is closed.
+ * The gateway: every connection that comes in goes to one member, byte for byte (etcd server/proxy/tcpproxy). A member
+ * that cannot be reached is left out, and asked again after each interval; the connection tries the others. With none
+ * left it tries those as well: members that are restarted one by one are back before the interval has passed. Then it
+ * is closed.
  *
  *   const gateway = new TcpGateway({ picker, retryDelayMs: 60_000, clock, logger });
  *   await gateway.listen("127.0.0.1", 23790);
@@ -117,7 +118,8 @@ export class TcpGateway {
     }
     client.pipe(member);
     member.pipe(client);
-    // Without a failure both directions have ended, and what the client sent last may still be on its way to the member.
+    // Without a failure both directions have ended, and what the client sent last may still be on its way to the
+    // member.
     client.on("close", (hasFailed) => (hasFailed ? member.destroy() : member.destroySoon()));
     member.on("close", () => {
       // What the member sent last may still be on its way to the client.

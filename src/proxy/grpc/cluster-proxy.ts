@@ -1,6 +1,7 @@
 /**
- * The Cluster service of the proxy (etcd server/proxy/grpcproxy/cluster.go). The list of members is that of the proxies: the registered ones, or this one
- * alone, so that clients which take it as their endpoints stay with the proxies. Only without an advertised address it is the cluster's own.
+ * The Cluster service of the proxy (etcd server/proxy/grpcproxy/cluster.go). The list of members is that of the
+ * proxies: the registered ones, or this one alone, so that clients which take it as their endpoints stay with the
+ * proxies. Only without an advertised address it is the cluster's own.
  */
 import { textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";

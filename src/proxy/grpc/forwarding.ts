@@ -1,6 +1,6 @@
 /**
- * Methods that the proxy passes on as they are: the bytes of requests and replies are not looked at. Streams of replies wait for slow clients.
- * Until its first reply, a stream goes to another endpoint where a unary call would.
+ * Methods that the proxy passes on as they are: the bytes of requests and replies are not looked at. Streams of replies
+ * wait for slow clients. Until its first reply, a stream goes to another endpoint where a unary call would.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
@@ -13,7 +13,10 @@ import { CallScope } from "../call-scope.ts";
 import { chargeRequest } from "../held-bytes.ts";
 import { statusOf, type Upstream } from "../upstream.ts";
 
-/** A member ends an Observe with OK when it cannot go on. etcd's proxy makes an error of that, and its clients may begin again only after one. */
+/**
+ * A member ends an Observe with OK when it cannot go on. etcd's proxy makes an error of that, and its clients may begin
+ * again only after one.
+ */
 const OBSERVE_ENDED = { code: GrpcCode.Unknown, message: "EOF" };
 
 /** Each method of a service, unary or with a stream of replies. */

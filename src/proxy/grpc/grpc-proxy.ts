@@ -1,8 +1,9 @@
 /**
- * The gRPC proxy, put together: services in front of one cluster, on one listener with plain HTTP, and a second one for metrics when asked for
- * (etcd server/etcdmain/grpc_proxy.go).
+ * The gRPC proxy, put together: services in front of one cluster, on one listener with plain HTTP, and a second one for
+ * metrics when asked for (etcd server/etcdmain/grpc_proxy.go).
  *
- *   const proxy = await GrpcProxy.start({ ...DEFAULTS, listen: { host: "127.0.0.1", port: 0 }, endpoints: ["127.0.0.1:2379"] }, outside);
+ *   const proxy = await GrpcProxy.start({ ...DEFAULTS, listen: { host: "127.0.0.1", port: 0 }, endpoints:
+ *   ["127.0.0.1:2379"] }, outside);
  *   proxy.port;
  *   await proxy.close();
  */
@@ -90,7 +91,10 @@ export interface ProxyOutside extends WithSecondOpinionPolicy {
 
 /** What grpc-go takes of one request by default. */
 const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
-/** With the default timeout of a ping, writers wait for an owner at a silent member no longer than for one that has died: a minute. */
+/**
+ * With the default timeout of a ping, writers wait for an owner at a silent member no longer than for one that has
+ * died: a minute.
+ */
 const LEASING_PING_INTERVAL_MS = 30_000;
 
 export class GrpcProxy {
@@ -177,8 +181,9 @@ export class GrpcProxy {
 }
 
 /**
- * DIVERGES: with leasing, members are pinged also when nobody asked for it (ADR 0040). A paused member ends no stream: the session's watch would stay
- * there while its lease is renewed elsewhere, and nobody could write the keys that are owned here.
+ * DIVERGES: with leasing, members are pinged also when nobody asked for it (ADR 0040). A paused member ends no stream:
+ * the session's watch would stay there while its lease is renewed elsewhere, and nobody could write the keys that are
+ * owned here.
  */
 function clusterKeepalive({ clusterKeepalive: given, leasingPrefix }: GrpcProxyOptions): PoolOptions["keepalive"] {
   if (leasingPrefix === "" || (given?.intervalMs ?? 0) > 0) return given;
@@ -262,7 +267,10 @@ function kvLayers(
   return space === undefined ? ordered : new NamespaceKv(ordered ?? bottom, space);
 }
 
-/** Clients for the proxy's own sake: `cluster` for health, registration and leasing; `self` to check the advertised address. */
+/**
+ * Clients for the proxy's own sake: `cluster` for health, registration and leasing; `self` to check the advertised
+ * address.
+ */
 function ownClients(
   options: GrpcProxyOptions,
   machine: MachineSettings,
@@ -292,7 +300,10 @@ function ownClients(
   };
 }
 
-/** As in etcd, no endpoint is reached through HTTPS_PROXY unless the first is: NO_PROXY need not name the members that a sync finds. */
+/**
+ * As in etcd, no endpoint is reached through HTTPS_PROXY unless the first is: NO_PROXY need not name the members that a
+ * sync finds.
+ */
 function machineSettings({ schemeTls }: GrpcProxyOptions, firstEndpoint: string): MachineSettings {
   const { address } = parseEndpoint(firstEndpoint.trim(), false);
   const proxyFor = proxyFromEnvironment(process.env);

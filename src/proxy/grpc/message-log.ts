@@ -1,4 +1,7 @@
-/** --experimental-enable-grpc-logging: every message of every call in the log, as JSON (etcd server/etcdmain/grpc_proxy_logger.go). */
+/**
+ * --experimental-enable-grpc-logging: every message of every call in the log, as JSON (etcd
+ * server/etcdmain/grpc_proxy_logger.go).
+ */
 import { GRPC_CODE_NAMES } from "../../base/errors/grpc-code.ts";
 import { forEachMessage } from "../../codec/grpc/envelope.ts";
 import type { LogFields, Logger } from "../../io/logger.ts";
@@ -197,7 +200,9 @@ function textOf(codec: MessageCodec<object>, message: Uint8Array): string {
   }
 }
 
-/** Names of fields as protobuf's JSON has them (`rangeEnd`); no message of etcd holds a map, so every key is a field. */
+/**
+ * Names of fields as protobuf's JSON has them (`rangeEnd`); no message of etcd holds a map, so every key is a field.
+ */
 function withJsonNames(value: JsonValue): JsonValue {
   if (Array.isArray(value)) return value.map(withJsonNames);
   if (typeof value !== "object" || value === null) return value;

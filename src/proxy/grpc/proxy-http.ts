@@ -1,6 +1,6 @@
 /**
- * What the proxy answers to plain HTTP (etcd server/proxy/grpcproxy/metrics.go, health.go): `/metrics` of a member, `/health` of the cluster,
- * `/proxy/metrics` and `/proxy/health` of itself, nothing else.
+ * What the proxy answers to plain HTTP (etcd server/proxy/grpcproxy/metrics.go, health.go): `/metrics` of a member,
+ * `/health` of the cluster, `/proxy/metrics` and `/proxy/health` of itself, nothing else.
  */
 
 import { get as getHttp } from "node:http";

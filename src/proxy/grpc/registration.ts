@@ -1,6 +1,7 @@
 /**
- * The proxies of a cluster know each other by keys (etcd client/v3/naming/endpoints, server/proxy/grpcproxy/register.go): each puts its address below
- * the resolver prefix, with a lease that it keeps alive, and watches those of the others.
+ * The proxies of a cluster know each other by keys (etcd client/v3/naming/endpoints,
+ * server/proxy/grpcproxy/register.go): each puts its address below the resolver prefix, with a lease that it keeps
+ * alive, and watches those of the others.
  *
  * ```
  *   <prefix>/<address>  ->  {"Op":0,"Addr":"<address>","Metadata":"{\"name\":\"<host name>\"}"}

@@ -1,4 +1,6 @@
-/** A prefix before every key and every end of a range, as requests of the protocol have them (etcd client/v3/namespace). */
+/**
+ * A prefix before every key and every end of a range, as requests of the protocol have them (etcd client/v3/namespace).
+ */
 import { KeyPrefix } from "../../client/kv/key-range.ts";
 
 export class KeyNamespace extends KeyPrefix {

@@ -1,4 +1,7 @@
-/** The key-value service as a stack of layers: the cluster at the bottom, above it what changes requests and replies (namespace, leasing). */
+/**
+ * The key-value service as a stack of layers: the cluster at the bottom, above it what changes requests and replies
+ * (namespace, leasing).
+ */
 import {
   type CompactionRequest,
   type CompactionResponse,
@@ -15,7 +18,10 @@ import {
 import type { CallScope } from "../call-scope.ts";
 import type { Upstream } from "../upstream.ts";
 
-/** Rejections are GrpcError or EtcdError: both have a gRPC code and a message. Requests are not changed, replies belong to the caller. */
+/**
+ * Rejections are GrpcError or EtcdError: both have a gRPC code and a message. Requests are not changed, replies belong
+ * to the caller.
+ */
 export interface KvLayer {
   range(request: RangeRequest, scope: CallScope): Promise<RangeResponse>;
   put(request: PutRequest, scope: CallScope): Promise<PutResponse>;

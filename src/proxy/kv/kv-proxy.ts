@@ -1,6 +1,6 @@
 /**
- * The KV service of the proxy: serializable reads from the cache, everything else from the layers below (etcd server/proxy/grpcproxy/kv.go). Without
- * layers of its own the bytes of requests and replies pass through as they are.
+ * The KV service of the proxy: serializable reads from the cache, everything else from the layers below (etcd
+ * server/proxy/grpcproxy/kv.go). Without layers of its own the bytes of requests and replies pass through as they are.
  */
 import { malformedRequest } from "../../api/grpc/malformed-message.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
@@ -47,8 +47,8 @@ const NO_KEYS = new Uint8Array(0);
 /** As a range: all keys. */
 const FIRST_KEY = new Uint8Array(1);
 /**
- * What etcd allows a transaction without nesting, by default. Each operation may mean a look at all that is kept or being read: 190,000 deletions, which
- * anybody can send, took 12 s.
+ * What etcd allows a transaction without nesting, by default. Each operation may mean a look at all that is kept or
+ * being read: 190,000 deletions, which anybody can send, took 12 s.
  */
 const FOLLOWED_OPERATIONS_MAX = 3 * 128;
 

@@ -19,7 +19,10 @@ import { OrderingKv } from "./ordering-kv.ts";
 
 const scope = new CallScope({ token: "", requireLeader: false });
 
-/** Members that answer in turn with these revisions; the last one goes on for ever. A linearizable count has the revision of the cluster, or fails without one. */
+/**
+ * Members that answer in turn with these revisions; the last one goes on for ever. A linearizable count has the
+ * revision of the cluster, or fails without one.
+ */
 function answering(revisions: number[], clusterRevision?: number): { kv: OrderingKv; asked: () => number } {
   let asked = 0;
   const header = (): ResponseHeader => {

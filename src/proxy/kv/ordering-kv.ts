@@ -1,7 +1,8 @@
 /**
- * Serializable reads that never go back in time: a reply older than one that was given before is asked for again, of the next endpoint
- * (etcd client/v3/ordering; --experimental-serializable-ordering). After five rounds without a member that is up to date the read is refused,
- * unless the cluster itself is at an earlier revision: it was restored from a snapshot, and the order begins anew.
+ * Serializable reads that never go back in time: a reply older than one that was given before is asked for again, of
+ * the next endpoint (etcd client/v3/ordering; --experimental-serializable-ordering). After five rounds without a member
+ * that is up to date the read is refused, unless the cluster itself is at an earlier revision: it was restored from a
+ * snapshot, and the order begins anew.
  */
 import { textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -47,7 +48,10 @@ export class OrderingKv implements KvLayer {
     return this.#noted(await this.#below.deleteRange(request, scope));
   }
 
-  /** A transaction that only reads may be answered by any member: it is repeated like a read. One that writes never is, whatever revision a restored cluster has. */
+  /**
+   * A transaction that only reads may be answered by any member: it is repeated like a read. One that writes never is,
+   * whatever revision a restored cluster has.
+   */
   async txn(request: TxnRequest, scope: CallScope): Promise<TxnResponse> {
     const operations = [...request.success, ...request.failure];
     if (writesOf(operations).length > 0) return this.#noted(await this.#below.txn(request, scope));

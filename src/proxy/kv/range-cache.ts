@@ -1,9 +1,11 @@
 /**
- * Replies to reads, kept for serializable ones that ask the same again (etcd server/proxy/grpcproxy/cache). A write through this proxy drops what it
- * touches; writes that go elsewhere are not seen until the reply has had its time. The least recently used go first, by count and by bytes.
+ * Replies to reads, kept for serializable ones that ask the same again (etcd server/proxy/grpcproxy/cache). A write
+ * through this proxy drops what it touches; writes that go elsewhere are not seen until the reply has had its time. The
+ * least recently used go first, by count and by bytes.
  *
- * DIVERGES from etcd: replies are given for a second, not for ever; they belong to the token they were given to; those at the newest revision are kept
- * after a compaction too; ranges without an end are dropped by writes like others (ADR 0040).
+ * DIVERGES from etcd: replies are given for a second, not for ever; they belong to the token they were given to; those
+ * at the newest revision are kept after a compaction too; ranges without an end are dropped by writes like others (ADR
+ * 0040).
  */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
 import { IntervalTree } from "../../core/watch/interval-tree.ts";
@@ -35,9 +37,14 @@ export type CacheAnswer = Uint8Array | "compacted" | undefined;
 
 const ENTRIES_MAX = 2048;
 const BYTES_MAX = 256 * 1024 * 1024;
-/** Enough for clients that ask in a tight loop, whom the cache is there for. Leases end, other proxies write: nobody tells this one. */
+/**
+ * Enough for clients that ask in a tight loop, whom the cache is there for. Leases end, other proxies write: nobody
+ * tells this one.
+ */
 const AGE_MS_MAX = 1000;
-/** Reads under way whose answers may be kept. Each write looks at them all: 10,000 writes beside as many reads took 5 s. */
+/**
+ * Reads under way whose answers may be kept. Each write looks at them all: 10,000 writes beside as many reads took 5 s.
+ */
 const PENDING_MAX = 1024;
 
 export class RangeCache {
@@ -70,7 +77,10 @@ export class RangeCache {
     return this.#entries.size;
   }
 
-  /** Runs a request; `isOld` of what it gets is true as soon as something may have been written there, and the answer must not be kept. */
+  /**
+   * Runs a request; `isOld` of what it gets is true as soon as something may have been written there, and the answer
+   * must not be kept.
+   */
   async reading<T>(key: Uint8Array, rangeEnd: Uint8Array, use: (read: PendingRead) => Promise<T>): Promise<T> {
     const read = { isOld: this.#pending.size >= PENDING_MAX, ...interval(key, rangeEnd) };
     if (!read.isOld) this.#pending.add(read);
@@ -82,8 +92,8 @@ export class RangeCache {
   }
 
   /**
-   * Keeps the encoded reply to a read, serializable or not, unless it comes from before a write that is known here. `storeRevision`: of the store that
-   * gave it. The bytes are copied: they may be a view of a much larger buffer.
+   * Keeps the encoded reply to a read, serializable or not, unless it comes from before a write that is known here.
+   * `storeRevision`: of the store that gave it. The bytes are copied: they may be a view of a much larger buffer.
    */
   add(request: RangeRequest, token: string, reply: Uint8Array, storeRevision: number = Number.POSITIVE_INFINITY): void {
     if (request.revision !== 0 && request.revision <= this.#compactRevision) return;
@@ -130,8 +140,8 @@ export class RangeCache {
   }
 
   /**
-   * Drops what a write to the key, or to the range of keys, makes old. To be called when it has been done: until then reads find what was. `revision`: of
-   * the write; 0 when it is not known.
+   * Drops what a write to the key, or to the range of keys, makes old. To be called when it has been done: until then
+   * reads find what was. `revision`: of the write; 0 when it is not known.
    */
   invalidate(key: Uint8Array, rangeEnd: Uint8Array, revision: number = 0): void {
     const { start, end } = interval(key, rangeEnd);
@@ -153,7 +163,10 @@ export class RangeCache {
       if (entry.isCurrent && entry.start < end && start < entry.end) this.#drop(entry);
   }
 
-  /** Revisions before this one are gone. Known for as long as a reply: the cluster may be restored to an earlier revision. */
+  /**
+   * Revisions before this one are gone. Known for as long as a reply: the cluster may be restored to an earlier
+   * revision.
+   */
   compact(revision: number): void {
     if (revision > this.#compactRevision) this.#compaction = { revision, endMs: this.#clock.now() + AGE_MS_MAX };
   }

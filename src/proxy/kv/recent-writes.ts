@@ -1,8 +1,9 @@
 /**
- * The last writes through this proxy and their revisions. A member that has yet to hear of a write gives what was there before; such an answer must not
- * be kept, since nothing would drop it before the next write.
+ * The last writes through this proxy and their revisions. A member that has yet to hear of a write gives what was there
+ * before; such an answer must not be kept, since nothing would drop it before the next write.
  *
- * Writes are known for one or two periods and no longer: after a restore of the cluster to an earlier revision, all answers seem to lack them.
+ * Writes are known for one or two periods and no longer: after a restore of the cluster to an earlier revision, all
+ * answers seem to lack them.
  */
 import type { Clock } from "../../io/clock.ts";
 

@@ -1,14 +1,17 @@
 /**
- * One stream of lease renewals at the cluster for the clients of one token. Renewals of one lease that are asked for while one is under way share the next
- * one: a client counts the time of its lease from when it asked, and the renewal under way may have been done before that. What was not answered when the stream breaks is
- * asked again: to renew twice does no harm.
+ * One stream of lease renewals at the cluster for the clients of one token. Renewals of one lease that are asked for
+ * while one is under way share the next one: a client counts the time of its lease from when it asked, and the renewal
+ * under way may have been done before that. What was not answered when the stream breaks is asked again: to renew twice
+ * does no harm.
  *
- * On a slow connection an answer may wait behind a long reply for longer than the lease lives. So the next renewal does not wait for one that is late.
+ * On a slow connection an answer may wait behind a long reply for longer than the lease lives. So the next renewal does
+ * not wait for one that is late.
  *
- * A member that is paused or switched off ends no stream, and a client that connects again gets the same one. So a silent stream moves to another endpoint.
+ * A member that is paused or switched off ends no stream, and a client that connects again gets the same one. So a
+ * silent stream moves to another endpoint.
  *
- * A member ends the stream at a lease whose keys the user may not write. It answers in order, so that is the oldest renewal under way: the clients that
- * asked for it are refused, and the others go on with a new stream.
+ * A member ends the stream at a lease whose keys the user may not write. It answers in order, so that is the oldest
+ * renewal under way: the clients that asked for it are refused, and the others go on with a new stream.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Timer } from "../../io/clock.ts";
@@ -42,7 +45,10 @@ interface Waiting {
 }
 
 const RETRY_MS = 500;
-/** From then on an answer is late. Below half of the shortest lease, and above the half second after which clientv3 asks again. */
+/**
+ * From then on an answer is late. Below half of the shortest lease, and above the half second after which clientv3 asks
+ * again.
+ */
 const LATE_MS = 750;
 /** For any answer. It doubles while none comes: the cluster may only be slow. */
 const PATIENCE_MIN_MS = 1000;
@@ -89,7 +95,10 @@ export class KeepAliveLink implements StreamOwner {
     this.#renewers.set(renewer, 0);
   }
 
-  /** What it waited for is not looked for each time: while the cluster does not answer thousands may wait, and leave together. */
+  /**
+   * What it waited for is not looked for each time: while the cluster does not answer thousands may wait, and leave
+   * together.
+   */
   leave(renewer: Renewer): void {
     this.#abandoned += this.#renewers.get(renewer) ?? 0;
     if (!this.#renewers.delete(renewer)) return;

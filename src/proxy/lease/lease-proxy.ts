@@ -1,9 +1,9 @@
 /**
- * The Lease service of the proxy (etcd server/proxy/grpcproxy/lease.go). Renewals of all clients go over one stream; with a namespace, the keys of a lease
- * are those of the namespace.
+ * The Lease service of the proxy (etcd server/proxy/grpcproxy/lease.go). Renewals of all clients go over one stream;
+ * with a namespace, the keys of a lease are those of the namespace.
  *
- * DIVERGES from etcd, which renews a lease on its own for up to its TTL after the last request of a client: here each renewal is one of a client
- * (ADR 0040).
+ * DIVERGES from etcd, which renews a lease on its own for up to its TTL after the last request of a client: here each
+ * renewal is one of a client (ADR 0040).
  */
 import { malformedMessage } from "../../api/grpc/malformed-message.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";

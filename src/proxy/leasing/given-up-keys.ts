@@ -1,4 +1,7 @@
-/** Keys that somebody else wanted are left alone for a while before they are owned again: twice as long each time that this repeats. */
+/**
+ * Keys that somebody else wanted are left alone for a while before they are owned again: twice as long each time that
+ * this repeats.
+ */
 import type { Clock } from "../../io/clock.ts";
 
 const BACKOFF_MS = 2000;
@@ -28,7 +31,8 @@ export class GivenUpKeys {
   add(key: string): void {
     const now = this.#clock.now();
     const longestMs = this.#backoffMs * BACKOFF_GROWTH_MAX;
-    // Not from the front each time: a Map goes through all that were deleted there, 60 us for each key when 40,000 are remembered.
+    // Not from the front each time: a Map goes through all that were deleted there, 60 us for each key when 40,000 are
+    // remembered.
     if (now - this.#sweptAtMs > longestMs) {
       this.#sweptAtMs = now;
       for (const [old, { at }] of this.#givenUp) if (now - at > longestMs) this.#givenUp.delete(old);

@@ -1,5 +1,6 @@
 /**
- * The keys that this proxy owns, with their present values. While a write of ours to an owned key is under way it is read from the cluster.
+ * The keys that this proxy owns, with their present values. While a write of ours to an owned key is under way it is
+ * read from the cluster.
  */
 import { passesFilters } from "../../core/kv/range-order.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
@@ -59,7 +60,8 @@ export function unlock(owned: OwnedKey): void {
 }
 
 /**
- * Takes over a put of ours that has been done. False when it came after the answer to a later one: what the key is now is not known here.
+ * Takes over a put of ours that has been done. False when it came after the answer to a later one: what the key is now
+ * is not known here.
  */
 export function noteWrite(owned: OwnedKey, header: ResponseHeader, put: PutRequest): boolean {
   if (header.revision <= owned.header.revision) return false;

@@ -1,4 +1,7 @@
-/** The leasing layer above a cluster that is played by hand: late answers, and outages. `test/proxy/leasing-layers.test.ts` has it above a member. */
+/**
+ * The leasing layer above a cluster that is played by hand: late answers, and outages.
+ * `test/proxy/leasing-layers.test.ts` has it above a member.
+ */
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { type TestContext, test } from "node:test";

@@ -1,7 +1,8 @@
 /**
- * Linearizable reads from memory (etcd client/v3/leasing, --experimental-leasing-prefix): the first read of a key makes it this proxy's own, by a
- * leasing key `<prefix><key>` with the session's lease. Whoever else wants to write the key writes REVOKE into the leasing key and waits until its owner
- * has forgotten the value and deleted it. Every write goes through a transaction that checks that nobody else owns the key.
+ * Linearizable reads from memory (etcd client/v3/leasing, --experimental-leasing-prefix): the first read of a key makes
+ * it this proxy's own, by a leasing key `<prefix><key>` with the session's lease. Whoever else wants to write the key
+ * writes REVOKE into the leasing key and waits until its owner has forgotten the value and deleted it. Every write goes
+ * through a transaction that checks that nobody else owns the key.
  *
  * ```
  *   read    if create(lk) = 0 and lease(k) = 0   then get k, put lk ""          else get k, get lk
@@ -9,8 +10,9 @@
  *   revoke  if create(lk) = seen                 then put lk "REVOKE"           and wait for its deletion
  * ```
  *
- * A value is given from memory only to the token that it was read with, and only while the lease certainly lives. Writes in transactions and of keys
- * with leases give the key up: what it is then is not known here. So do deletions, and puts with another token.
+ * A value is given from memory only to the token that it was read with, and only while the lease certainly lives.
+ * Writes in transactions and of keys with leases give the key up: what it is then is not known here. So do deletions,
+ * and puts with another token.
  */
 import { latin1, latin1Bytes, utf8 } from "../../base/bytes.ts";
 import { sleep } from "../../io/clock.ts";
@@ -42,12 +44,18 @@ import { untilDeleted } from "./until-deleted.ts";
 export interface LeasingOptions extends Omit<LeasingSessionOptions, "leasing" | "ttlSeconds"> {
   readonly below: KvLayer;
   readonly prefix: string;
-  /** A key that somebody wanted is left alone for so long; default 2000. Longer when it is wanted again soon after it was read again. */
+  /**
+   * A key that somebody wanted is left alone for so long; default 2000. Longer when it is wanted again soon after it
+   * was read again.
+   */
   readonly backoffMs?: number;
 }
 
 const SESSION_TTL_SECONDS = 60;
-/** Leasing keys that are asked for together. One after the other, the first would be owned again before the last is free. */
+/**
+ * Leasing keys that are asked for together. One after the other, the first would be owned again before the last is
+ * free.
+ */
 const REVOKED_AT_ONCE = 100;
 /** Before an owner is asked again, which is a write: a member without a leader refuses the watch at once. */
 const REVOKE_RETRY_MS = 100;
@@ -125,7 +133,8 @@ export class LeasingKv implements KvLayer {
     const operation = RequestOp.create({ requestDeleteRange: request });
     const { reply, owned } = await this.#write([operation], [operation], scope);
     const response = reply.responses[0]!.responseDeleteRange!;
-    // Keys that come and go would leave their leasing keys in the cluster, and themselves here, for as long as the proxy runs.
+    // Keys that come and go would leave their leasing keys in the cluster, and themselves here, for as long as the
+    // proxy runs.
     for (const each of owned) {
       void this.#giveUpOwn(each);
       unlock(each);
@@ -174,7 +183,8 @@ export class LeasingKv implements KvLayer {
         scope,
       );
     } catch {
-      // A client that may not touch the leasing key, or a lease that is gone: the read is made as if there were no leasing.
+      // A client that may not touch the leasing key, or a lease that is gone: the read is made as if there were no
+      // leasing.
       return undefined;
     } finally {
       attempts.delete(attempt);
@@ -185,14 +195,18 @@ export class LeasingKv implements KvLayer {
     const isOurs = reply.succeeded && attempt.revokedRevision < header.revision;
     if (isOurs && this.#session.leaseId === leaseId)
       return answerFrom(this.#cache.add(key, scope.token, header, kv), request);
-    // Left over, unless another read has just made it ours. Not taken up again: a deletion of it may still be on its way.
+    // Left over, unless another read has just made it ours. Not taken up again: a deletion of it may still be on its
+    // way.
     const isLeftOver = reply.responses[1]!.responseRange?.kvs[0]?.lease === leaseId;
     if (isLeftOver && this.#cache.get(key) === undefined && !this.#attempts.has(key))
       void this.#giveUp(key, header.revision);
     return answerFrom({ header, kv }, request);
   }
 
-  /** Does the operations once nobody else owns what they write. The owned keys among it are locked: the caller unlocks them. */
+  /**
+   * Does the operations once nobody else owns what they write. The owned keys among it are locked: the caller unlocks
+   * them.
+   */
   async #write(
     operations: RequestOp[],
     writes: readonly RequestOp[],

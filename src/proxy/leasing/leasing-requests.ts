@@ -21,7 +21,8 @@ export function rangeOf({ requestPut, requestDeleteRange }: RequestOp, leasing: 
   const [start, end] = [latin1(key), endOfRange(rangeEnd)];
   const { bytes: prefix } = leasing;
   const leasingEnd = prefixRangeEnd(prefix);
-  // DIVERGES: leasing keys in the range go too. Their owners are asked first, whatever keys those are of: etcd's go on giving old values for a while.
+  // DIVERGES: leasing keys in the range go too. Their owners are asked first, whatever keys those are of: etcd's go on
+  // giving old values for a while.
   if (end !== undefined && latin1(prefix) < end && start < endOfRange(leasingEnd)!)
     return { start: "", end: END_OF_KEYS, rangeEnd, leasing: { key: prefix, rangeEnd: leasingEnd } };
   return {

@@ -1,4 +1,7 @@
-/** Leasing keys are watched on members that have a leader: on one that is cut off from the others nobody hears who wants a key, or that it is free. */
+/**
+ * Leasing keys are watched on members that have a leader: on one that is cut off from the others nobody hears who wants
+ * a key, or that it is free.
+ */
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";

@@ -1,10 +1,11 @@
 /**
- * What this proxy owns keys with: a lease that is kept alive, and a watch of all leasing keys, which tells it when somebody wants one. When either is
- * lost nothing is owned any more, and a new session begins.
+ * What this proxy owns keys with: a lease that is kept alive, and a watch of all leasing keys, which tells it when
+ * somebody wants one. When either is lost nothing is owned any more, and a new session begins.
  *
- * As in etcd, a lease without a renewal for all its time counts as lost. A cluster that comes back from a snapshot has the lease still, but neither the later
- * leasing keys nor the later values, and the watch waits at a revision that has yet to come. Once writes have passed that revision, nothing tells such a cluster
- * from one that was only away. So a session also ends when its watch begins again; while the cluster is away, reads from memory go on.
+ * As in etcd, a lease without a renewal for all its time counts as lost. A cluster that comes back from a snapshot has
+ * the lease still, but neither the later leasing keys nor the later values, and the watch waits at a revision that has
+ * yet to come. Once writes have passed that revision, nothing tells such a cluster from one that was only away. So a
+ * session also ends when its watch begins again; while the cluster is away, reads from memory go on.
  */
 import { latin1, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -94,7 +95,10 @@ export class LeasingSession {
     this.#end?.(new Error(reason));
   }
 
-  /** Repeats a request that frees leasing keys, until it succeeds, is forbidden, or the session ends: the lease may outlive an outage. Never rejects. */
+  /**
+   * Repeats a request that frees leasing keys, until it succeeds, is forbidden, or the session ends: the lease may
+   * outlive an outage. Never rejects.
+   */
   async insist(request: () => Promise<unknown>): Promise<void> {
     const { client, clock } = this.#options;
     const lease = this.#lease;
@@ -118,7 +122,8 @@ export class LeasingSession {
     await new Promise<void>((resolve, reject) => {
       const { bytes: prefix } = leasing;
       const watch = start(
-        // On a member that is cut off from the others nobody would be heard: the watch moves to another one, or the session ends.
+        // On a member that is cut off from the others nobody would be heard: the watch moves to another one, or the
+        // session ends.
         { key: prefix, rangeEnd: prefixRangeEnd(prefix), startRevision: 0, token: "", requireLeader: true },
         {
           onResponse: (response) => {

@@ -1,9 +1,9 @@
 /**
- * The layer below the leasing, which notes how far the cluster is. An owned key is at every later revision as it is in memory, so reads from there tell
- * the newest one that is known.
+ * The layer below the leasing, which notes how far the cluster is. An owned key is at every later revision as it is in
+ * memory, so reads from there tell the newest one that is known.
  *
- * DIVERGES from etcd, which tells the revision of the key's last read or write. Clients watch and read on from that, and after a compaction they would
- * fail however often they began again (ADR 0040).
+ * DIVERGES from etcd, which tells the revision of the key's last read or write. Clients watch and read on from that,
+ * and after a compaction they would fail however often they began again (ADR 0040).
  */
 import {
   type CompactionRequest,
@@ -33,8 +33,8 @@ export class NewestHeader implements Omit<KvLayer, "put" | "deleteRange"> {
   }
 
   /**
-   * Asks for a header, with a linearizable read of any key: others write and compact too. After a failure the one that is known stays. `onRestored`: the
-   * cluster is at an earlier revision than it has been.
+   * Asks for a header, with a linearizable read of any key: others write and compact too. After a failure the one that
+   * is known stays. `onRestored`: the cluster is at an earlier revision than it has been.
    */
   async refresh(key: Uint8Array, onRestored: () => void): Promise<void> {
     const known = this.#header?.revision ?? 0;

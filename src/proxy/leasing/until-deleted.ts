@@ -7,8 +7,8 @@ import { localError } from "../upstream.ts";
 import type { StartWatch } from "../watch/watch-broadcast.ts";
 
 /**
- * After the revision. False when the watch is ended or interrupted before, also by a member that is cut off from the others: the key may still be there.
- * Rejects when the client has gone or may not watch.
+ * After the revision. False when the watch is ended or interrupted before, also by a member that is cut off from the
+ * others: the key may still be there. Rejects when the client has gone or may not watch.
  */
 export function untilDeleted(start: StartWatch, key: Uint8Array, revision: number, scope: CallScope): Promise<boolean> {
   return new Promise((resolve, reject) => {

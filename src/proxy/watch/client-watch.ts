@@ -1,6 +1,7 @@
 /**
- * One watch of a client. It hears every response of the watch at the cluster that it shares with others, and passes on what it asked for and has
- * not had: revisions from `nextRevision` on, without filtered kinds, with previous values only when it wants them.
+ * One watch of a client. It hears every response of the watch at the cluster that it shares with others, and passes on
+ * what it asked for and has not had: revisions from `nextRevision` on, without filtered kinds, with previous values
+ * only when it wants them.
  */
 import type { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { errorOfText } from "../../client/errors.ts";
@@ -89,13 +90,19 @@ export class ClientWatch {
     this.#noDelete = request.filters.includes(FilterType.NODELETE);
   }
 
-  /** What ended the watch at the cluster does not concern it: a compaction that leaves enough, or a refusal of somebody else. */
+  /**
+   * What ended the watch at the cluster does not concern it: a compaction that leaves enough, or a refusal of somebody
+   * else.
+   */
   survives({ response, token }: SharedResponse): boolean {
     const { canceled, compactRevision } = response;
     return compactRevision === 0 ? canceled && token !== this.token : this.nextRevision >= compactRevision;
   }
 
-  /** The cluster no longer takes the token of a client that watches already: a member has restarted, or it was signed before users or roles changed. */
+  /**
+   * The cluster no longer takes the token of a client that watches already: a member has restarted, or it was signed
+   * before users or roles changed.
+   */
   needsNewToken({ response }: SharedResponse): boolean {
     const { canceled, cancelReason } = response;
     if (!canceled || !this.#isCreated) return false;
@@ -116,7 +123,8 @@ export class ClientWatch {
     const { response } = shared;
     const { header, created, canceled, compactRevision, cancelReason, events } = response;
     if (this.survives(shared) || this.needsNewToken(shared)) return;
-    // One that had to leave a watch at the cluster hears this of the next one again. Its client knows, and would look for another watch that is new.
+    // One that had to leave a watch at the cluster hears this of the next one again. Its client knows, and would look
+    // for another watch that is new.
     const isNew = created && !this.#isCreated;
     if (created && !canceled) {
       if (!isNew) return;

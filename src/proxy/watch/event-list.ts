@@ -1,6 +1,6 @@
 /**
- * The events of a WatchResponse as bytes, apart from its head: a message is both one after the other, since events are its last field and
- * protobuf's messages may be put together of parts.
+ * The events of a WatchResponse as bytes, apart from its head: a message is both one after the other, since events are
+ * its last field and protobuf's messages may be put together of parts.
  */
 import { ownBytes } from "../../base/bytes.ts";
 import type { Event } from "../../proto/generated/kv.ts";

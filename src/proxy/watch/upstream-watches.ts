@@ -1,9 +1,11 @@
 /**
- * Watches at the cluster: those of one token share a stream, which is opened again, from where each watch was, when it breaks
- * (etcd client/v3/watch.go). Every watch asks for progress and previous values: listeners leave out what they do not need.
+ * Watches at the cluster: those of one token share a stream, which is opened again, from where each watch was, when it
+ * breaks (etcd client/v3/watch.go). Every watch asks for progress and previous values: listeners leave out what they do
+ * not need.
  *
- * Members take the numbers that are chosen here; etcd's grpc-proxy, which may stand in between, gives its own. So the first creation of a stream is sent
- * alone, and when its answer has another number the others follow one by one (as in client/watch/watch-stream.ts).
+ * Members take the numbers that are chosen here; etcd's grpc-proxy, which may stand in between, gives its own. So the
+ * first creation of a stream is sent alone, and when its answer has another number the others follow one by one (as in
+ * client/watch/watch-stream.ts).
  */
 import type { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { answeredCreation, creationWaits } from "../../client/watch/answered-creation.ts";
@@ -68,7 +70,10 @@ class WatchLink implements StreamOwner {
   readonly #watches: Set<LinkedWatch>;
   /** By their numbers on the present stream. */
   readonly #byId: Map<number, LinkedWatch>;
-  /** By the numbers chosen for them, those whose creation is not answered yet, oldest first; also such as were cancelled meanwhile. */
+  /**
+   * By the numbers chosen for them, those whose creation is not answered yet, oldest first; also such as were cancelled
+   * meanwhile.
+   */
   readonly #creating: Map<number, LinkedWatch>;
   /** Those whose creation has yet to be sent. */
   readonly #unsent: Set<LinkedWatch>;
@@ -80,7 +85,8 @@ class WatchLink implements StreamOwner {
     const { path } = WatchService.watch;
     this.#stream = new SharedStream(
       upstream,
-      // DIVERGES from etcd: a member that is cut off would silence all watches here, and all that join them later (ADR 0040).
+      // DIVERGES from etcd: a member that is cut off would silence all watches here, and all that join them later (ADR
+      // 0040).
       { path, scope, retryMinMs: RETRY_MIN_MS, retryMaxMs: RETRY_MAX_MS, prefersLeader: true },
       this,
     );
@@ -161,7 +167,8 @@ class WatchLink implements StreamOwner {
       // A member keeps a compacted watch until it is cancelled.
       if (response.compactRevision === 0) this.#byId.delete(response.watchId);
       else this.#cancelAtCluster(response.watchId);
-      // One that was begun again, with a token that the cluster has forgotten meanwhile, was created long ago for its listener.
+      // One that was begun again, with a token that the cluster has forgotten meanwhile, was created long ago for its
+      // listener.
       if (watch.wasCreated) response.created = false;
       watch.listener.onResponse(response);
       this.#closeWhenUnused();

@@ -1,6 +1,7 @@
 /**
- * One watch at the cluster and the watches of clients that hear it (etcd server/proxy/grpcproxy/watch_broadcast.go). A client's watch from
- * a revision that the cluster's watch has passed cannot join it; one that starts later can, and leaves out what comes before.
+ * One watch at the cluster and the watches of clients that hear it (etcd server/proxy/grpcproxy/watch_broadcast.go). A
+ * client's watch from a revision that the cluster's watch has passed cannot join it; one that starts later can, and
+ * leaves out what comes before.
  */
 import type { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { ProxyCounters } from "../proxy-counters.ts";
@@ -19,7 +20,10 @@ export interface BroadcastEvents {
   onRefused(broadcast: WatchBroadcast, status: { readonly code: GrpcCode; readonly message: string }): void;
 }
 
-/** A member sends so many revisions of the past at once. Who joins a watch that is further behind waits for it, and may end with it at a compaction. */
+/**
+ * A member sends so many revisions of the past at once. Who joins a watch that is further behind waits for it, and may
+ * end with it at a compaction.
+ */
 const BATCH_REVISIONS = 1000;
 
 export class WatchBroadcast {
@@ -69,12 +73,18 @@ export class WatchBroadcast {
     this.receivers.clear();
   }
 
-  /** The receivers are as far as this one, also those that nothing happened to: a compaction before it is none of theirs. */
+  /**
+   * The receivers are as far as this one, also those that nothing happened to: a compaction before it is none of
+   * theirs.
+   */
   #bringUp(): void {
     for (const watch of this.receivers) watch.nextRevision = Math.max(watch.nextRevision, this.nextRevision);
   }
 
-  /** Not into one that has yet to catch up with this one from the past: the receivers would wait for it, and a compaction meanwhile would end them. */
+  /**
+   * Not into one that has yet to catch up with this one from the past: the receivers would wait for it, and a
+   * compaction meanwhile would end them.
+   */
   canMergeInto(other: WatchBroadcast): boolean {
     const lead = this.nextRevision - other.nextRevision;
     return other.hasStarted && (other.#isCatchingUp ? lead === 0 : lead >= 0);
@@ -89,7 +99,8 @@ export class WatchBroadcast {
     const { response } = shared;
     if (response.canceled) this.#bringUp();
     const last = response.events.at(-1)?.kv?.modRevision;
-    // The header says how far the store is. That of the confirmation, and of events from the past, says nothing of how far the watch is.
+    // The header says how far the store is. That of the confirmation, and of events from the past, says nothing of how
+    // far the watch is.
     if (last !== undefined) this.nextRevision = last + 1;
     else if (this.hasStarted || this.nextRevision === 0) {
       // Never back: the watch at the cluster does not go back either when a member that is behind tells its progress.

@@ -1,6 +1,6 @@
 /**
- * The Watch service of the proxy (etcd server/proxy/grpcproxy/watch.go): each client's stream with its watches, which share watches at the cluster.
- * A client that reads too slowly loses its stream, and holds up nobody.
+ * The Watch service of the proxy (etcd server/proxy/grpcproxy/watch.go): each client's stream with its watches, which
+ * share watches at the cluster. A client that reads too slowly loses its stream, and holds up nobody.
  */
 import { malformedMessage } from "../../api/grpc/malformed-message.ts";
 import { decoded } from "../../api/grpc/received-message.ts";
@@ -46,12 +46,18 @@ const NO_WATCH_ID = -1;
 const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 /** What may wait for one client. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
-/** DIVERGES from etcd, whose Canceled ends the client's watches for good. With this code they go on behind what was sent (ADR 0040). */
+/**
+ * DIVERGES from etcd, whose Canceled ends the client's watches for good. With this code they go on behind what was sent
+ * (ADR 0040).
+ */
 const TOO_FAR_BEHIND = {
   code: GrpcCode.Unavailable,
   message: "grpcproxy: too many watch responses wait for this client",
 };
-/** Of both ends of a range. Members take messages of 512 KiB at least, and end the stream that all watches of a token share at one that is too large. */
+/**
+ * Of both ends of a range. Members take messages of 512 KiB at least, and end the stream that all watches of a token
+ * share at one that is too large.
+ */
 const KEY_BYTES_MAX = 256 * 1024;
 /** Between two attempts to ask a cluster that is away. */
 const RETRY_MS = 100;
@@ -84,7 +90,10 @@ class WatchProxyStream implements ClientStream {
   readonly #watches: Map<number, ClientWatch>;
   /** Requests are taken one after the other: a permission may have to be asked for. */
   #queue: Promise<void>;
-  /** Of the newest watch. Nothing later is answered before it: a refusal names no watch, and clients take it for that of their oldest request. */
+  /**
+   * Of the newest watch. Nothing later is answered before it: a refusal names no watch, and clients take it for that of
+   * their oldest request.
+   */
   #creation: Settlement<void> | undefined;
   /** Of the watches. */
   #heldBytes: number;
@@ -223,7 +232,10 @@ class WatchProxyStream implements ClientStream {
     this.#send({ header: watch.lastHeader, watchId: id, canceled: true });
   }
 
-  /** Why the client may not watch the range; undefined when it may. A cluster that is away refuses nothing: it is asked again. */
+  /**
+   * Why the client may not watch the range; undefined when it may. A cluster that is away refuses nothing: it is asked
+   * again.
+   */
   async #refusal({ key, rangeEnd, startRevision }: WatchCreateRequest): Promise<string | undefined> {
     if (startRevision < 0) return ETCD_ERRORS.Compacted.message;
     if (key.length + rangeEnd.length > KEY_BYTES_MAX) return ETCD_ERRORS.RequestTooLarge.message;
@@ -245,7 +257,8 @@ class WatchProxyStream implements ClientStream {
         if (code !== GrpcCode.Unavailable)
           return isKnown ? message : `rpc error: code = ${GRPC_CODE_NAMES[code]} desc = ${message}`;
         if (!this.#scope.requireLeader || message !== ETCD_ERRORS.NoLeader.message) await sleep(this.#clock, RETRY_MS);
-        // The read has been at every endpoint. The client wants to hear of this one: it looks for another way to the cluster.
+        // The read has been at every endpoint. The client wants to hear of this one: it looks for another way to the
+        // cluster.
         else this.fail({ code, message });
       }
     }

@@ -1,4 +1,7 @@
-/** Watches of clients over a cluster that is played by the test: what each client hears, and how many watches the cluster sees. */
+/**
+ * Watches of clients over a cluster that is played by the test: what each client hears, and how many watches the
+ * cluster sees.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freshSeed } from "../../../test/support/seed.ts";

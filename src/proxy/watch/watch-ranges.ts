@@ -1,7 +1,7 @@
 /**
- * All watches of all clients by what they watch (etcd server/proxy/grpcproxy/watch_ranges.go, watch_broadcasts.go): those of one range share watches at
- * the cluster, and watches at the cluster that have caught up with each other become one. Large ones are left alone: moving many receivers gains
- * little.
+ * All watches of all clients by what they watch (etcd server/proxy/grpcproxy/watch_ranges.go, watch_broadcasts.go):
+ * those of one range share watches at the cluster, and watches at the cluster that have caught up with each other
+ * become one. Large ones are left alone: moving many receivers gains little.
  */
 import { latin1 } from "../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
@@ -11,7 +11,10 @@ import type { ClientWatch } from "./client-watch.ts";
 import { type BroadcastEvents, type StartWatch, WatchBroadcast } from "./watch-broadcast.ts";
 
 const MERGED_RECEIVERS_MAX = 5;
-/** Clients that lose a stream open another one, with a new token, and go on where they were. Without the proxy they lose it when the member restarts. */
+/**
+ * Clients that lose a stream open another one, with a new token, and go on where they were. Without the proxy they lose
+ * it when the member restarts.
+ */
 const LOG_IN_AGAIN = { code: GrpcCode.Unavailable, message: ETCD_ERRORS.InvalidAuthToken.message };
 
 export class WatchRanges {

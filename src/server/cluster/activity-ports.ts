@@ -1,6 +1,6 @@
 /**
- * Serves the activity page on the ports of a member that does not serve yet. Every other connection waits or fails there
- * as `starting-ports.ts` says.
+ * Serves the activity page on the ports of a member that does not serve yet. Every other connection waits or fails
+ * there as `starting-ports.ts` says.
  *
  * Client ports that a start has closed stay closed while a peer runs: clients and load balancers go to that peer, and
  * so does doctor. If none runs, nobody else can say what this member is doing, so they open for the page alone.

@@ -1,6 +1,6 @@
 /**
- * The listeners of a server: clients (gRPC and plain HTTP on one port), peers, metrics. Which address speaks TLS follows from its URL's
- * scheme, as in etcd (server/embed/serve.go, etcd.go).
+ * The listeners of a server: clients (gRPC and plain HTTP on one port), peers, metrics. Which address speaks TLS
+ * follows from its URL's scheme, as in etcd (server/embed/serve.go, etcd.go).
  */
 import { once } from "node:events";
 import { joinHostPort } from "../../base/go/go-address.ts";
@@ -19,12 +19,15 @@ import {
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { ServerConfig } from "../config/config.ts";
 
-/** Descriptors that clients do not get: for the log, the database, snapshots and peers (etcd: reservedInternalFDNum). */
+/**
+ * Descriptors that clients do not get: for the log, the database, snapshots and peers (etcd: reservedInternalFDNum).
+ */
 const RESERVED_DESCRIPTORS = 150;
 
 /**
- * How many connections clients may have open under the process's limit of descriptors (0: unknown). With one more file that cannot be opened a member
- * cannot write its log, and would have to stop. Throws ListenError when nothing is left for clients.
+ * How many connections clients may have open under the process's limit of descriptors (0: unknown). With one more file
+ * that cannot be opened a member cannot write its log, and would have to stop. Throws ListenError when nothing is left
+ * for clients.
  */
 export function clientConnectionsMax(descriptorLimit: number): number {
   if (descriptorLimit === 0) return Number.POSITIVE_INFINITY;
@@ -52,15 +55,17 @@ export class ListenError extends Error {
 /** An opened URL. */
 export interface Listening {
   readonly isSecure: boolean;
-  /** That of the listener, as the log names it: `127.0.0.1:2379` for `http://localhost:2379`, or the path of a socket. */
+  /**
+   * That of the listener, as the log names it: `127.0.0.1:2379` for `http://localhost:2379`, or the path of a socket.
+   */
   readonly address: string;
   /** The one that was picked where the URL says 0. */
   readonly port: number;
 }
 
 /**
- * Opens the URLs of a group; those of one address share a listener, which speaks TLS and plaintext when their schemes say both.
- * Rejects with ListenError. Returns them in the order of the URLs.
+ * Opens the URLs of a group; those of one address share a listener, which speaks TLS and plaintext when their schemes
+ * say both. Rejects with ListenError. Returns them in the order of the URLs.
  */
 export async function listenAll(
   transport: Transport,
@@ -139,7 +144,8 @@ const WAITING_CONNECTIONS_MAX = 1024;
 
 /**
  * Opens the TCP ports before any file is touched; {@link listenAll} serves them later. URLs of one group may share an
- * address. Unix sockets are left out, since binding one would unlink that of a running member. Rejects with ListenError.
+ * address. Unix sockets are left out, since binding one would unlink that of a running member. Rejects with
+ * ListenError.
  */
 export async function reservePorts(
   config: ListenConfig,

@@ -1,4 +1,7 @@
-/** A member's place among its peers: the network that carries raft, and what it asks them before it begins or joins a cluster. */
+/**
+ * A member's place among its peers: the network that carries raft, and what it asks them before it begins or joins a
+ * cluster.
+ */
 import { isIP } from "node:net";
 import { type GoUrl, urlTexts } from "../../base/go/go-url.ts";
 import type { Clock } from "../../io/clock.ts";

@@ -1,4 +1,6 @@
-/** The policy of automatic compaction from its two settings. Source of behaviour: etcd embed.parseCompactionRetention. */
+/**
+ * The policy of automatic compaction from its two settings. Source of behaviour: etcd embed.parseCompactionRetention.
+ */
 import { parseGoDuration } from "../../base/go/go-duration.ts";
 import type { AutoCompactionConfig } from "./config.ts";
 
@@ -13,7 +15,10 @@ export type PolicyResult =
 
 const HOUR_NS = 3_600_000_000_000n;
 
-/** A plain number means hours or revisions; anything else is a duration (in revision mode its nanoseconds count, as in etcd). */
+/**
+ * A plain number means hours or revisions; anything else is a duration (in revision mode its nanoseconds count, as in
+ * etcd).
+ */
 export function compactionPolicy(config: AutoCompactionConfig): PolicyResult {
   const text = config.retention === "" ? "0" : config.retention;
   let retention: bigint;

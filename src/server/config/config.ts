@@ -1,7 +1,7 @@
 /**
- * The settings that a server is composed from: validated, typed and immutable. Made by src/cli/config from flags, environment or a file;
- * tests and the simulation write them directly. Durations are milliseconds (fractions allowed), sizes bytes.
- * Names are those of etcd's flags; `--flag` in a comment gives the flag where the name differs.
+ * The settings that a server is composed from: validated, typed and immutable. Made by src/cli/config from flags,
+ * environment or a file; tests and the simulation write them directly. Durations are milliseconds (fractions allowed),
+ * sizes bytes. Names are those of etcd's flags; `--flag` in a comment gives the flag where the name differs.
  */
 
 import type { GoUrl } from "../../base/go/go-url.ts";
@@ -34,7 +34,10 @@ export interface ServerConfig extends Partial<OwnSettings> {
   readonly dataDir: string;
   /** Empty: inside of the data directory. */
   readonly walDir: string;
-  /** Size of a log segment, bytes; default etcd's 64 MB. Two of them are reserved at any time. No flag sets it: for programs with a member inside. */
+  /**
+   * Size of a log segment, bytes; default etcd's 64 MB. Two of them are reserved at any time. No flag sets it: for
+   * programs with a member inside.
+   */
   readonly walSegmentBytes?: number;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
@@ -52,9 +55,15 @@ export interface ServerConfig extends Partial<OwnSettings> {
   readonly memoryMlock: boolean;
   /** 0: the default of 2 GiB; negative: no quota. */
   readonly quotaBackendBytes: number;
-  /** Memory for pages of the database, used as needed; 0: an eighth of the memory, at most 256 MiB. No flag of etcd, which maps the file. */
+  /**
+   * Memory for pages of the database, used as needed; 0: an eighth of the memory, at most 256 MiB. No flag of etcd,
+   * which maps the file.
+   */
   readonly backendCacheBytes: number;
-  /** Memory for the requests, watches and unsent answers of all clients, beyond which new ones wait; 0: what the data leaves. No flag of etcd. */
+  /**
+   * Memory for the requests, watches and unsent answers of all clients, beyond which new ones wait; 0: what the data
+   * leaves. No flag of etcd.
+   */
   readonly clientMemoryBytes: number;
   readonly backendFreelistType: "array" | "map";
   /** 0: the backend's default (100 ms, 10000). */
@@ -160,7 +169,9 @@ export interface DiscoveryConfig {
   readonly password: string;
 }
 
-/** The retention's text is read when the server starts (`compactionPolicy`), as etcd does: after the listeners are open. */
+/**
+ * The retention's text is read when the server starts (`compactionPolicy`), as etcd does: after the listeners are open.
+ */
 export interface AutoCompactionConfig {
   readonly mode: "periodic" | "revision";
   readonly retention: string;

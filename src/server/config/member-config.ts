@@ -1,4 +1,7 @@
-/** The settings of a server as its member reads them: the same names, but parsed, judged as a whole, and without zeros that stand for a default. */
+/**
+ * The settings of a server as its member reads them: the same names, but parsed, judged as a whole, and without zeros
+ * that stand for a default.
+ */
 
 import type { RevisionLimits } from "../../core/follow/revision-request.ts";
 import { parseUrlsMap } from "../../core/membership/member-urls.ts";
@@ -25,11 +28,19 @@ export interface MemberConfig
   readonly autoCompaction: AutoCompactionPolicy | undefined;
 
   // What no flag sets.
-  /** How long a light, steady stream of writes waits for its commit. An explicit --backend-batch-interval is kept to. */
+  /**
+   * How long a light, steady stream of writes waits for its commit. An explicit --backend-batch-interval is kept to.
+   */
   readonly backendBatchIntervalMaxMs: number;
-  /** Keys that one write looks at or deletes in one step, where it can take several. One with a large value counts for more. */
+  /**
+   * Keys that one write looks at or deletes in one step, where it can take several. One with a large value counts for
+   * more.
+   */
   readonly keysPerStep: number;
-  /** Such a write takes further steps in the same turn of the event loop for so long: other writes wait for it, and turns of a busy loop are long. */
+  /**
+   * Such a write takes further steps in the same turn of the event loop for so long: other writes wait for it, and
+   * turns of a busy loop are long.
+   */
   readonly writeStepsMs: number;
   /** What may wait for a client that does not read its watches, bytes; beyond that they catch up later. */
   readonly watchQueuedBytes: number;

@@ -1,8 +1,9 @@
 /**
- * How much a member keeps in memory by choice, given what its machine or container has, and what V8's heap may take of that.
+ * How much a member keeps in memory by choice, given what its machine or container has, and what V8's heap may take of
+ * that.
  *
- * DIVERGES: etcd counts entries, whatever their size, and is killed in a container that they fill. Its pages are a mapped file, which the system takes back;
- * ours are memory of the process (ADR 0045).
+ * DIVERGES: etcd counts entries, whatever their size, and is killed in a container that they fill. Its pages are a
+ * mapped file, which the system takes back; ours are memory of the process (ADR 0045).
  */
 import type { MemoryLimits } from "../../io/node/memory-usage.ts";
 import type { ClientMemoryLimits } from "../../net/transport/socket/client-memory.ts";
@@ -35,11 +36,18 @@ export interface MemoryBudget {
   readonly startReplayBytes: number;
   /** What may wait for all clients that do not read their watches. */
   readonly watchTotalBytes: number;
-  /** Entries that a member holds and has not applied, or has on their way to one follower. It holds half as much of others' proposals. */
+  /**
+   * Entries that a member holds and has not applied, or has on their way to one follower. It holds half as much of
+   * others' proposals.
+   */
   readonly catchupBytes: number;
-  /** Own writes of one class of sizes that are proposed and not applied, from which on further ones may wait (ADR 0052). */
+  /**
+   * Own writes of one class of sizes that are proposed and not applied, from which on further ones may wait (ADR 0052).
+   */
   readonly proposalWindowBytes: number;
-  /** Those that wait, from which on further ones are refused. Those of gRPC clients reach the bound for clients first. */
+  /**
+   * Those that wait, from which on further ones are refused. Those of gRPC clients reach the bound for clients first.
+   */
   readonly waitingProposalBytes: number;
   /** The limit itself. What the data leaves of it is for responses (`memory-gauge.ts`). */
   readonly memoryBytes: number;
@@ -60,7 +68,10 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
   };
 }
 
-/** Of short entries and events, nearly all is on V8's heap. That has a limit of its own: 4 GB however large the machine, or what the operator chose. */
+/**
+ * Of short entries and events, nearly all is on V8's heap. That has a limit of its own: 4 GB however large the machine,
+ * or what the operator chose.
+ */
 export interface HeapBudget extends Pick<MemoryBudget, "catchupBytes"> {
   /** Beside `watchTotalBytes`. */
   readonly watchTotalEvents: number;
@@ -88,8 +99,9 @@ const GARBAGE_BYTES_MIN = 64 << 20;
 const FIXED_BYTES = 128 << 20;
 
 /**
- * How much may be allocated, on V8's heap and in buffers, between two collections of the whole heap: twice the heap, and 64 MB in any case, if that fits into
- * the half of the memory that the budget leaves. Where it does not, less, down to a sixteenth of the memory.
+ * How much may be allocated, on V8's heap and in buffers, between two collections of the whole heap: twice the heap,
+ * and 64 MB in any case, if that fits into the half of the memory that the budget leaves. Where it does not, less, down
+ * to a sixteenth of the memory.
  */
 export function garbageBytes(memoryBytes: number, heapBytes: number): number {
   const wanted = Math.max(GARBAGE_BYTES_MIN, 2 * heapBytes);

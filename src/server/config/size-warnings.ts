@@ -1,4 +1,7 @@
-/** What the log says of configured sizes: the quota, and what is taken although etcd advises against it (etcd server/etcdserver/server.go, storage/quota.go). */
+/**
+ * What the log says of configured sizes: the quota, and what is taken although etcd advises against it (etcd
+ * server/etcdserver/server.go, storage/quota.go).
+ */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { ServerConfig } from "./config.ts";

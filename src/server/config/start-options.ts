@@ -1,4 +1,7 @@
-/** The options of `startEtcd()`, and their check: programs without types pass them too, and a misspelt one must not go unnoticed. */
+/**
+ * The options of `startEtcd()`, and their check: programs without types pass them too, and a misspelt one must not go
+ * unnoticed.
+ */
 
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../io/logger.ts";

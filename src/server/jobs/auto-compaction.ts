@@ -1,8 +1,8 @@
 /**
  * Automatic compaction, on the leader only (etcd server/etcdserver/api/v3compactor).
  *
- * - periodic: the revision is sampled ten times per interval (the retention period, at most one hour) and what was current one retention
- *   period ago is compacted once per interval.
+ * - periodic: the revision is sampled ten times per interval (the retention period, at most one hour) and what was
+ *   current one retention period ago is compacted once per interval.
  * - revision: every five minutes everything but the newest `retention` revisions is compacted.
  */
 import { EtcdError } from "../../base/errors/etcd-error.ts";

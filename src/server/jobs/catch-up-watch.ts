@@ -1,4 +1,6 @@
-/** Reports members that are catching up, in the log and the metrics. A leader watches its followers, a follower itself. */
+/**
+ * Reports members that are catching up, in the log and the metrics. A leader watches its followers, a follower itself.
+ */
 import { idHex } from "../../base/bytes.ts";
 import { CATCH_UP_PROBLEMS, catchUpText } from "../../base/catch-up.ts";
 import {

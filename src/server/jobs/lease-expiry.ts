@@ -1,9 +1,11 @@
 /**
- * Expiry of leases on the leader, and their checkpoints: both through raft (etcd server/etcdserver/server.go, revokeExpiredLeases).
+ * Expiry of leases on the leader, and their checkpoints: both through raft (etcd server/etcdserver/server.go,
+ * revokeExpiredLeases).
  *
- * DIVERGES: what one leader found is proposed in its own term or not at all. etcd passes it on to the next leader, which may have renewed the lease. And only while
- * the lease is that one: whoever revokes it and grants the ID again would lose the new one, and its keys. That is judged when the revocation or the
- * checkpoint enters the log, by what is applied and by the entries before it.
+ * DIVERGES: what one leader found is proposed in its own term or not at all. etcd passes it on to the next leader,
+ * which may have renewed the lease. And only while the lease is that one: whoever revokes it and grants the ID again
+ * would lose the new one, and its keys. That is judged when the revocation or the checkpoint enters the log, by what is
+ * applied and by the entries before it.
  */
 import { idHex } from "../../base/bytes.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
@@ -15,7 +17,10 @@ import type { MemberHost } from "../member/member-host.ts";
 import type { PendingRequest } from "../member/raft/pending-requests.ts";
 import { PendingRegrants } from "./pending-regrants.ts";
 
-/** Of the leases that one look found. Those found later do not wait for them: the lessor would name them again only after 3 s. */
+/**
+ * Of the leases that one look found. Those found later do not wait for them: the lessor would name them again only
+ * after 3 s.
+ */
 const REVOKES_IN_FLIGHT_MAX = 16;
 
 /** The expired leases that one look found. */
@@ -56,7 +61,10 @@ export class LeaseExpiry {
     }
   }
 
-  /** If one of their leases is replaced, all are left out: until their next checkpoints, a new leader would only give them more time. */
+  /**
+   * If one of their leases is replaced, all are left out: until their next checkpoints, a new leader would only give
+   * them more time.
+   */
   #checkpoint(checkpoints: readonly LeaseCheckpoint[], term: number, regrants: PendingRegrants): void {
     const member = this.#member;
     const { auth, lessor } = member.state;

@@ -1,8 +1,9 @@
 /**
- * Leases that a leader's log revokes and then grants again, in entries that are not applied yet. A revocation or a checkpoint behind those would hit the new lease.
+ * Leases that a leader's log revokes and then grants again, in entries that are not applied yet. A revocation or a
+ * checkpoint behind those would hit the new lease.
  *
- * Each entry is read once and nothing is forgotten, so an instance serves one round of expiry or of checkpoints within one term. It may name a lease whose revocation or
- * grant will be refused.
+ * Each entry is read once and nothing is forgotten, so an instance serves one round of expiry or of checkpoints within
+ * one term. It may name a lease whose revocation or grant will be refused.
  */
 import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
 import type { RawNode } from "../../core/raft/raw-node.ts";
@@ -24,7 +25,10 @@ export class PendingRegrants {
     this.#lastReadIndex = 0;
   }
 
-  /** The index of the newest such grant, if there is one. Looks at the log from behind `appliedIndex` to its present end. */
+  /**
+   * The index of the newest such grant, if there is one. Looks at the log from behind `appliedIndex` to its present
+   * end.
+   */
   indexOf(id: bigint, appliedIndex: number): number | undefined {
     for (const { index, type, data } of this.#node.entriesAfter(Math.max(appliedIndex, this.#lastReadIndex))) {
       if (type === EntryType.EntryNormal) this.#read(data, index);

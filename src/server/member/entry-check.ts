@@ -1,6 +1,7 @@
 /**
- * Reads back each entry of a database while its file is walked: revisions, and users, leases, members and whatever else has a small bucket. What is damaged
- * is refused where it can be named, before a member is built on it. A start, a received database and a backup have this one check.
+ * Reads back each entry of a database while its file is walked: revisions, and users, leases, members and whatever else
+ * has a small bucket. What is damaged is refused where it can be named, before a member is built on it. A start, a
+ * received database and a backup have this one check.
  */
 import { utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -54,7 +55,10 @@ export function entryCheck(path: string, revisions: RevisionReader = new StoredR
   };
 }
 
-/** DIVERGES: etcd has revisions up to 2^63. Only damage or a huge `--bump-revision` leads beyond 2^53, and we cannot tell which it was. */
+/**
+ * DIVERGES: etcd has revisions up to 2^63. Only damage or a huge `--bump-revision` leads beyond 2^53, and we cannot
+ * tell which it was.
+ */
 function refusedRevision(key: Uint8Array): string {
   const entry = `bucket "key": entry ${Buffer.from(key).toString("hex")}`;
   if (key.length >= REVISION_KEY_BYTES && !Number.isSafeInteger(mainOf(key)))

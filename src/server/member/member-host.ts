@@ -1,4 +1,7 @@
-/** The member as its own parts see it: who it is, what it holds, and the ways to raft and to the others. {@link Member} puts them together. */
+/**
+ * The member as its own parts see it: who it is, what it holds, and the ways to raft and to the others. {@link Member}
+ * puts them together.
+ */
 
 import type { TransientSet } from "../../base/collections/transient-set.ts";
 import type { EtcdError } from "../../base/errors/etcd-error.ts";

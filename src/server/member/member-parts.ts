@@ -12,7 +12,10 @@ import type { DataDirWatch } from "./upkeep/data-dir-watch.ts";
 /** How a member reaches the others. */
 export interface MemberNetwork {
   readonly requests: PeerRequests;
-  /** Before a member without data begins: rejects when its settings do not fit. Gives the initial cluster, which a discovery service may know better. */
+  /**
+   * Before a member without data begins: rejects when its settings do not fit. Gives the initial cluster, which a
+   * discovery service may know better.
+   */
   verifyFirstStart(config: MemberConfig): Promise<MemberConfig["initialCluster"]>;
   /** Asks the members of a cluster that runs already; rejects with BootstrapError. */
   joinExisting(config: MemberConfig): Promise<InitialCluster>;

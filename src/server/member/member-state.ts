@@ -1,6 +1,6 @@
 /**
- * Everything replicated that a member holds, over one database file: store, leases, users, alarms, members, and the applier over them.
- * Opened at start, and again when a snapshot of the leader replaces the database.
+ * Everything replicated that a member holds, over one database file: store, leases, users, alarms, members, and the
+ * applier over them. Opened at start, and again when a snapshot of the leader replaces the database.
  */
 
 import { versionText } from "../../base/text/semver.ts";
@@ -64,8 +64,8 @@ const KEYS_PER_SLICE = 2000;
 const LEASES_PER_SLICE = 2000;
 
 /**
- * Opens the file and rebuilds the key index in the same pass, in slices, unless a start finds it saved. Rejects with the
- * storage's typed errors.
+ * Opens the file and rebuilds the key index in the same pass, in slices, unless a start finds it saved. Rejects with
+ * the storage's typed errors.
  */
 export async function openDatabase(environment: MemberEnvironment, isStart: boolean): Promise<OpenDatabase> {
   const { config, clock, fileSystem, logger, metrics } = environment;

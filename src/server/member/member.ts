@@ -1,8 +1,10 @@
 /**
- * One running member, composed of its parts (etcd server/etcdserver/server.go): the replicated state, raft with its log, the loop that applies
- * what raft commits, and what a member does on its own as time passes. Services are built on it (`running-member.ts`), listeners in front (`etcd-server.ts`).
+ * One running member, composed of its parts (etcd server/etcdserver/server.go): the replicated state, raft with its
+ * log, the loop that applies what raft commits, and what a member does on its own as time passes. Services are built on
+ * it (`running-member.ts`), listeners in front (`etcd-server.ts`).
  *
- * What decides or remembers is in those parts; here is who they are, in which order they begin and end, and where raft's output goes.
+ * What decides or remembers is in those parts; here is who they are, in which order they begin and end, and where
+ * raft's output goes.
  */
 
 import { idHex } from "../../base/bytes.ts";
@@ -231,7 +233,7 @@ export class Member implements MemberHost {
     return new MemberState(database, { config, memberId, clusterId, tokens, seed, header, auth, clientMemory });
   }
 
-  // --- What services read ------------------------------------------------------------------------------------------------------
+  // --- What services read --------------------------------------------------------------------------------------------
 
   /** Another object after a snapshot of the leader was installed. */
   get state(): MemberState {
@@ -296,7 +298,10 @@ export class Member implements MemberHost {
     return this.#published;
   }
 
-  /** True when the WAL has no room for its next segment or the database for its next commit: writes are refused, reads go on. */
+  /**
+   * True when the WAL has no room for its next segment or the database for its next commit: writes are refused, reads
+   * go on.
+   */
   get outOfSpace(): boolean {
     return this.raft.log.outOfSpace || this.#state.backend.outOfSpace;
   }
@@ -322,7 +327,7 @@ export class Member implements MemberHost {
     this.raft.driver.transferLeader(target);
   }
 
-  // --- What raft decides -------------------------------------------------------------------------------------------------------
+  // --- What raft decides ---------------------------------------------------------------------------------------------
 
   #applyEntries(entries: readonly Entry[], done: () => void): void {
     this.#loop.apply(entries, () => {
@@ -358,7 +363,7 @@ export class Member implements MemberHost {
     return this.#state;
   }
 
-  // --- Life --------------------------------------------------------------------------------------------------------------------
+  // --- Life ----------------------------------------------------------------------------------------------------------
 
   /** Starts ticking. */
   start(): void {

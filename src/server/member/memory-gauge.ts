@@ -57,7 +57,9 @@ export class MemoryGauge {
     while (!this.step());
   }
 
-  /** Weighs a part of the data, for about a millisecond. True when that has completed a round, and renewed the figures. */
+  /**
+   * Weighs a part of the data, for about a millisecond. True when that has completed a round, and renewed the figures.
+   */
   step(): boolean {
     if (this.#round.next().done !== true) return false;
     this.#round = this.#weigh();
@@ -124,7 +126,9 @@ export class MemoryGauge {
     return Math.max(Math.floor(this.#freeBytes / 2), (FEW_VALUES + 1) * this.#config.maxRequestBytes);
   }
 
-  /** For one read. It deletes nothing, so it also has what is kept for tombstones: a plain list of all keys always fits. */
+  /**
+   * For one read. It deletes nothing, so it also has what is kept for tombstones: a plain list of all keys always fits.
+   */
   get readBytesMax(): number {
     const tombstoneBytes = TOMBSTONE_BYTES * this.#store.index.liveKeys;
     return Math.max(Math.max(0, this.#freeBytes) + tombstoneBytes, NOTES_BYTES_MIN);

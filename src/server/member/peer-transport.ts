@@ -1,6 +1,6 @@
 /**
- * What the member asks of its connections to the others. The real one speaks etcd's peer protocol (`net/peer`), the simulated one is a
- * queue of packets; a single member has none.
+ * What the member asks of its connections to the others. The real one speaks etcd's peer protocol (`net/peer`), the
+ * simulated one is a queue of packets; a single member has none.
  */
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Member } from "../../core/membership/member.ts";
@@ -13,7 +13,8 @@ export interface PeerTransport {
   send(messages: readonly Message[]): void;
   /**
    * Sends a MsgSnap together with the database it stands for. Resolves to true when the receiver has stored it.
-   * `pieces` are pulled as the connection takes them, each good until the next one; the caller releases what they pin afterwards.
+   * `pieces` are pulled as the connection takes them, each good until the next one; the caller releases what they pin
+   * afterwards.
    */
   sendSnapshot(
     message: Message,
@@ -47,10 +48,15 @@ export const NO_PEERS: PeerTransport = {
 
 /** Requests to other members over their peer URLs, answered by the leader or by anyone (etcd's peer HTTP endpoints). */
 export interface PeerRequests {
-  /** Renews a lease on the leader; resolves to the TTL. Rejects with EtcdError LeaseNotFound, or any error when it could not be asked. */
+  /**
+   * Renews a lease on the leader; resolves to the TTL. Rejects with EtcdError LeaseNotFound, or any error when it could
+   * not be asked.
+   */
   renewLease(peerUrls: readonly string[], id: bigint): Promise<number>;
   leaseTimeToLive(peerUrls: readonly string[], id: bigint, keys: boolean): Promise<LeaseTime>;
-  /** A TTL or NOT_RENEWED for each; undefined if the leader knows no such request. Rejects when it could not be asked. */
+  /**
+   * A TTL or NOT_RENEWED for each; undefined if the leader knows no such request. Rejects when it could not be asked.
+   */
   renewLeases(peerUrls: readonly string[], ids: readonly bigint[]): Promise<readonly number[] | undefined>;
   /** The members as the leader tells them. `token`: of the user who asks. */
   promoteMember(peerUrls: readonly string[], id: bigint, token?: string): Promise<readonly Member[]>;
@@ -61,7 +67,10 @@ export interface PeerRequests {
     peerUrls: readonly string[],
     asked: { clusterId: bigint; memberId: bigint },
   ): Promise<DiskState | undefined>;
-  /** The hash of a member's key space at a revision. Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch) or any other error. */
+  /**
+   * The hash of a member's key space at a revision. Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch) or
+   * any other error.
+   */
   hashKv(peerUrls: readonly string[], clusterId: bigint, revision: number): Promise<HashKv>;
 }
 

@@ -1,4 +1,7 @@
-/** A member tells the cluster its name and client URLs; only then it counts as started (etcd server/etcdserver/server.go, publishV3). */
+/**
+ * A member tells the cluster its name and client URLs; only then it counts as started (etcd
+ * server/etcdserver/server.go, publishV3).
+ */
 import { idHex } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -11,8 +14,8 @@ import { requestTimeoutMs } from "../config/member-config.ts";
 import type { MemberHost } from "./member-host.ts";
 
 /**
- * Between two attempts. A member that has much of its log yet to apply refuses requests at once, also this one; without a pause the attempts would
- * leave it no turn to apply anything.
+ * Between two attempts. A member that has much of its log yet to apply refuses requests at once, also this one; without
+ * a pause the attempts would leave it no turn to apply anything.
  */
 const RETRY_MS = 50;
 const WAITING_STEP =
@@ -22,7 +25,10 @@ const TOO_LARGE_STEP =
   "its name and client URLs exceed --max-request-bytes, so it serves no client. Restart it with a higher value, or " +
   "without the flag";
 
-/** Tries until it is told; resolves to false when the member stopped before. `advertiseClientUrls`: others than the configured ones. */
+/**
+ * Tries until it is told; resolves to false when the member stopped before. `advertiseClientUrls`: others than the
+ * configured ones.
+ */
 export async function publish(
   member: MemberHost,
   advertiseClientUrls: readonly string[] = urlTexts(member.config.advertiseClientUrls),
@@ -71,8 +77,8 @@ export async function publish(
 }
 
 /**
- * Resolves to false once a snapshot of the leader has taken the place of the state. An entry that the snapshot covers is
- * never applied here: its proposer would wait for the whole timeout.
+ * Resolves to false once a snapshot of the leader has taken the place of the state. An entry that the snapshot covers
+ * is never applied here: its proposer would wait for the whole timeout.
  */
 function whenStateIsReplaced(member: MemberHost): { readonly promise: Promise<false>; forget(): void } {
   const { onApplied, state } = member;

@@ -1,7 +1,7 @@
 /**
- * The clock of a member. What its turns need of the database they read at once (a put its previous value, watchers what they missed), and nobody above them
- * would catch it when the disk fails: it ends the member here, not the process that the member is in. A turn that was due when a commit failed finds a database
- * that takes no more writes.
+ * The clock of a member. What its turns need of the database they read at once (a put its previous value, watchers what
+ * they missed), and nobody above them would catch it when the disk fails: it ends the member here, not the process that
+ * the member is in. A turn that was due when a commit failed finds a database that takes no more writes.
  */
 import { type Clock, withTurns } from "../../io/clock.ts";
 import { FileError } from "../../io/file-system.ts";

@@ -66,7 +66,10 @@ export function memberMetricFamilies(running: MonitoredMember, sources: MetricSo
   return families;
 }
 
-/** Gates of each stage, as etcd's registry names them. AllAlpha and AllBeta are on when every gate of theirs was turned on together. */
+/**
+ * Gates of each stage, as etcd's registry names them. AllAlpha and AllBeta are on when every gate of theirs was turned
+ * on together.
+ */
 const FEATURE_STAGES: Readonly<Record<FeatureName, "ALPHA" | "BETA">> = {
   CompactHashCheck: "ALPHA",
   FastLeaseKeepAlive: "BETA",

@@ -1,4 +1,7 @@
-/** Families of the traffic with clients and with peers (etcd server/etcdserver/api/v3rpc/metrics.go, rafthttp/metrics.go, go-grpc-prometheus). */
+/**
+ * Families of the traffic with clients and with peers (etcd server/etcdserver/api/v3rpc/metrics.go,
+ * rafthttp/metrics.go, go-grpc-prometheus).
+ */
 import type { MetricFamilies, Sample } from "../../api/http/metric-families.ts";
 import { idHex } from "../../base/bytes.ts";
 import { GRPC_CODE_NAMES } from "../../base/errors/grpc-code.ts";
@@ -22,7 +25,10 @@ import type { MethodInfo } from "../../proto/message-codec.ts";
 import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import type { Member } from "../member/member.ts";
 
-/** Services whose methods show from the start, with zeros; those of locks and elections show once they were called, as in etcd. */
+/**
+ * Services whose methods show from the start, with zeros; those of locks and elections show once they were called, as
+ * in etcd.
+ */
 const SHOWN_SERVICES = [
   AuthService,
   ClusterService,

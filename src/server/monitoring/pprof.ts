@@ -1,7 +1,8 @@
 /**
  * Profiles of V8 as Go's tools read them: `go tool pprof`, and what collects profiles from many servers.
  *
- * V8 gives a tree of calls, pprof wants samples with their stacks: each call in which something was measured becomes one.
+ * V8 gives a tree of calls, pprof wants samples with their stacks: each call in which something was measured becomes
+ * one.
  */
 import type { HeapProfiler, Profiler, Runtime } from "node:inspector";
 import type { MemoryHolder } from "../../api/http/profiles.ts";

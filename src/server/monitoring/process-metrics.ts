@@ -79,7 +79,10 @@ function limitOf(name: string): number {
   return text === "unlimited" ? 2 ** 64 : Number(text);
 }
 
-/** A field of IpExt in net/netstat: counts of the network namespace that the process lives in, as Prometheus' collector shows them. */
+/**
+ * A field of IpExt in net/netstat: counts of the network namespace that the process lives in, as Prometheus' collector
+ * shows them.
+ */
 function networkBytes(field: "InOctets" | "OutOctets"): number {
   const lines = procFile("net/netstat")
     .split("\n")

@@ -1,7 +1,7 @@
 /**
- * Distributed tracing (flags --enable-distributed-tracing, --distributed-tracing-*): a tracer and the exporter behind it (etcd
- * server/embed/config_tracing.go). As the Go SDK does, the environment adds attributes of the resource, sets the batching, and
- * names headers and an HTTP proxy.
+ * Distributed tracing (flags --enable-distributed-tracing, --distributed-tracing-*): a tracer and the exporter behind
+ * it (etcd server/embed/config_tracing.go). As the Go SDK does, the environment adds attributes of the resource, sets
+ * the batching, and names headers and an HTTP proxy.
  */
 
 import type { AttributeValue } from "../../net/tracing/span.ts";

@@ -92,8 +92,8 @@ export class MemberClusterServer implements ClusterServer {
   }
 
   /**
-   * DIVERGES: etcd removes a leader as it is. What others have sent on to it is lost then, they miss it for an election timeout, and who is left of two may never hear that
-   * it was removed.
+   * DIVERGES: etcd removes a leader as it is. What others have sent on to it is lost then, they miss it for an election
+   * timeout, and who is left of two may never hear that it was removed.
    */
   async #takeLeadershipFrom(id: bigint): Promise<void> {
     const member = this.#member;
@@ -229,8 +229,9 @@ export class MemberClusterServer implements ClusterServer {
   }
 
   /**
-   * A leader whose disk is slower than the others' has yet to apply a change that they have answered. DIVERGES: the next one waits for that; etcd checks
-   * it against the members before, raft passes over it, and its client hears of a timeout.
+   * A leader whose disk is slower than the others' has yet to apply a change that they have answered. DIVERGES: the
+   * next one waits for that; etcd checks it against the members before, raft passes over it, and its client hears of a
+   * timeout.
    */
   #lastChangeApplied(): Promise<void> {
     const { node } = this.#member;

@@ -1,6 +1,7 @@
 /**
- * Revocations of leases that are committed, but not applied here. The others' disks may have committed, and they applied and answered, what a leader still
- * writes. Each entry is read once, and only if somebody asks before it is applied. A revocation that will be refused counts too.
+ * Revocations of leases that are committed, but not applied here. The others' disks may have committed, and they
+ * applied and answered, what a leader still writes. Each entry is read once, and only if somebody asks before it is
+ * applied. A revocation that will be refused counts too.
  */
 import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
 import { EntryType } from "../../core/raft/types.ts";

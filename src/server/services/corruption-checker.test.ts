@@ -1,4 +1,7 @@
-/** When members are asked, and how often. Who is named: core/corruption. With damaged members: test/sim/corruption.test.ts. */
+/**
+ * When members are asked, and how often. Who is named: core/corruption. With damaged members:
+ * test/sim/corruption.test.ts.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";

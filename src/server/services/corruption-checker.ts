@@ -1,8 +1,10 @@
 /**
  * The comparisons of this member's key space with those of the others, and the CORRUPT alarm that follows from them
- * (etcd server/etcdserver/corrupt.go). Who is named is decided in `core/corruption`; here are the questions, the timing and the log.
+ * (etcd server/etcdserver/corrupt.go). Who is named is decided in `core/corruption`; here are the questions, the timing
+ * and the log.
  *
- * DIVERGES: hashes that differ at a revision without keys prove nothing ({@link KeyValueHash.isAmbiguous}). etcd takes them for damage.
+ * DIVERGES: hashes that differ at a revision without keys prove nothing ({@link KeyValueHash.isAmbiguous}). etcd takes
+ * them for damage.
  */
 import { idHex } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
@@ -30,7 +32,10 @@ import type { Member } from "../member/member.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
 import { type AskedPeer, findingLine, initialComplaint, initialFields } from "./corruption-log.ts";
 
-/** How often, and how long after the last time, members are asked again when hashes differ and a missing answer may tell whose is wrong. */
+/**
+ * How often, and how long after the last time, members are asked again when hashes differ and a missing answer may tell
+ * whose is wrong.
+ */
 const MORE_ATTEMPTS = 8;
 const RETRY_MS = 500;
 
@@ -160,8 +165,8 @@ export class CorruptionChecker {
   }
 
   /**
-   * Compares again as long as members differ and one that has not answered, or not compacted yet, may tell which of them is wrong. etcd names the
-   * whole cluster at once.
+   * Compares again as long as members differ and one that has not answered, or not compacted yet, may tell which of
+   * them is wrong. etcd names the whole cluster at once.
    */
   async #untilDecided<Result>(compare: () => Promise<Result>, isDecided: (result: Result) => boolean): Promise<Result> {
     for (let attempts = MORE_ATTEMPTS; ; attempts--) {

@@ -1,6 +1,7 @@
 /**
- * Renewals of leases on their way from a follower to one leader. DIVERGES: etcd makes a request for each, on as many connections. Here those that come
- * together go together (ADR 0051). One goes alone if the leader cannot renew it at once, or knows no batches.
+ * Renewals of leases on their way from a follower to one leader. DIVERGES: etcd makes a request for each, on as many
+ * connections. Here those that come together go together (ADR 0051). One goes alone if the leader cannot renew it at
+ * once, or knows no batches.
  */
 
 import { BATCH_LEASES_MAX, NOT_RENEWED } from "../../codec/lease-batch.ts";

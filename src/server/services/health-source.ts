@@ -23,7 +23,9 @@ const PROBE = RangeRequest.create({ key: new Uint8Array(1), keysOnly: true, limi
 /** etcd asks for an empty key, which its store takes for the smallest one. */
 const PROBE_ATTRIBUTES = rangeAttributes({ ...PROBE, key: new Uint8Array(0) });
 
-/** Resolves to the error's text. Ends after a while even when the disk stands still: health checks must get an answer. */
+/**
+ * Resolves to the error's text. Ends after a while even when the disk stands still: health checks must get an answer.
+ */
 export function probeRead(member: Member, serializable: boolean): Promise<string | undefined> {
   return new Promise((resolve) => {
     const { clock, metrics } = member;
@@ -47,7 +49,8 @@ export function probeRead(member: Member, serializable: boolean): Promise<string
       serve(serializable ? undefined : member.misplacement);
       return;
     }
-    // The same holds for a standby: a restart would begin its first copy again, and cannot decide for one that has stopped.
+    // The same holds for a standby: a restart would begin its first copy again, and cannot decide for one that has
+    // stopped.
     const problem = standbyProblem(member);
     if (problem !== undefined) {
       serve({ message: problem });

@@ -48,7 +48,10 @@ const NOTED_MS = 0.05;
 const READS_MS_MIN = 1;
 /** Half a slice, so that the last piece of a slice does not double it. */
 const PIECE_MS = 0.5;
-/** How long a slow client may hold an old transaction. Meanwhile its pages are not used again, so the file grows by all of them that are replaced. */
+/**
+ * How long a slow client may hold an old transaction. Meanwhile its pages are not used again, so the file grows by all
+ * of them that are replaced.
+ */
 const PINNED_MS_MAX = 20_000;
 
 export class MemberKvServer implements KvServer {
@@ -157,7 +160,10 @@ export class MemberKvServer implements KvServer {
     call.afterCongestion(() => waiter(error));
   }
 
-  /** For reads that the member makes itself: of a thousand clients that wait for one lock, each makes it look at the whole queue. */
+  /**
+   * For reads that the member makes itself: of a thousand clients that wait for one lock, each makes it look at the
+   * whole queue.
+   */
   readInTurn<T>(request: RangeRequest, read: () => T): Promise<T> {
     return this.#jobsFor(request).run(read);
   }
@@ -221,7 +227,8 @@ export class MemberKvServer implements KvServer {
         await sleep(member.clock, COMPACTION_POLL_MS);
         member.compactions.awaiting--;
       }
-      // The deletions are done, but may not be durable: a crash now would bring the entries back until the compaction is resumed.
+      // The deletions are done, but may not be durable: a crash now would bring the entries back until the compaction
+      // is resumed.
       await member.state.backend.commit();
     }
     return member.header.response(member.state.store.revision);
@@ -286,8 +293,8 @@ export class MemberKvServer implements KvServer {
   }
 
   /**
-   * The database as it is now, maybe another one than at the beginning. DIVERGES: it has the revision until that is compacted; etcd has the whole answer in
-   * memory (ADR 0005).
+   * The database as it is now, maybe another one than at the beginning. DIVERGES: it has the revision until that is
+   * compacted; etcd has the whole answer in memory (ADR 0005).
    */
   #unpinned(large: LargeAnswer): BackendReader {
     const { store, backend } = this.#member.state;

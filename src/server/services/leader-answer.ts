@@ -54,8 +54,9 @@ async function waitForLeader(member: MemberHost, endMs: number): Promise<Cluster
 }
 
 /**
- * The leader's answer; undefined when it could not be asked. LeaseNotFound is an answer, and so is a list that does not fit. DIVERGES: etcd waits for one that stands still until the request
- * has timed out, and leases of a few seconds end meanwhile; here the next leader is asked as soon as there is one.
+ * The leader's answer; undefined when it could not be asked. LeaseNotFound is an answer, and so is a list that does not
+ * fit. DIVERGES: etcd waits for one that stands still until the request has timed out, and leases of a few seconds end
+ * meanwhile; here the next leader is asked as soon as there is one.
  */
 async function unlessReplaced<T>({ onLeaderChange }: MemberHost, ask: () => Promise<T>): Promise<T | undefined> {
   let giveUp = (): void => undefined;

@@ -1,4 +1,7 @@
-/** What clients ask about leases: the time to live, with the keys, and the list of all. Long answers are made in slices, a few at a time. */
+/**
+ * What clients ask about leases: the time to live, with the keys, and the list of all. Long answers are made in slices,
+ * a few at a time.
+ */
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { type EtcdError, etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
@@ -19,7 +22,9 @@ const LEASES_PER_SLICE = 5000;
 /** Lists of more leases or keys wait in line. */
 const SHORT_LIST_MAX = 32;
 const LISTS_AT_ONCE = 2;
-/** With their garbage: a follower grew by 81 MiB for lists of 14 MB that it passed on over TLS, and checked for a user. */
+/**
+ * With their garbage: a follower grew by 81 MiB for lists of 14 MB that it passed on over TLS, and checked for a user.
+ */
 const KEY_LIST_COPIES = 6;
 /** Permission checks in one turn, for each key that a write handles in one: a check costs a tenth as much. */
 const CHECKS_PER_KEY = 10;
@@ -50,7 +55,8 @@ export class LeaseReads {
     const response = await this.timeToLive(request, call);
     if (request.keys && auth.enabled) {
       this.#refuseChanged(revision);
-      // DIVERGES: etcd's answer may name keys that were attached after it had checked, or that this member has yet to hear of (ADR 0020).
+      // DIVERGES: etcd's answer may name keys that were attached after it had checked, or that this member has yet to
+      // hear of (ADR 0020).
       await check(() => decodeLeaseKeys(response.keys));
       this.#refuseChanged(revision);
     }
@@ -75,7 +81,9 @@ export class LeaseReads {
     });
   }
 
-  /** The leader may have more memory, or be etcd. This member may lag, so only a linearizable read confirms a refusal. */
+  /**
+   * The leader may have more memory, or be etcd. This member may lag, so only a linearizable read confirms a refusal.
+   */
   async #checkOwnMemory(request: LeaseTimeToLiveRequest, call: ServerCall | undefined): Promise<void> {
     const measure = async (): Promise<EtcdError | undefined> => {
       const { lessor } = this.#member.state;
@@ -126,7 +134,9 @@ export class LeaseReads {
     return keys ? (this.#member.state.lessor.lookup(id)?.keys?.size ?? 0) : 0;
   }
 
-  /** Each long list takes a slice of every turn, so only a few are made at once, and each begins in a turn of its own. */
+  /**
+   * Each long list takes a slice of every turn, so only a few are made at once, and each begins in a turn of its own.
+   */
   #inLine<T>(entries: number, call: ServerCall | undefined, make: () => Promise<T>): Promise<T> {
     if (entries <= SHORT_LIST_MAX) return make();
     return this.#lists.run(() => yieldTurn(this.#member.clock).then(make), call);

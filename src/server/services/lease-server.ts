@@ -1,4 +1,7 @@
-/** The Lease service's view of a member: grants and revocations through raft, renewals and times on the leader or by asking it. */
+/**
+ * The Lease service's view of a member: grants and revocations through raft, renewals and times on the leader or by
+ * asking it.
+ */
 import type { LeaseServer, RenewSettle } from "../../api/grpc/lease-server.ts";
 import { EtcdError, etcdError, textError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -33,7 +36,10 @@ import { LeaseReads } from "./lease-reads.ts";
 
 /** Each takes some kilobytes, and looks for a leader again and again while there is none. */
 const WAITING_RENEWALS_MAX = 4096;
-/** How often a renewal of an expired lease looks whether its client is still there. Under the alarm CORRUPT no lease is revoked, maybe for hours. */
+/**
+ * How often a renewal of an expired lease looks whether its client is still there. Under the alarm CORRUPT no lease is
+ * revoked, maybe for hours.
+ */
 const REVOCATION_WAIT_MS = 1000;
 
 /** A call, or what stands for one: which trace it belongs to, and whether anybody still waits. */
@@ -128,7 +134,10 @@ export class MemberLeaseServer implements LeaseServer {
     );
   }
 
-  /** The common case, which needs no promise: the leader, ticking, knows the lease and renews it. False when it is another one. */
+  /**
+   * The common case, which needs no promise: the leader, ticking, knows the lease and renews it. False when it is
+   * another one.
+   */
   #renewAtOnce(id: bigint, identity: AuthInfo | undefined, settle: RenewSettle): boolean {
     const member = this.#member;
     const { lessor, auth } = member.state;
@@ -204,7 +213,10 @@ export class MemberLeaseServer implements LeaseServer {
     throwRefusal(refuseLeaseRenew(this.#member.state.auth.access, identity, this.#attachedKeys, id));
   }
 
-  /** Undefined: no longer the primary, or the lease has expired and is still there. Only an open call waits for its revocation however long that takes. */
+  /**
+   * Undefined: no longer the primary, or the lease has expired and is still there. Only an open call waits for its
+   * revocation however long that takes.
+   */
   async #renewHere(id: bigint, check: () => void, call: ServerCall | undefined): Promise<number | undefined> {
     const member = this.#member;
     const { lessor } = member.state;

@@ -42,7 +42,10 @@ import type { AskingCall } from "../member/raft/pending-requests.ts";
 import { lacksCopy } from "./standby-calls.ts";
 
 const HASH_KEYS_PER_STEP = 1000;
-/** Hashed and sent in one turn. Without SHA instructions, 512 KiB made turns of 7 ms at p99.9, and this makes 3 (bench/stalls.ts). */
+/**
+ * Hashed and sent in one turn. Without SHA instructions, 512 KiB made turns of 7 ms at p99.9, and this makes 3
+ * (bench/stalls.ts).
+ */
 const BACKUP_PIECE_BYTES = 128 * 1024;
 /** Left out of Hash: they differ between members that hold the same. */
 const UNHASHED_META: ReadonlySet<string> = new Set(["consistent_index", "term", "storageVersion"]);
@@ -93,7 +96,8 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const member = this.#member;
     const propose = () => member.proposer.request(RequestField.Alarm, AlarmRequest.encode(request), { identity, call });
     if (request.action !== AlarmAction.GET) return AlarmResponse.decode((await propose()).response);
-    // As in etcd the question goes through the log. DIVERGES: not on a full disk, which may not take it (docs/reference/compat/failures.md).
+    // As in etcd the question goes through the log. DIVERGES: not on a full disk, which may not take it
+    // (docs/reference/compat/failures.md).
     if (!member.outOfSpace) await propose();
     return AlarmResponse.create({ alarms: [...toldAlarms(member, request.alarm)] });
   }
@@ -171,7 +175,10 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     };
   }
 
-  /** DIVERGES: etcd signs whatever the disk gives, and that a backup is of no use shows when it is needed (docs/reference/compat/failures.md). */
+  /**
+   * DIVERGES: etcd signs whatever the disk gives, and that a backup is of no use shows when it is needed
+   * (docs/reference/compat/failures.md).
+   */
   async *#checkedPieces(snapshot: BoltSnapshot, digest: Hash): AsyncGenerator<Uint8Array, void, void> {
     const { logger, state } = this.#member;
     try {
@@ -255,7 +262,10 @@ export async function runHash({ clock, state }: Member, job: HashJob): Promise<K
   }
 }
 
-/** An AlarmMember as Go's protobuf prints it in Status.errors: zero fields are left out, and a second space may stand behind the ID by build. */
+/**
+ * An AlarmMember as Go's protobuf prints it in Status.errors: zero fields are left out, and a second space may stand
+ * behind the ID by build.
+ */
 function alarmText(memberId: bigint, alarm: number): string {
   const name = alarm === AlarmType.NOSPACE ? "NOSPACE" : alarm === AlarmType.CORRUPT ? "CORRUPT" : String(alarm);
   return memberId === 0n ? `alarm:${name}` : `memberID:${memberId} alarm:${name}`;

@@ -26,14 +26,15 @@ export function peerServer(running: () => ServingMember): PeerServer {
       return damage.isOutvoted ? "outvoted" : damage.current === undefined ? "intact" : "damaged";
     },
     versions: () => running().member.state.versions(),
-    // DIVERGES: with authentication on, etcd wants an administrator's token here. One who is known by a certificate has none, and a follower could not pass
-    // his request on. The token would protect nothing either: whoever is let in at this port can propose anything.
+    // DIVERGES: with authentication on, etcd wants an administrator's token here. One who is known by a certificate has
+    // none, and a follower could not pass his request on. The token would protect nothing either: whoever is let in at
+    // this port can propose anything.
     promoteMember: (id) => running().cluster.promoteMember(id, undefined),
     hashKv: (revision) => running().maintenance.hashKv(revision),
     downgradeEnabled: async () => {
       const { member } = running();
-      // DIVERGES: without a leader the answer comes at once. The member that asks wants to join, and may be the one that is missing for a leader; etcd lets
-      // it wait for seven seconds.
+      // DIVERGES: without a leader the answer comes at once. The member that asks wants to join, and may be the one
+      // that is missing for a leader; etcd lets it wait for seven seconds.
       if (member.leader !== NONE) await member.linearizableRead();
       return member.state.cluster.downgradeInfo.enabled;
     },

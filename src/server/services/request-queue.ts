@@ -1,8 +1,13 @@
-/** Questions to the leader that wait for one of a limited number of requests. If a request fails, so do its questions. */
+/**
+ * Questions to the leader that wait for one of a limited number of requests. If a request fails, so do its questions.
+ */
 import { Fifo } from "../../base/collections/fifo.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 
-/** How requests are made. Each that is under way takes a connection, and hundreds of TLS handshakes at once would take longer than leases live. */
+/**
+ * How requests are made. Each that is under way takes a connection, and hundreds of TLS handshakes at once would take
+ * longer than leases live.
+ */
 export interface Pace {
   /** In one request. */
   readonly questionsMax: number;

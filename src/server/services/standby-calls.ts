@@ -1,4 +1,7 @@
-/** Which calls a standby refuses although they only read: all before its first copy, and health checks once it has stopped. */
+/**
+ * Which calls a standby refuses although they only read: all before its first copy, and health checks once it has
+ * stopped.
+ */
 import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";

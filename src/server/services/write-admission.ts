@@ -1,4 +1,6 @@
-/** Asks the member's admission step (`core/space/admission.ts`) about a write, and logs writes beyond a prefix quota. */
+/**
+ * Asks the member's admission step (`core/space/admission.ts`) about a write, and logs writes beyond a prefix quota.
+ */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { RequestField } from "../../core/apply/raft-request.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../../core/auth/auth-info.ts";

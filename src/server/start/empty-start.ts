@@ -8,7 +8,9 @@ import type { JoinEnvironment } from "../cluster/join/join-environment.ts";
 import { warnOfMissingDirectory } from "../cluster/join/worker-archive.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 
-/** Undefined if a cluster may be founded. Nothing is created, so the printed restore finds the data directory vacant. */
+/**
+ * Undefined if a cluster may be founded. Nothing is created, so the printed restore finds the data directory vacant.
+ */
 export async function emptyStartRefusal(environment: JoinEnvironment): Promise<string | undefined> {
   const { config } = environment;
   const advice = await restoreAdvice(config);

@@ -138,7 +138,10 @@ async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartPart
   );
 }
 
-/** A member with data knows its cluster, and starts whatever is configured: that counts only when the first start was cut short. */
+/**
+ * A member with data knows its cluster, and starts whatever is configured: that counts only when the first start was
+ * cut short.
+ */
 async function configAtStart(settings: ServerConfig, hasData: boolean, { logger }: Outside): Promise<MemberConfig> {
   if (!hasData) return memberConfig(await planInitialCluster(settings, MACHINE_RESOLVER, logger), memoryLimits());
   if (settings.discovery.endpoints.length > 0) {
@@ -271,8 +274,8 @@ class ListeningMember implements Life {
     };
     logger.info("closing etcd server", identity);
     this.#opening.activityPorts.pages.run = undefined;
-    // The others no longer listen to a member that they removed, and one whose disk failed says nothing more: it has nothing to hand over, and its
-    // clients nothing to wait for.
+    // The others no longer listen to a member that they removed, and one whose disk failed says nothing more: it has
+    // nothing to hand over, and its clients nothing to wait for.
     if (!this.#hasEnded) await Promise.race([handOverLeadership(member), this.ended]);
     if (this.#hasEnded) member.raft.refuseRequests();
     // First, else the grace period is spent waiting for them.

@@ -1,6 +1,7 @@
 /**
- * Everything that a server answers to plain HTTP: on client addresses the gateway, health, version, metrics, variables and profiles behind
- * the access rules; on metrics addresses metrics and health alone (etcd server/embed/etcd.go, serveClients and serveMetrics).
+ * Everything that a server answers to plain HTTP: on client addresses the gateway, health, version, metrics, variables
+ * and profiles behind the access rules; on metrics addresses metrics and health alone (etcd server/embed/etcd.go,
+ * serveClients and serveMetrics).
  */
 
 import { refuseGateway, refuseV2Api, refuseV3Alpha } from "../../api/http/absent-apis.ts";

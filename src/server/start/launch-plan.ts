@@ -184,7 +184,10 @@ function attachment(
   };
 }
 
-/** The decision has counted them. The mark, the incarnation and a follower's record are written again, and the origin stays as a trace. */
+/**
+ * The decision has counted them. The mark, the incarnation and a follower's record are written again, and the origin
+ * stays as a trace.
+ */
 async function dropFaultyMarkers(environment: RepairEnvironment, markers: Markers): Promise<void> {
   for (const name of Object.keys(markers) as (keyof MarkerValues)[]) {
     if (!isFaulty(markers[name])) continue;

@@ -9,7 +9,9 @@ import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts"
 export class RestoredMeanwhileError extends BootstrapError {}
 
 export class RestoreWatch {
-  /** Its probes and member lists, with which each round of a wait begins, reject with {@link RestoredMeanwhileError}. */
+  /**
+   * Its probes and member lists, with which each round of a wait begins, reject with {@link RestoredMeanwhileError}.
+   */
   readonly environment: RepairEnvironment;
   /** Undefined outside a wait. */
   #before: string | undefined;

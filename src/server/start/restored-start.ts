@@ -1,4 +1,6 @@
-/** The first start of a restored member: it waits for the others, and takes their cluster ID. `restoredStep()` decides. */
+/**
+ * The first start of a restored member: it waits for the others, and takes their cluster ID. `restoredStep()` decides.
+ */
 
 import { assert } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";

@@ -1,6 +1,6 @@
 /**
- * A member with its services over a given outside (clock, disk, network, log): the whole server but for its listeners, which `etcd-server.ts` puts in
- * front. The simulation runs the same over an outside of its own.
+ * A member with its services over a given outside (clock, disk, network, log): the whole server but for its listeners,
+ * which `etcd-server.ts` puts in front. The simulation runs the same over an outside of its own.
  */
 
 import { readFile } from "node:fs/promises";

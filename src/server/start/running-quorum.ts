@@ -1,4 +1,6 @@
-/** Whether the other members of a cluster go on without this one, and still list it. Going on alone would split them. */
+/**
+ * Whether the other members of a cluster go on without this one, and still list it. Going on alone would split them.
+ */
 import { urlTexts } from "../../base/go/go-url.ts";
 import type { ClusterSighting } from "../../core/membership/cluster-recognition.ts";
 import type { Member } from "../../core/membership/member.ts";

@@ -39,7 +39,9 @@ export function searches(config: MemberConfig): boolean {
   return config.join.length > 0 || config.autoBootstrap === true;
 }
 
-/** The first member of a cluster that may have grown since (ADR 0056). Between two identities it acts as under `auto`. */
+/**
+ * The first member of a cluster that may have grown since (ADR 0056). Between two identities it acts as under `auto`.
+ */
 export function isLoneFounder(config: MemberConfig): boolean {
   const isStatic = config.discoverySrv === "" && config.discovery.endpoints.length === 0 && config.follow.length === 0;
   const isPlain = config.initialClusterState === "new" && !searches(config) && !config.forceNewCluster;

@@ -1,7 +1,7 @@
 /**
- * What clients find at the ports of a member that does not serve yet. Waiting is right for a quick restart, and where no
- * other member can serve them. Otherwise their connection must fail: unlike an error response, that makes gRPC clients
- * and load balancers send even a write to another member.
+ * What clients find at the ports of a member that does not serve yet. Waiting is right for a quick restart, and where
+ * no other member can serve them. Otherwise their connection must fail: unlike an error response, that makes gRPC
+ * clients and load balancers send even a write to another member.
  *
  * DIVERGES: in etcd they wait for as long as the start takes.
  */

@@ -11,9 +11,14 @@ import { MESSAGE_OVERHEAD_BYTES } from "../config/memory-budget.ts";
 import { httpSurface } from "./http-surface.ts";
 import type { RunningMember } from "./running-member.ts";
 
-/** None: the body of a watch through the gateway stays open as long as its client likes. The gateway limits those of other calls. */
+/**
+ * None: the body of a watch through the gateway stays open as long as its client likes. The gateway limits those of
+ * other calls.
+ */
 const CLIENT_REQUEST_TIMEOUT_MS = 0;
-/** None, as in etcd: a client or proxy that sends a POST on a connection that was just closed does not send it again. */
+/**
+ * None, as in etcd: a client or proxy that sends a POST on a connection that was just closed does not send it again.
+ */
 const CLIENT_IDLE_TIMEOUT_MS = 0;
 /** etcd's listeners for peers end connections on which nothing arrives for this long. */
 const PEER_HEADER_TIMEOUT_MS = 5000;
@@ -79,7 +84,8 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
     },
   };
   const splitHttp = config.listenClientHttpUrls.length > 0;
-  // Where etcd serves HTTP over TLS, gRPC passes through Go's HTTP server too, which counts no pings. Clients are set up accordingly.
+  // Where etcd serves HTTP over TLS, gRPC passes through Go's HTTP server too, which counts no pings. Clients are set
+  // up accordingly.
   const withHttp = { http: http.client, upgrade: http.upgrade, allowsTlsPings: true };
   return {
     client: new Transport({

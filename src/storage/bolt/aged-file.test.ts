@@ -86,7 +86,10 @@ test("a commit that reads many leaves on the loop lets others run", async (t) =>
   assert.ok(most > 20 && most <= 100, `${most} reads in a turn`);
 });
 
-/** Nothing of the file is in the system's cache. A read of what is not takes 2 ms and counts as a seek. Each read in the pool takes a turn. */
+/**
+ * Nothing of the file is in the system's cache. A read of what is not takes 2 ms and counts as a seek. Each read in the
+ * pool takes a turn.
+ */
 function afterReboot(t: TestContext, file: File): { seeks: number } {
   const disk = { seeks: 0 };
   const cached = new Uint8Array(1 << 16);

@@ -37,7 +37,8 @@ for (const [name, fault] of [
       const first = await clock.runUntil(open());
       for (let round = 1; round <= 5; round++) await clock.runUntil(commit(first, round));
       await clock.runUntil(first.close());
-      // The first life writes a transaction, the second its other meta page, and the third into pages that are free by then.
+      // The first life writes a transaction, the second its other meta page, and the third into pages that are free by
+      // then.
       for (const [syncs, powerLoss] of [
         [2, false],
         [0, false],

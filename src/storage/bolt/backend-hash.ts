@@ -1,4 +1,6 @@
-/** The hash of Maintenance.Hash (etcd backend.Hash): CRC32C over each bucket's name and its keys and values, in order. */
+/**
+ * The hash of Maintenance.Hash (etcd backend.Hash): CRC32C over each bucket's name and its keys and values, in order.
+ */
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../crc32c.ts";
 import type { BoltPinnedReader } from "./pinned-reader.ts";

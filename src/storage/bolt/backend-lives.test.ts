@@ -1,4 +1,6 @@
-/** Lives of a database that end anywhere: in commits, in defragmentations, on a full disk, by a kill or a power loss. */
+/**
+ * Lives of a database that end anywhere: in commits, in defragmentations, on a full disk, by a kill or a power loss.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";

@@ -1,6 +1,7 @@
 /**
- * The backend against its naive twin: random batches, reads at every stage of a commit, pins, defragmentation, reopening; the checker and
- * the twin must agree each time. The clock makes every slice end at once, so that commits stop wherever they may stop.
+ * The backend against its naive twin: random batches, reads at every stage of a commit, pins, defragmentation,
+ * reopening; the checker and the twin must agree each time. The clock makes every slice end at once, so that commits
+ * stop wherever they may stop.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

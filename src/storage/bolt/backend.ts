@@ -1,7 +1,9 @@
 /**
- * etcd's backend on its own bbolt file (server/storage/backend): buffered writes, batch commits, snapshots, hash, defragmentation.
+ * etcd's backend on its own bbolt file (server/storage/backend): buffered writes, batch commits, snapshots, hash,
+ * defragmentation.
  *
- * Writes go to a buffer that reads see at once (`group-commit.ts`); until a commit is durable reads go through: newest buffer, buffer in commit, file.
+ * Writes go to a buffer that reads see at once (`group-commit.ts`); until a commit is durable reads go through: newest
+ * buffer, buffer in commit, file.
  *
  *   put/delete -> [ buffer ] --commit--> [ committing ] --merge, write, sync--> file
  *   get/scan   <-----+----------------------+-----------------------------------+
@@ -75,9 +77,9 @@ export class BoltBackend implements Backend {
   }
 
   /**
-   * Opens or creates the file, locks it, creates etcd's buckets. Rejects with {@link BoltLockedError}, BoltDamagedError,
-   * BoltUnsupportedError or FileError. `visit` sees every entry in key order, bucket by bucket: the key index is built in the same pass. It is not kept.
-   * With a page map from `maps`, it sees none of the `key` bucket.
+   * Opens or creates the file, locks it, creates etcd's buckets. Rejects with {@link BoltLockedError},
+   * BoltDamagedError, BoltUnsupportedError or FileError. `visit` sees every entry in key order, bucket by bucket: the
+   * key index is built in the same pass. It is not kept. With a page map from `maps`, it sees none of the `key` bucket.
    */
   static async open(options: BackendOptions, visit?: EntryVisitor, maps?: PageMapSource): Promise<BoltBackend> {
     const { fileSystem, path } = options;
@@ -146,7 +148,10 @@ export class BoltBackend implements Backend {
     return this.#writes.file.pager.waitedMs;
   }
 
-  /** The disk or a defragmentation is slower than the writers: what they go on writing fills the memory. Not for a full disk. */
+  /**
+   * The disk or a defragmentation is slower than the writers: what they go on writing fills the memory. Not for a full
+   * disk.
+   */
   get isBehind(): boolean {
     return this.#writes.isBehind || this.#defragmenter.isOutpaced;
   }
@@ -233,7 +238,8 @@ export class BoltBackend implements Backend {
 
   /**
    * Resolves when everything written before is durable. Rejects with BackendOutOfSpaceError (it stays buffered) or
-   * BackendFatalError. With `bothMetaPages` both meta pages of the file name a transaction that holds it: damage to either does not lose it.
+   * BackendFatalError. With `bothMetaPages` both meta pages of the file name a transaction that holds it: damage to
+   * either does not lose it.
    */
   commit(options: { readonly bothMetaPages?: boolean } = {}): Promise<void> {
     return this.#writes.commit(options.bothMetaPages === true);
@@ -250,7 +256,10 @@ export class BoltBackend implements Backend {
     return this.pinCommitted();
   }
 
-  /** As {@link pin}, but need not wait for the disk: unless very much is buffered, the reader has a copy of the references to that. */
+  /**
+   * As {@link pin}, but need not wait for the disk: unless very much is buffered, the reader has a copy of the
+   * references to that.
+   */
   pinWithBuffers(): Promise<BoltPinnedReader> {
     const { buffer, committing } = this.#writes;
     const writes = buffer.writes + (committing?.writes ?? 0);
@@ -308,16 +317,16 @@ export class BoltBackend implements Backend {
   }
 
   /**
-   * Copies everything into a new file while reads, writes and commits go on, then replaces the old one. Rejects and leaves all as it was
-   * when that fails before the switch. A call while one is under way has the outcome of that one.
+   * Copies everything into a new file while reads, writes and commits go on, then replaces the old one. Rejects and
+   * leaves all as it was when that fails before the switch. A call while one is under way has the outcome of that one.
    */
   defragment(restRatio?: RestRatio): Promise<void> {
     return this.#defragmenter.run(restRatio);
   }
 
   /**
-   * Another file is about to take the name of this one: a defragmentation under way is given up, or has ended when this resolves, and later ones
-   * are refused, for they would put their copy in its place. Reads, writes and commits go on.
+   * Another file is about to take the name of this one: a defragmentation under way is given up, or has ended when this
+   * resolves, and later ones are refused, for they would put their copy in its place. Reads, writes and commits go on.
    */
   async retire(): Promise<void> {
     this.#retired = true;
@@ -325,8 +334,8 @@ export class BoltBackend implements Backend {
   }
 
   /**
-   * Commits what is buffered and closes the file. Rejects when that commit fails; the file is closed all the same. After {@link retire} its readers
-   * may go on to their end.
+   * Commits what is buffered and closes the file. Rejects when that commit fails; the file is closed all the same.
+   * After {@link retire} its readers may go on to their end.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

@@ -2,11 +2,13 @@
  * One bbolt file: opening and checking it, committing changes, pinning transactions.
  *
  * Invariants:
- * - Pages of the transactions that the two meta pages name, and of pinned ones, are never written: a commit takes free pages only. So
- *   damage to the newer meta page costs one transaction and never the tree. (bbolt reuses what only the older one needs.)
+ * - Pages of the transactions that the two meta pages name, and of pinned ones, are never written: a commit takes free
+ *   pages only. So damage to the newer meta page costs one transaction and never the tree. (bbolt reuses what only the
+ *   older one needs.)
  * - Order on disk: file length, pages, datasync, meta page, datasync. A crash in between leaves the transaction before.
- * - When a file is opened both meta pages are made to name the newest tree before the first commit: another program may have overwritten parts of the
- *   older one, and what a killed process wrote into a meta page can be read, but may not be on the disk, where an older one still counts.
+ * - When a file is opened both meta pages are made to name the newest tree before the first commit: another program may
+ *   have overwritten parts of the older one, and what a killed process wrote into a meta page can be read, but may not
+ *   be on the disk, where an older one still counts.
  * - One commit at a time. A commit that finds no space for a page or its meta page is undone without a trace.
  *
  * Source: bbolt 1.5 db.go, tx.go, bucket.go; etcd opens it with NoFreelistSync, as does this.
@@ -119,7 +121,9 @@ export class BoltFile {
     this.#prefetch = init.prefetch;
   }
 
-  /** Writes a database with empty buckets into an empty file. Durable when it resolves (but for the name in the folder). */
+  /**
+   * Writes a database with empty buckets into an empty file. Durable when it resolves (but for the name in the folder).
+   */
   static async create(file: File, pageSize: number, buckets: readonly string[], sync = true): Promise<void> {
     // In one write, as bbolt does it: etcd does not start with a part of it that a kill has left.
     await file.writev([emptyDatabase(pageSize, buckets)], 0);
@@ -127,8 +131,8 @@ export class BoltFile {
   }
 
   /**
-   * Reads a database: chooses the meta page, walks every page (which rebuilds the free pages and shows each entry to the visitor).
-   * If `maps` has the transaction's page map, the `key` bucket is left out.
+   * Reads a database: chooses the meta page, walks every page (which rebuilds the free pages and shows each entry to
+   * the visitor). If `maps` has the transaction's page map, the `key` bucket is left out.
    * Rejects with {@link BoltDamagedError}, {@link BoltUnsupportedError} or FileError.
    */
   static async open(
@@ -253,8 +257,9 @@ export class BoltFile {
   }
 
   /**
-   * Merges the changes into the file and makes them durable. Rejects with {@link BackendOutOfSpaceError} when they have to be committed again for want
-   * of space; any other rejection leaves the file in a state that must not be written to again. With `bothMetaPages` both meta pages name the outcome.
+   * Merges the changes into the file and makes them durable. Rejects with {@link BackendOutOfSpaceError} when they have
+   * to be committed again for want of space; any other rejection leaves the file in a state that must not be written to
+   * again. With `bothMetaPages` both meta pages name the outcome.
    */
   async commit(changes: BucketChanges, options: { readonly bothMetaPages?: boolean } = {}): Promise<CommitTimes> {
     assert(!this.#committing, "one commit at a time");
@@ -318,8 +323,9 @@ export class BoltFile {
   }
 
   /**
-   * A file system that writes nothing in place may have no room for it: then the old one must still be there, for the pages that the new one names are written
-   * again. So the write and the sync are two steps, and the write is a sector. Nobody reads the rest of the page.
+   * A file system that writes nothing in place may have no room for it: then the old one must still be there, for the
+   * pages that the new one names are written again. So the write and the sync are two steps, and the write is a sector.
+   * Nobody reads the rest of the page.
    */
   async #writeMeta(meta: TransactionState["meta"]): Promise<void> {
     this.#steppedMs = this.#clock.now();
@@ -336,7 +342,10 @@ export class BoltFile {
     return overflowOf(head, 0) + 1;
   }
 
-  /** The file is as long as its pages before a meta page says so (Go maps it). In steps: lengths cost a journal entry each. */
+  /**
+   * The file is as long as its pages before a meta page says so (Go maps it). In steps: lengths cost a journal entry
+   * each.
+   */
   async #grow(pageCount: number): Promise<void> {
     const bytes = pageCount * this.pager.pageSize;
     if (bytes <= this.#fileBytes) return;

@@ -17,7 +17,10 @@ import { isSealInDoubt, withRecoveredSeal } from "./seal-recovery.ts";
 import type { BucketState } from "./tree/bucket-state.ts";
 import { TreeWalk, type WalkVisitor } from "./tree/tree-walk.ts";
 
-/** Sees every entry of a bucket in key order while the file is opened. The entry and its views are good until it returns. */
+/**
+ * Sees every entry of a bucket in key order while the file is opened. The entry and its views are good until it
+ * returns.
+ */
 export type EntryVisitor = (bucket: string, entry: StoredEntry) => void;
 
 export interface FoundMeta {

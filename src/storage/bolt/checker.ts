@@ -1,6 +1,7 @@
 /**
- * Checks a whole bbolt file: all that `bbolt check` does (tx_check.go), and what it does not: that a separator is its child's first key, that
- * branches have two children, that all leaves of a tree lie on one level, that no page is lost between the tree and a given free-page map.
+ * Checks a whole bbolt file: all that `bbolt check` does (tx_check.go), and what it does not: that a separator is its
+ * child's first key, that branches have two children, that all leaves of a tree lie on one level, that no page is lost
+ * between the tree and a given free-page map.
  *
  * It shares only the page codec with the code it checks: it reads the file by itself.
  */
@@ -25,7 +26,9 @@ const WINDOW_BYTES = 262144;
 const WINDOWS_MAX = 16;
 const PAGES_PER_SLICE = 64;
 
-/** Reads the newest transaction of a file that nobody writes to. With `free` no page may be neither reachable nor free. */
+/**
+ * Reads the newest transaction of a file that nobody writes to. With `free` no page may be neither reachable nor free.
+ */
 export async function checkBoltFile(file: File, clock: Clock, free?: FreePages): Promise<CheckReport> {
   const check = new Checker(file, clock);
   await check.run(free);

@@ -5,15 +5,18 @@ import { removeFilesNamed } from "../../io/discard.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { DEFAULT_PAGE_BYTES, emptyDatabase } from "./empty-database.ts";
 
-/** Removes the copy that a defragmentation left when a crash cut it short. Only for the process that has locked the database: else the defragmentation may still run. */
+/**
+ * Removes the copy that a defragmentation left when a crash cut it short. Only for the process that has locked the
+ * database: else the defragmentation may still run.
+ */
 export async function removeLeftovers(fileSystem: FileSystem, path: string): Promise<void> {
   const prefix = `${baseNameOf(path)}.tmp.`;
   await removeFilesNamed(fileSystem, parentOf(path), (name) => name.startsWith(prefix));
 }
 
 /**
- * An empty file, or one that has not come beyond its creation: no longer than a fresh one, and all zero where the meta pages go, or with nothing but
- * parts of a fresh one with this page size, as a power failure leaves them.
+ * An empty file, or one that has not come beyond its creation: no longer than a fresh one, and all zero where the meta
+ * pages go, or with nothing but parts of a fresh one with this page size, as a power failure leaves them.
  */
 export async function wasNeverCreated(file: File, pageSize: number = DEFAULT_PAGE_BYTES): Promise<boolean> {
   const size = await file.size();

@@ -51,7 +51,10 @@ export class BackendOutOfSpaceError extends Error {
   }
 }
 
-/** The disk failed a commit, or a read in the middle of a batch: what is durable or buffered is unknown, so nothing is written any more. Reads may go on. */
+/**
+ * The disk failed a commit, or a read in the middle of a batch: what is durable or buffered is unknown, so nothing is
+ * written any more. Reads may go on.
+ */
 export class BackendFatalError extends Error {
   override readonly name = "BackendFatalError";
 

@@ -1,6 +1,6 @@
 /**
- * Reads that end with EIO. One is only a suspicion: the place is damaged if it then cannot be read from the disk either,
- * and for as long as that lasts. Errors of a controller or a network volume often pass by themselves.
+ * Reads that end with EIO. One is only a suspicion: the place is damaged if it then cannot be read from the disk
+ * either, and for as long as that lasts. Errors of a controller or a network volume often pass by themselves.
  */
 import type { ByteRange } from "../../base/errors/damage-error.ts";
 import type { File } from "../../io/file-system.ts";

@@ -1,4 +1,7 @@
-/** Damage to one of the two meta pages: costs at most the newest transaction, never the tree, and nothing where it was asked to. */
+/**
+ * Damage to one of the two meta pages: costs at most the newest transaction, never the tree, and nothing where it was
+ * asked to.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crashImage, MemoryDisk } from "../../../test/support/memory-disk.ts";

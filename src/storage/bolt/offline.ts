@@ -12,7 +12,10 @@ export interface OfflineOptions {
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly path: string;
-  /** Refuse a file that a server has open; default true. Off for files that are nobody's, like snapshots in read-only folders. */
+  /**
+   * Refuse a file that a server has open; default true. Off for files that are nobody's, like snapshots in read-only
+   * folders.
+   */
   readonly lock?: boolean;
   /** Memory for pages in bytes; default 32 MB. */
   readonly cacheBytes?: number;

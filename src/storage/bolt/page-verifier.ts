@@ -31,7 +31,10 @@ type PageSource = Pick<File, "path" | "readSync">;
 
 export class PageVerifier {
   listener: DamageListener | undefined;
-  /** Set before {@link learn} if the root's checksum is not from a valid seal: the tree may hold pages of another program. */
+  /**
+   * Set before {@link learn} if the root's checksum is not from a valid seal: the tree may hold pages of another
+   * program.
+   */
   isCoverageInDoubt: boolean;
   readonly #file: PageSource;
   readonly #pageSize: number;

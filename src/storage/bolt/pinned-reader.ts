@@ -1,4 +1,7 @@
-/** A pinned transaction: reads that no later write changes, also long ones in slices. Writes that are not in the file may lie over it. */
+/**
+ * A pinned transaction: reads that no later write changes, also long ones in slices. Writes that are not in the file
+ * may lie over it.
+ */
 import { assert } from "../../base/assert.ts";
 import type { PinnedReader } from "../../core/mvcc/backend.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -64,9 +67,9 @@ export class BoltPinnedReader implements PinnedReader {
   }
 
   /**
-   * As {@link scan} for ranges of any size: reads ahead, holds the loop for one slice at a time. Views are
-   * good until the visitor returns. The reader must not be released before it resolves. `pause` is asked after some entries each: a promise is waited for.
-   * Leaves bypass the cache unless `shouldCache` says otherwise (see {@link walkEntries}).
+   * As {@link scan} for ranges of any size: reads ahead, holds the loop for one slice at a time. Views are good until
+   * the visitor returns. The reader must not be released before it resolves. `pause` is asked after some entries each:
+   * a promise is waited for. Leaves bypass the cache unless `shouldCache` says otherwise (see {@link walkEntries}).
    */
   async scanSlices(
     bucket: string,

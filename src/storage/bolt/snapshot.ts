@@ -1,7 +1,8 @@
 /**
- * A whole database as a stream while writes go on: two meta pages of the pinned transaction (the second one transaction older, as bbolt's
- * Tx.WriteTo has it), then the pages up to its high-water mark as they are in the file. Pages that the transaction does not use come along
- * with whatever they hold. The others are verified, so a stream with a wrong byte in them never reaches its end.
+ * A whole database as a stream while writes go on: two meta pages of the pinned transaction (the second one transaction
+ * older, as bbolt's Tx.WriteTo has it), then the pages up to its high-water mark as they are in the file. Pages that
+ * the transaction does not use come along with whatever they hold. The others are verified, so a stream with a wrong
+ * byte in them never reaches its end.
  */
 import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { FileError } from "../../io/file-system.ts";
@@ -20,7 +21,9 @@ export class BoltSnapshot {
   readonly sizeBytes: number;
   /** What is in it; good until it is closed. */
   readonly reader: BoltPinnedReader;
-  /** Where the memory of pieces comes from; a piece is used up when the next one is asked for. Fresh memory unless set. */
+  /**
+   * Where the memory of pieces comes from; a piece is used up when the next one is asked for. Fresh memory unless set.
+   */
   allocate: (bytes: number) => Uint8Array;
   /** Bytes of the pieces behind the meta pages; a multiple of the page size. The last may have fewer. */
   pieceBytes: number;
@@ -85,8 +88,8 @@ export class BoltSnapshot {
   }
 
   /**
-   * All pieces; closes the snapshot at the end. With `check` the transaction is walked behind the last one, when the system has the file in memory, as
-   * opening the copy would. Throws BoltDamagedError or FileError.
+   * All pieces; closes the snapshot at the end. With `check` the transaction is walked behind the last one, when the
+   * system has the file in memory, as opening the copy would. Throws BoltDamagedError or FileError.
    */
   async *pieces(check?: EntryVisitor): AsyncGenerator<Uint8Array, void, void> {
     try {

@@ -1,6 +1,6 @@
 /**
- * Verifies a transaction's pages in the order of the file, for snapshots and scrubbing. Free pages, which a commit may be
- * writing, are passed over.
+ * Verifies a transaction's pages in the order of the file, for snapshots and scrubbing. Free pages, which a commit may
+ * be writing, are passed over.
  */
 import { PAGE_HEADER_BYTES, wordsOf } from "../../codec/bolt/layout.ts";
 import { overflowOf } from "../../codec/bolt/node-page.ts";

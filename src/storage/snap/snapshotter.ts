@@ -1,9 +1,10 @@
 /**
  * The snapshot folder: `.snap` files and databases received from a leader (etcd server/etcdserver/api/snap).
  *
- * Invariant: a file under its final name is complete and durable (written under a temporary name, synced, renamed, folder synced; etcd writes
- * `.snap` files in place). Here nobody reads `.snap` files, as in etcd 3.7, but for those of 3.4: a start finds what they say in the log and the database, and goes by
- * their names where to look. Older versions want them.
+ * Invariant: a file under its final name is complete and durable (written under a temporary name, synced, renamed,
+ * folder synced; etcd writes `.snap` files in place). Here nobody reads `.snap` files, as in etcd 3.7, but for those of
+ * 3.4: a start finds what they say in the log and the database, and goes by their names where to look. Older versions
+ * want them.
  */
 import { assert } from "../../base/assert.ts";
 import {
@@ -72,8 +73,9 @@ export class Snapshotter {
   }
 
   /**
-   * Keeps a database received from the leader, the one that belongs to the snapshot of this index. Gives its size in bytes. When the chunks fail, or the
-   * `check` of the whole file under its temporary name, nothing is kept and that error is thrown. A chunk is used up when the next one is asked for. Rejects with FileError.
+   * Keeps a database received from the leader, the one that belongs to the snapshot of this index. Gives its size in
+   * bytes. When the chunks fail, or the `check` of the whole file under its temporary name, nothing is kept and that
+   * error is thrown. A chunk is used up when the next one is asked for. Rejects with FileError.
    */
   async saveDatabase(
     index: number,

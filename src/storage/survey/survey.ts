@@ -33,8 +33,8 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
   const databaseAt = (path: string): Promise<DatabaseFacts> => confirmed(() => surveyDatabase(location, path, options));
   const isDisplaced = snapNames?.includes(`db${DISPLACED_SUFFIX}`) === true && !snapNames.includes("db");
   let database = await databaseAt(isDisplaced ? dirs.db + DISPLACED_SUFFIX : dirs.db);
-  // A snapshot's installation was interrupted. The index of `db` proves nothing then: etcd writes the new index into its
-  // old database, and a power cut can undo the rename. The log continues the received database in any case.
+  // A snapshot's installation was interrupted. The index of `db` proves nothing then: etcd writes the new index into
+  // its old database, and a power cut can undo the rename. The log continues the received database in any case.
   const receivedName = databaseFileName(log.snapshot.index);
   if (snapNames?.includes(receivedName) === true) {
     const received = await databaseAt(`${dirs.snap}/${receivedName}`);

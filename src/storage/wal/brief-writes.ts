@@ -1,10 +1,14 @@
 /**
- * Whether the event loop itself writes to the log and waits for the disk (ADR 0038). For a client that puts one key after another, a write takes a fifth of a
- * millisecond, and handing it to another thread and back costs as much again. With no other client the loop has nothing else to do.
+ * Whether the event loop itself writes to the log and waits for the disk (ADR 0038). For a client that puts one key
+ * after another, a write takes a fifth of a millisecond, and handing it to another thread and back costs as much again.
+ * With no other client the loop has nothing else to do.
  */
 import type { Clock } from "../../io/clock.ts";
 
-/** Larger entries in sequence give each commit of the database megabytes to sync, and a write of the log that meets it waits for them all. */
+/**
+ * Larger entries in sequence give each commit of the database megabytes to sync, and a write of the log that meets it
+ * waits for them all.
+ */
 export const BRIEF_BYTES_MAX = 8192;
 /** Longest average write that the loop waits for. */
 const BRIEF_MS = 1;
@@ -27,7 +31,10 @@ export class BriefWrites {
     this.#events = 0;
   }
 
-  /** A durable write has ended, after this time. One that another thread made ends by an event, which is counted once it is handled. */
+  /**
+   * A durable write has ended, after this time. One that another thread made ends by an event, which is counted once it
+   * is handled.
+   */
   ended(durationMs: number, onLoop: boolean): void {
     this.#averageMs += (durationMs - this.#averageMs) * WEIGHT;
     this.#endedMs = this.#clock.now();

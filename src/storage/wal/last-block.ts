@@ -1,5 +1,6 @@
 /**
- * The block of a segment in which the records end. A write begins with what that block holds already, so that the disk gets whole blocks (ADR 0044).
+ * The block of a segment in which the records end. A write begins with what that block holds already, so that the disk
+ * gets whole blocks (ADR 0044).
  *
  *   |  earlier records | batch ...                   | zeros |
  *   ^ block            ^ offset        ^ block       ^ end   ^ block
@@ -17,7 +18,10 @@ export class LastBlock {
     this.#isKnown = false;
   }
 
-  /** What lies in its block before the offset, at which the last batch ended or a segment begins; empty when that is not known. Valid until {@link written}. */
+  /**
+   * What lies in its block before the offset, at which the last batch ended or a segment begins; empty when that is not
+   * known. Valid until {@link written}.
+   */
   before(offset: number): Uint8Array {
     return this.#isKnown ? this.#bytes.subarray(0, offset % BLOCK_BYTES) : EMPTY_BYTES;
   }

@@ -1,6 +1,7 @@
 /**
- * Finds where a member goes on from: the newest committed snapshot in the log. Reading begins at the segment that should have it, and the entries behind the
- * snapshot are outlined for {@link Wal.open}, so that a start reads the log once. If that fails, segments are read from the newest back until one has a snapshot.
+ * Finds where a member goes on from: the newest committed snapshot in the log. Reading begins at the segment that
+ * should have it, and the entries behind the snapshot are outlined for {@link Wal.open}, so that a start reads the log
+ * once. If that fails, segments are read from the newest back until one has a snapshot.
  *
  * DIVERGES: etcd reads the whole log, and does not start when a part is damaged that nobody needs any more (ADR 0002).
  */
@@ -81,7 +82,10 @@ async function readTail(
   });
 }
 
-/** Whether the tail is all that these segments, locked by now, hold behind the snapshot: nobody has written to it since it was read. */
+/**
+ * Whether the tail is all that these segments, locked by now, hold behind the snapshot: nobody has written to it since
+ * it was read.
+ */
 export async function holdsAll(tail: ReadTail, start: WalStart, segments: readonly SegmentFile[]): Promise<boolean> {
   if (segments.length !== tail.paths.length || segments.some(({ path }, i) => path !== tail.paths[i])) return false;
   const { start: read } = tail.collector;
@@ -116,7 +120,8 @@ class TailCollector extends SnapshotCollector {
     const problem = contents.record(type, bytes, start, end, place);
     if (type === RecordType.State) {
       this.commit = contents.hardState?.commit;
-      // The record of a snapshot from the leader comes before the commit index that makes it count, and the next entries follow that.
+      // The record of a snapshot from the leader comes before the commit index that makes it count, and the next
+      // entries follow that.
       if ((this.snapshots.at(-1)?.index ?? 0) > contents.start.index) this.#moveStart();
       return problem;
     }

@@ -1,4 +1,7 @@
-/** What a log begins with when a server starts: a new first segment, or the segments that are there, read, locked and made durable. */
+/**
+ * What a log begins with when a server starts: a new first segment, or the segments that are there, read, locked and
+ * made durable.
+ */
 
 import { assert } from "../../base/assert.ts";
 import { baseNameOf, parentOf } from "../../base/text/parent-path.ts";
@@ -23,14 +26,23 @@ import { ContentsCollector, selectSegments, type WalContents, type WalStart, wal
 
 /** For the other records of a write, and for the block that it begins in. */
 const UNSURE_MARGIN_BYTES = 256 * 1024;
-/** A follower of etcd applies a batch of committed entries while it writes them: this much (its `maxSizePerMsg`), or one entry. */
+/**
+ * A follower of etcd applies a batch of committed entries while it writes them: this much (its `maxSizePerMsg`), or one
+ * entry.
+ */
 const APPLIED_EARLY_BYTES_MAX = 1 << 20;
 const REWRITE_PIECE_BYTES = 1 << 20;
 
-/** The last entry that the database has seen. It was durable in the log before that; with a follower of etcd, one of the last few was. */
+/**
+ * The last entry that the database has seen. It was durable in the log before that; with a follower of etcd, one of the
+ * last few was.
+ */
 export interface AppliedEntry {
   readonly index: number;
-  /** No other member would send it again to the one with this metadata: a log that ends before it is a problem (`short`), also when its end is torn. */
+  /**
+   * No other member would send it again to the one with this metadata: a log that ends before it is a problem
+   * (`short`), also when its end is torn.
+   */
   isRequired(metadata: Uint8Array): boolean;
 }
 
@@ -50,11 +62,12 @@ export type OpenResult =
   | { readonly ok: false; readonly problem: WalProblem };
 
 /**
- * Makes a new log in a folder that holds none: complete, or not there at all after a crash. `metadata` is the marshalled
- * etcdserverpb.Metadata that every segment repeats. Rejects with FileError.
+ * Makes a new log in a folder that holds none: complete, or not there at all after a crash. `metadata` is the
+ * marshalled etcdserverpb.Metadata that every segment repeats. Rejects with FileError.
  *
- * DIVERGES: etcd builds the log in a folder beside and removes the one that is in its place, with all that somebody else keeps there (a `--wal-dir` that is
- * also the data directory, a home). Here the segment gets its name last, and other files stay.
+ * DIVERGES: etcd builds the log in a folder beside and removes the one that is in its place, with all that somebody
+ * else keeps there (a `--wal-dir` that is also the data directory, a home). Here the segment gets its name last, and
+ * other files stay.
  */
 export async function createLog(options: WalOptions, metadata: Uint8Array): Promise<OpenedLog> {
   const { fileSystem, directory, segmentBytes: reservedBytes = SEGMENT_BYTES } = options;
@@ -92,9 +105,10 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
 }
 
 /**
- * Opens a log for appending, from the segment of a snapshot on, and reads what is in it. A problem leaves every file as it was; a torn one goes away
- * by {@link repairWal} and opening again. The log is written again from shortly before the `applied` entry; without one, the whole last segment.
- * With `tail`, what was read while the snapshot was looked for is not read again. Rejects with FileError.
+ * Opens a log for appending, from the segment of a snapshot on, and reads what is in it. A problem leaves every file as
+ * it was; a torn one goes away by {@link repairWal} and opening again. The log is written again from shortly before the
+ * `applied` entry; without one, the whole last segment. With `tail`, what was read while the snapshot was looked for is
+ * not read again. Rejects with FileError.
  */
 export async function openLog(
   options: WalOptions,
@@ -165,7 +179,8 @@ async function reserveTail(tail: Segment, { segmentBytes = SEGMENT_BYTES, log }:
 }
 
 /**
- * From where the last segment may be of a write that the disk refused. The log stops at the first such write, and so does the application of its entries.
+ * From where the last segment may be of a write that the disk refused. The log stops at the first such write, and so
+ * does the application of its entries.
  */
 function unsureOffset(
   { contents: { log }, replacedBytes, end }: { contents: WalContents; replacedBytes: number; end: ReadEnd },
@@ -185,9 +200,10 @@ function unsureOffset(
 }
 
 /**
- * Makes durable what was read, before the member promises anything on it. What a killed process wrote, names of files too, may be only in the system's memory: it
- * can be read, but a power failure takes it, and later writes make only themselves durable. What the disk refused stays there even through a sync, because the
- * system takes it for written: so the `unsure` part of the last segment is written again.
+ * Makes durable what was read, before the member promises anything on it. What a killed process wrote, names of files
+ * too, may be only in the system's memory: it can be read, but a power failure takes it, and later writes make only
+ * themselves durable. What the disk refused stays there even through a sync, because the system takes it for written:
+ * so the `unsure` part of the last segment is written again.
  */
 async function makeDurable(
   options: WalOptions,

@@ -1,7 +1,9 @@
 /**
- * Cuts off the torn write at the end of a log (etcd server/storage/wal/repair.go). The file as it was is kept beside it as `<name>.broken`.
+ * Cuts off the torn write at the end of a log (etcd server/storage/wal/repair.go). The file as it was is kept beside it
+ * as `<name>.broken`.
  *
- * DIVERGES: not on a full disk, where etcd does not start. A write that found no room is what tears a log there (ADR 0032).
+ * DIVERGES: not on a full disk, where etcd does not start. A write that found no room is what tears a log there (ADR
+ * 0032).
  */
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { withClosing } from "../../io/closing.ts";
@@ -21,8 +23,8 @@ const COPY_PIECE_BYTES = 1 << 20;
 const NO_VISITOR: RecordVisitor = { record: () => undefined };
 
 /**
- * Repairs the last file, if what is wrong with it is a torn write, or with `cutsHole` a hole. Anything else is a problem
- * and is left as it is. Rejects with FileError.
+ * Repairs the last file, if what is wrong with it is a torn write, or with `cutsHole` a hole. Anything else is a
+ * problem and is left as it is. Rejects with FileError.
  */
 export async function repairWal(
   fileSystem: FileSystem,

@@ -33,7 +33,8 @@ export class RoomWait {
   }
 
   /**
-   * Resolves when an attempt has succeeded. Rejects at any other error, at one that `isFinal`, and after {@link end} also when the disk is full.
+   * Resolves when an attempt has succeeded. Rejects at any other error, at one that `isFinal`, and after {@link end}
+   * also when the disk is full.
    */
   async write(attempt: () => Promise<void>, isFinal?: (error: FileError) => boolean): Promise<void> {
     const mayWait = (error: unknown): error is FileError =>

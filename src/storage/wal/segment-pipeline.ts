@@ -1,6 +1,7 @@
 /**
- * Prepares the next segment file ahead of need: `0.tmp` or `1.tmp` in the log's folder, locked and with all its blocks reserved
- * (etcd server/storage/wal/file_pipeline.go). So a full disk shows here, long before the log runs out of room, and not in the middle of a record.
+ * Prepares the next segment file ahead of need: `0.tmp` or `1.tmp` in the log's folder, locked and with all its blocks
+ * reserved (etcd server/storage/wal/file_pipeline.go). So a full disk shows here, long before the log runs out of room,
+ * and not in the middle of a record.
  */
 
 import type { Clock, Timer } from "../../io/clock.ts";
@@ -61,14 +62,16 @@ export class SegmentPipeline {
     this.#prepare();
   }
 
-  /** True while no segment could be prepared because the disk (or the quota on it) is full. Tried again every second. */
+  /**
+   * True while no segment could be prepared because the disk (or the quota on it) is full. Tried again every second.
+   */
   get outOfSpace(): boolean {
     return isOutOfSpace(this.#failure);
   }
 
   /**
-   * The prepared segment, and preparation of another begins. The caller must have renamed the segment of one call before it takes the next:
-   * there are two temporary names.
+   * The prepared segment, and preparation of another begins. The caller must have renamed the segment of one call
+   * before it takes the next: there are two temporary names.
    */
   take(): PreparedSegment | undefined {
     const taken = this.#ready;

@@ -1,6 +1,7 @@
 /**
- * Reads the records of segment files in order, 256 kB at a time, and more where they are long: the loop is held about a millisecond a piece, however large the log is.
- * Formats: `codec/wal`; behaviour: etcd server/storage/wal/wal.go ReadAll and decoder.go.
+ * Reads the records of segment files in order, 256 kB at a time, and more where they are long: the loop is held about a
+ * millisecond a piece, however large the log is. Formats: `codec/wal`; behaviour: etcd server/storage/wal/wal.go
+ * ReadAll and decoder.go.
  */
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { RecordType } from "../../codec/wal/record.ts";
@@ -51,8 +52,8 @@ export interface ReadEnd {
 }
 
 /**
- * Reads all records of the segments, which must be consecutive. `endsLog`: the last of them is the log's last one, and may end in a torn write.
- * Rejects with FileError.
+ * Reads all records of the segments, which must be consecutive. `endsLog`: the last of them is the log's last one, and
+ * may end in a torn write. Rejects with FileError.
  */
 export async function readSegments(
   segments: readonly ReadableSegment[],
@@ -84,7 +85,9 @@ function mayBeTail(problem: WalProblem | undefined): boolean {
   return problem === undefined || problem.kind === "torn";
 }
 
-/** Reads a hole before a sync mark again, because a running member may have filled it meanwhile. If not, it is damage. */
+/**
+ * Reads a hole before a sync mark again, because a running member may have filled it meanwhile. If not, it is damage.
+ */
 async function readSynced(
   segment: ReadableSegment,
   decoder: RecordDecoder,

@@ -1,9 +1,11 @@
 /**
- * The segments of the log on disk: batches of records are written to the place that was meant for them, a segment that is full ends where its records end,
- * and the next one gets its name. What goes where, and who waits for it, is decided in `wal.ts`.
+ * The segments of the log on disk: batches of records are written to the place that was meant for them, a segment that
+ * is full ends where its records end, and the next one gets its name. What goes where, and who waits for it, is decided
+ * in `wal.ts`.
  *
- * Zeros run ahead of the records: a write that comes to blocks which were never written takes a quarter of a megabyte of them along (ADR 0036). So
- * whatever a torn write left behind the end of the log is gone before a record comes there (etcd zeroes the whole rest at each start).
+ * Zeros run ahead of the records: a write that comes to blocks which were never written takes a quarter of a megabyte
+ * of them along (ADR 0036). So whatever a torn write left behind the end of the log is gone before a record comes there
+ * (etcd zeroes the whole rest at each start).
  *
  * A write is widened to whole blocks, so that it can go past the system's cache (`last-block.ts`, ADR 0044).
  */
@@ -48,7 +50,10 @@ export interface Chunk {
   readonly batch: EncodedBatch;
 }
 
-/** The end of the block that lies so far ahead of the records' end. Zeros go up to there, but not beyond what is reserved. */
+/**
+ * The end of the block that lies so far ahead of the records' end. Zeros go up to there, but not beyond what is
+ * reserved.
+ */
 function blockEnd(recordsEnd: number, { reservedBytes }: Segment, ahead = 0): number {
   return Math.max(recordsEnd, Math.min(Math.ceil((recordsEnd + ahead) / BLOCK_BYTES) * BLOCK_BYTES, reservedBytes));
 }
@@ -62,11 +67,14 @@ export class SegmentWriter {
   readonly #segments: Segment[];
   /** Where the records end that were written to the tail. */
   #tailEnd: number;
-  /** Up to here the segment that is written to holds records or zeros; what follows is reserved at best, and may hold what a torn write left. */
+  /**
+   * Up to here the segment that is written to holds records or zeros; what follows is reserved at best, and may hold
+   * what a torn write left.
+   */
   #filledTo: number;
   /**
-   * The segment that is written to was there before. What an older torn write left in it is zeroed durably before records take its place: another torn write
-   * over it would show neither the records nor zeros, which is damage.
+   * The segment that is written to was there before. What an older torn write left in it is zeroed durably before
+   * records take its place: another torn write over it would show neither the records nor zeros, which is damage.
    */
   #mayHoldRemains: boolean;
   readonly #zeros: Uint8Array;
@@ -122,8 +130,9 @@ export class SegmentWriter {
   /**
    * Makes a batch durable; one at a time. Rejects with FileError.
    *
-   * Writes beyond the reserved part of a segment meet a full disk, and all writes do on a file system that copies on write. They are waited for, tried again
-   * every second. What such a write has left of its records is written over; nobody was told that they are durable. A failed fsync is final all the same.
+   * Writes beyond the reserved part of a segment meet a full disk, and all writes do on a file system that copies on
+   * write. They are waited for, tried again every second. What such a write has left of its records is written over;
+   * nobody was told that they are durable. A failed fsync is final all the same.
    */
   write(chunk: Chunk): Promise<void> {
     if (this.#release !== undefined) return this.#release.promise.then(() => this.write(chunk));
@@ -134,8 +143,8 @@ export class SegmentWriter {
   }
 
   /**
-   * As {@link write}, but at once, on the loop: only where that is expected to be brief. False when nothing was written, or nothing that counts.
-   * Throws FileError.
+   * As {@link write}, but at once, on the loop: only where that is expected to be brief. False when nothing was
+   * written, or nothing that counts. Throws FileError.
    */
   writeNow(chunk: Chunk): boolean {
     const { segment, offset, batch } = chunk;
@@ -195,7 +204,9 @@ export class SegmentWriter {
     this.#bytesWritten += batch.length;
   }
 
-  /** Whether zeros must go behind records that end there: a reader of the log wants them up to the end of the sector. */
+  /**
+   * Whether zeros must go behind records that end there: a reader of the log wants them up to the end of the sector.
+   */
   #needsZeros(end: number): boolean {
     return end + SECTOR_BYTES > this.#filledTo;
   }

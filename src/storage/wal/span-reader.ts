@@ -1,4 +1,6 @@
-/** Reads a WAL in bounded memory: a pass over a segment notes where its entries are, and they are then read by spans. */
+/**
+ * Reads a WAL in bounded memory: a pass over a segment notes where its entries are, and they are then read by spans.
+ */
 import { RecordType } from "../../codec/wal/record.ts";
 import { decodeEntry, decodeSnapshot } from "../../codec/wal/record-data.ts";
 import { Decoded, RecordDecoder } from "../../codec/wal/record-decoder.ts";

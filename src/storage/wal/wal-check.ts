@@ -1,4 +1,6 @@
-/** Looks for damage in a log without changing it: in a stopped member's directory, or in the segments of a running one. */
+/**
+ * Looks for damage in a log without changing it: in a stopped member's directory, or in the segments of a running one.
+ */
 import type { ByteRange } from "../../base/errors/damage-error.ts";
 import type { WalSnapshot } from "../../codec/wal/record-data.ts";
 import { closeAll } from "../../io/closing.ts";

@@ -1,4 +1,7 @@
-/** A segment whose close fails, as on NFS, keeps no other one open: its lock would refuse the next start in the same process. */
+/**
+ * A segment whose close fails, as on NFS, keeps no other one open: its lock would refuse the next start in the same
+ * process.
+ */
 import assert from "node:assert/strict";
 import { describe } from "node:test";
 import { ALL, DIRECTORY, entry, METADATA, optionsOf, simulated } from "../../../test/support/simulated-wal.ts";

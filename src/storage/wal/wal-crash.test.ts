@@ -64,7 +64,10 @@ async function workload(options: WalOptions, random: SeededRandom, model: Model)
 
 const text = (log: readonly Entry[]): string => plain(log).join(" ");
 
-/** Runs the workload on one disk until that many operations began; then crashes and checks what is found. Returns whether it ended before. */
+/**
+ * Runs the workload on one disk until that many operations began; then crashes and checks what is found. Returns
+ * whether it ended before.
+ */
 async function crashAfter(operations: number, seed: number, powerLoss: boolean, noSync = false): Promise<boolean> {
   const s = await simulation(seed);
   const { clock, random, disk } = s;
@@ -109,7 +112,8 @@ async function crashAfter(operations: number, seed: number, powerLoss: boolean, 
       );
       const acknowledgedTerm = model.acknowledged === 0 ? 0 : model.states[model.acknowledged - 1]!.term;
       assert.ok((contents.hardState?.term ?? 0) >= acknowledgedTerm, where);
-      // And it goes on from there, on ground that is there for good: what was found, and what is added, survives power loss.
+      // And it goes on from there, on ground that is there for good: what was found, and what is added, survives power
+      // loss.
       const next = entry(contents.entries.length + 1, 100, 50);
       await wal.save({ term: 100, vote: VOTE, commit: 0 }, [next]);
       await wal.close();
@@ -155,7 +159,8 @@ describe("a crash at every operation", () => {
           await createOverTornWrite(options);
           const { wal } = await opened(options);
           for (let index = 1; index <= 700; index++) {
-            // Most end 8 bytes after another multiple of 8: every place in a sector comes up, the end of the filled part as well.
+            // Most end 8 bytes after another multiple of 8: every place in a sector comes up, the end of the filled
+            // part as well.
             await wal.append(undefined, [entry(index, 1, 700 + random.integer(64))], index % 3 !== 0);
             if (index % 10 !== 0 && index < 300) continue;
             assert.equal((await contentsOf(disk)).entries.length, index);
@@ -296,7 +301,10 @@ describe("a crash at every operation", () => {
   });
 });
 
-/** What is recovered after power loss at that operation; with `again`, recovery itself loses power after that many operations and starts over. */
+/**
+ * What is recovered after power loss at that operation; with `again`, recovery itself loses power after that many
+ * operations and starts over.
+ */
 async function recoveredAfter(
   operations: number,
   seed: number,

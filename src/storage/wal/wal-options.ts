@@ -14,7 +14,10 @@ export interface WalOptions {
   readonly directory: string;
   /** {@link SEGMENT_BYTES} unless a test wants rotation sooner. */
   readonly segmentBytes?: number;
-  /** How long after opening the next segment is prepared, unless the present one is half full: a start has the disk for itself. Default 0. */
+  /**
+   * How long after opening the next segment is prepared, unless the present one is half full: a start has the disk for
+   * itself. Default 0.
+   */
   readonly nextSegmentAfterMs?: number;
   /** `--unsafe-no-fsync`: writes are not made durable. */
   readonly noSync?: boolean;

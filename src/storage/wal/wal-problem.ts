@@ -57,8 +57,9 @@ export class WalDamagedError extends DamageError {
 }
 
 /**
- * A write or sync of the log failed. What is on disk is unknown from then on: the member must stop. The operation is never tried again, because
- * after a failed fsync the system may have dropped the data and report success the next time.
+ * A write or sync of the log failed. What is on disk is unknown from then on: the member must stop. The operation is
+ * never tried again, because after a failed fsync the system may have dropped the data and report success the next
+ * time.
  */
 export class WalWriteError extends Error {
   override readonly name = "WalWriteError";

@@ -1,6 +1,6 @@
 /**
- * Reading a log without writing to it: what `etcdutl`, checks and the start of a member need, and the part that opening for writing shares.
- * Behaviour: etcd server/storage/wal/wal.go (ReadAll, ValidSnapshotEntries, Verify).
+ * Reading a log without writing to it: what `etcdutl`, checks and the start of a member need, and the part that opening
+ * for writing shares. Behaviour: etcd server/storage/wal/wal.go (ReadAll, ValidSnapshotEntries, Verify).
  */
 
 import { equalBytes } from "../../base/bytes.ts";
@@ -81,8 +81,8 @@ export async function outlineWal(fileSystem: FileSystem, directory: string, star
 }
 
 /**
- * The snapshots that the log knows and that are committed, oldest first: index at most the last hard state's commit. A member starts from the newest of
- * these for which it has the data. Rejects with FileError.
+ * The snapshots that the log knows and that are committed, oldest first: index at most the last hard state's commit. A
+ * member starts from the newest of these for which it has the data. Rejects with FileError.
  */
 export async function validSnapshotEntries(fileSystem: FileSystem, directory: string): Promise<WalSnapshotsResult> {
   const selected = await selectSegments(fileSystem, directory, undefined);
@@ -248,8 +248,8 @@ export class ContentsCollector implements RecordVisitor {
     if (entry.index > this.#endIndex + 1)
       return { kind: "entryGap", reason: `entry ${entry.index} where ${this.#endIndex + 1} is next` };
     // An entry of a later term replaces that of a leader which lost, and all after it (Raft paper, figure 7).
-    // DIVERGES: also when it is at or before the start. In etcd an entry of the lost leader would stand behind a snapshot of a later term, and the
-    // member would vote for others that have it and lack what the snapshot holds.
+    // DIVERGES: also when it is at or before the start. In etcd an entry of the lost leader would stand behind a
+    // snapshot of a later term, and the member would vote for others that have it and lack what the snapshot holds.
     this.#endAt(Math.max(this.#start.index, entry.index - 1));
     this.#index.noteEntry(entry, place);
     if (entry.index === this.#start.index) this.#startTerm = entry.term;
@@ -262,7 +262,8 @@ export class ContentsCollector implements RecordVisitor {
 
   #snapshot(snapshot: WalSnapshot): RecordProblem | undefined {
     if (snapshot.index > this.#lastIndex) this.#lastIndex = snapshot.index;
-    // What a lost leader had added behind the place of a later one's snapshot. Raft dropped it, and --force-new-cluster would commit it.
+    // What a lost leader had added behind the place of a later one's snapshot. Raft dropped it, and --force-new-cluster
+    // would commit it.
     const offset = snapshot.index - this.#start.index;
     const span = offset > 0 && snapshot.index <= this.#endIndex ? this.#index.spanOf(snapshot.index) : undefined;
     const term = offset === 0 ? this.#startTerm : span?.term;
@@ -302,10 +303,11 @@ export class ContentsCollector implements RecordVisitor {
 }
 
 /**
- * Gathers the snapshots, committed or not, but none that an entry at or before its index follows. The member has ended between the record of such a one and the
- * commit index that makes it count, and gone on from its old log.
+ * Gathers the snapshots, committed or not, but none that an entry at or before its index follows. The member has ended
+ * between the record of such a one and the commit index that makes it count, and gone on from its old log.
  *
- * DIVERGES: in etcd it counts once the commit index has come so far. The database may be behind it then, or its record in a segment that a start does not read.
+ * DIVERGES: in etcd it counts once the commit index has come so far. The database may be behind it then, or its record
+ * in a segment that a start does not read.
  */
 export class SnapshotCollector implements RecordVisitor {
   snapshots: WalSnapshot[];

@@ -1,16 +1,20 @@
 /**
- * The write-ahead log: append, rotation, release. Reading is in `wal-reader.ts`, formats in `codec/wal`. Behaviour: etcd server/storage/wal/wal.go.
+ * The write-ahead log: append, rotation, release. Reading is in `wal-reader.ts`, formats in `codec/wal`. Behaviour:
+ * etcd server/storage/wal/wal.go.
  *
- * Group commit: `save` encodes at once into the gathering buffer; a durable write that is under way takes nothing more in, and when it ends,
- * all that has gathered leaves in the next one. One write per batch, made durable in the same trip off the main thread, or on it where that is brief
- * (`brief-writes.ts`).
+ * Group commit: `save` encodes at once into the gathering buffer; a durable write that is under way takes nothing more
+ * in, and when it ends, all that has gathered leaves in the next one. One write per batch, made durable in the same
+ * trip off the main thread, or on it where that is brief (`brief-writes.ts`).
  *
  * Invariants:
- * - What `save` promised is durable when its promise resolves, in the order of the calls, and so is all that was saved before it.
- * - Bytes go only into space that is reserved, as long as the disk has room for the next segment: a batch that does not fit the rest of a
- *   segment begins the next one. DIVERGES: etcd writes across the end and rotates afterwards. Both read both.
- * - While no next segment can be prepared and the present one is half full, `outOfSpace` is true (the caller refuses writes; what makes room again still
- *   goes in) and the log goes on beyond the segment's end, where a write may have to wait for room.
+ * - What `save` promised is durable when its promise resolves, in the order of the calls, and so is all that was saved
+ *   before it.
+ * - Bytes go only into space that is reserved, as long as the disk has room for the next segment: a batch that does not
+ *   fit the rest of a segment begins the next one. DIVERGES: etcd writes across the end and rotates afterwards. Both
+ *   read both.
+ * - While no next segment can be prepared and the present one is half full, `outOfSpace` is true (the caller refuses
+ *   writes; what makes room again still goes in) and the log goes on beyond the segment's end, where a write may have
+ *   to wait for room.
  * - After the first failure nothing is written any more and every call rejects with WalWriteError.
  */
 
@@ -105,8 +109,9 @@ export class Wal {
   }
 
   /**
-   * True while the disk has no room for the next segment and the present one is half full: writes should be refused until it is false again. (Before that a
-   * volume with room for one segment is as good as any.) Also while a write waits for room.
+   * True while the disk has no room for the next segment and the present one is half full: writes should be refused
+   * until it is false again. (Before that a volume with room for one segment is as good as any.) Also while a write
+   * waits for room.
    */
   get outOfSpace(): boolean {
     if (this.waitsForRoom) return true;
@@ -155,14 +160,18 @@ export class Wal {
   }
 
   /**
-   * Appends entries and the hard state. Resolves when they are durable; at once when nothing in them has to be (only `commit` moved: it goes out with
-   * the next durable write, as in etcd). The entries' data must stay as it is until then. Rejects with WalWriteError.
+   * Appends entries and the hard state. Resolves when they are durable; at once when nothing in them has to be (only
+   * `commit` moved: it goes out with the next durable write, as in etcd). The entries' data must stay as it is until
+   * then. Rejects with WalWriteError.
    */
   save(state: HardState | undefined, entries: readonly Entry[]): Promise<void> {
     return this.append(state, entries, false) ?? DONE;
   }
 
-  /** As {@link save}; undefined when there is nothing to wait for. With `mayHoldLoop` a single entry may be written before this returns. */
+  /**
+   * As {@link save}; undefined when there is nothing to wait for. With `mayHoldLoop` a single entry may be written
+   * before this returns.
+   */
   append(state: HardState | undefined, entries: readonly Entry[], mayHoldLoop: boolean): Promise<void> | undefined {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     assert(!this.#closed, "a closed log is not written to");
@@ -186,7 +195,8 @@ export class Wal {
   }
 
   /**
-   * Records that a snapshot of this place exists. The snapshot itself must be durable before. Rejects with WalWriteError.
+   * Records that a snapshot of this place exists. The snapshot itself must be durable before. Rejects with
+   * WalWriteError.
    */
   saveSnapshot(snapshot: WalSnapshot): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
@@ -206,26 +216,32 @@ export class Wal {
   }
 
   /**
-   * Lets go of segments that hold nothing after `index`: unlocks all before the one that may hold it, so that {@link purge} may remove them.
-   * The index is that of a snapshot.
+   * Lets go of segments that hold nothing after `index`: unlocks all before the one that may hold it, so that
+   * {@link purge} may remove them. The index is that of a snapshot.
    */
   releaseTo(index: number): Promise<void> {
     return this.#writer.releaseTo(index);
   }
 
   /**
-   * Removes the oldest segments until `maxFiles` are left or one is still needed. Returns the names of those removed. Rejects with FileError.
+   * Removes the oldest segments until `maxFiles` are left or one is still needed. Returns the names of those removed.
+   * Rejects with FileError.
    */
   purge(maxFiles: number): Promise<string[]> {
     return this.#writer.purge(maxFiles, (path) => this.history.purging(path));
   }
 
-  /** No write waits any more, for room or because it is held. True when one did: it may fail, and its caller is told so. */
+  /**
+   * No write waits any more, for room or because it is held. True when one did: it may fail, and its caller is told so.
+   */
   endWaits(): boolean {
     return this.#writer.endWaits();
   }
 
-  /** Writes out what is left, and gives the files back. Rejects with WalWriteError, unless that failure was reported before. */
+  /**
+   * Writes out what is left, and gives the files back. Rejects with WalWriteError, unless that failure was reported
+   * before.
+   */
   async close(): Promise<void> {
     if (this.#closed) return;
     const flushed = this.#failure === undefined ? this.sync() : DONE;
@@ -253,7 +269,8 @@ export class Wal {
     const length = this.#offset + this.#encoder.length;
     if (length + bytes > this.#target.reservedBytes / 2) this.#pipeline.hurry();
     if (length + bytes <= this.#target.reservedBytes && !this.#isCutDue) return;
-    // Not while another one still has its temporary name, and not right after a head: the batch is larger than any segment.
+    // Not while another one still has its temporary name, and not right after a head: the batch is larger than any
+    // segment.
     if (this.#target !== this.#writer.tail || length <= this.#headBytes) return;
     const prepared = this.#pipeline.take();
     if (prepared !== undefined) this.#cut(prepared);
@@ -277,7 +294,8 @@ export class Wal {
     this.#encoder.data(RecordType.Metadata, this.#metadata);
     if (this.#hardState !== undefined) this.#encoder.hardState(this.#hardState);
     this.#headBytes = this.#encoder.length;
-    // Only the head is written under the temporary name: after a crash, etcd would take that file as its next segment without emptying it.
+    // Only the head is written under the temporary name: after a crash, etcd would take that file as its next segment
+    // without emptying it.
     this.#enqueue();
   }
 

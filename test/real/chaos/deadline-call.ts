@@ -1,11 +1,15 @@
 /**
- * Unary calls whose deadline only the server keeps: it is sent as grpc-timeout, and this side waits a while longer before it gives up. So a
- * member that forgets a call is told from one that answers in time; grpc-js by itself would end both at the deadline.
+ * Unary calls whose deadline only the server keeps: it is sent as grpc-timeout, and this side waits a while longer
+ * before it gives up. So a member that forgets a call is told from one that answers in time; grpc-js by itself would
+ * end both at the deadline.
  */
 import { Client, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import type { MessageCodec } from "../../../src/proto/message-codec.ts";
 
-/** How grpc-js begins the text of a call for which it found no connection (its load balancers' pickers in TRANSIENT_FAILURE). */
+/**
+ * How grpc-js begins the text of a call for which it found no connection (its load balancers' pickers in
+ * TRANSIENT_FAILURE).
+ */
 const NO_CONNECTION = "No connection established";
 
 export interface CallFailure {

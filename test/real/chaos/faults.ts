@@ -16,7 +16,10 @@ export interface FaultContext {
   readonly round: number;
 }
 
-/** Times of one round in milliseconds from the fault on, by what was waited for; "without a processor": for how long the machine let them wait. */
+/**
+ * Times of one round in milliseconds from the fault on, by what was waited for; "without a processor": for how long the
+ * machine let them wait.
+ */
 export type Outcome = Readonly<Record<string, number>>;
 export type Fault = (context: FaultContext) => Promise<Outcome>;
 

@@ -1,8 +1,8 @@
 /**
  * What clients of a real cluster did and were told, in one order of events, and what must be true of it.
  *
- * Keys come in groups of two, `a` and `b`; transactions write both. A group belongs to one round, so that the search for a linear order meets the
- * calls without an outcome of one fault and not those of all.
+ * Keys come in groups of two, `a` and `b`; transactions write both. A group belongs to one round, so that the search
+ * for a linear order meets the calls without an outcome of one fault and not those of all.
  */
 import assert from "node:assert/strict";
 import { isLinearizable, type KeyCall, type TimedCall } from "../../sim/linearizability.ts";
@@ -82,9 +82,9 @@ export class History {
   }
 
   /**
-   * Every answer agrees with the changes that the members hold: acknowledged writes are there at their revision, behind everything that was
-   * answered before they began; reads give what was there, and linearizable ones nothing older than that; nothing is there twice, and nothing
-   * that nobody wrote.
+   * Every answer agrees with the changes that the members hold: acknowledged writes are there at their revision, behind
+   * everything that was answered before they began; reads give what was there, and linearizable ones nothing older than
+   * that; nothing is there twice, and nothing that nobody wrote.
    */
   checkRevisions(revisions: Revisions, where: string): void {
     const states = new States(revisions);

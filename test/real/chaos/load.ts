@@ -1,6 +1,6 @@
 /**
- * A steady load on a real cluster: clients that put, delete, exchange and read, one call at a time each, on whichever member they like, and write
- * down what they were told. A client whose call fails goes on at another member.
+ * A steady load on a real cluster: clients that put, delete, exchange and read, one call at a time each, on whichever
+ * member they like, and write down what they were told. A client whose call fails goes on at another member.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";

@@ -1,4 +1,7 @@
-/** The Go checker porcupine on recorded histories: a second opinion beside `test/sim/linearizability.ts`, and on pairs of keys. */
+/**
+ * The Go checker porcupine on recorded histories: a second opinion beside `test/sim/linearizability.ts`, and on pairs
+ * of keys.
+ */
 import { spawn, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * A watch that goes on at another member when its stream ends, at the revision behind the newest one it has told: what it tells must then be every
- * change once, in order.
+ * A watch that goes on at another member when its stream ends, at the revision behind the newest one it has told: what
+ * it tells must then be every change once, in order.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";

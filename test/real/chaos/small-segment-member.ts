@@ -1,5 +1,6 @@
 /**
- * The program etcd with log segments of 1 MiB instead of 64: a disk of a test can then be so small that it fills in seconds. Flags as etcd's.
+ * The program etcd with log segments of 1 MiB instead of 64: a disk of a test can then be so small that it fills in
+ * seconds. Flags as etcd's.
  */
 import { readFileSync } from "node:fs";
 import { readDefaultHost } from "../../../src/cli/config/machine-host.ts";

@@ -1,6 +1,7 @@
 /**
- * How long processes had work and no processor: time that a busy machine took, and not what is measured. From Linux's /proc/PID/schedstat
- * ("ran waited timeslices", nanoseconds, of the main thread, where Node does everything that matters here). Zero elsewhere.
+ * How long processes had work and no processor: time that a busy machine took, and not what is measured. From Linux's
+ * /proc/PID/schedstat ("ran waited timeslices", nanoseconds, of the main thread, where Node does everything that
+ * matters here). Zero elsewhere.
  */
 import { readFileSync } from "node:fs";
 

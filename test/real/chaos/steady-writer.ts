@@ -1,4 +1,7 @@
-/** A writer that counts: puts one number after the other and reads back, on the members in turn, and keeps what it was told. */
+/**
+ * A writer that counts: puts one number after the other and reads back, on the members in turn, and keeps what it was
+ * told.
+ */
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";

@@ -11,8 +11,9 @@ import { starvation } from "./starvation.ts";
 const LIMIT_MS = 60_000;
 
 /**
- * Rejects when the watch is cancelled, goes back, or does not reach the revision in time. Waiting for a processor is taken off: after fifty rounds there
- * are ten thousand revisions of kilobytes, and beside thirty busy processes a member of ours got a processor for 6 % of the time that it wanted one.
+ * Rejects when the watch is cancelled, goes back, or does not reach the revision in time. Waiting for a processor is
+ * taken off: after fifty rounds there are ten thousand revisions of kilobytes, and beside thirty busy processes a
+ * member of ours got a processor for 6 % of the time that it wanted one.
  */
 export function watchRevisions({ address, process }: ProcessMember, to: number): Promise<Revisions> {
   const endpoint = address.client;

@@ -103,7 +103,9 @@ async function editAndRevert({ ui, root, audit }: Steps): Promise<void> {
   assert.equal((await root.get("/app/config"))!.value, CONFIG);
 }
 
-/** When text is typed over a selection, Chromium tries to keep its colour with an inline style, which the policy blocks. */
+/**
+ * When text is typed over a selection, Chromium tries to keep its colour with an inline style, which the policy blocks.
+ */
 async function retype(ui: ConsolePage, text: string): Promise<void> {
   for (const key of ["Control+a", "Backspace"]) await ui.labelled("New value").press(key);
   await ui.page.keyboard.insertText(text);

@@ -1,4 +1,6 @@
-/** Machines on one bridge, each with systemd as its process 1 and a user who may use sudo. Only inside enterSandbox(). */
+/**
+ * Machines on one bridge, each with systemd as its process 1 and a user who may use sudo. Only inside enterSandbox().
+ */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";

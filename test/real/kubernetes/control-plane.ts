@@ -1,4 +1,6 @@
-/** An API server and a controller manager of Kubernetes as child processes on a given etcd, and kubectl to talk to them. */
+/**
+ * An API server and a controller manager of Kubernetes as child processes on a given etcd, and kubectl to talk to them.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";

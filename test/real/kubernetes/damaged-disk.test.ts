@@ -197,7 +197,9 @@ test("damaged disks under Kubernetes", { skip, concurrency: true }, async (t) =>
   await plane.until("the namespace exists", ["get", "namespace", "default"], () => true);
   three.plane = lone.plane = plane;
 
-  /** After the folder was deleted the WAL does not reach back to the first entry, so the database comes from `source`. */
+  /**
+   * After the folder was deleted the WAL does not reach back to the first entry, so the database comes from `source`.
+   */
   const story = async (victim: Victim, source: string, replacement: string, running: string): Promise<void> => {
     await victim.heals("log", "same ID", () => victim.whileStopped(flipValue));
     await victim.heals(running, "same ID", () => zeroPage(victim.member));

@@ -1,6 +1,6 @@
 /**
- * A follower beside three stock members under a real API server, with mutual TLS on all ports. The commands are those of
- * docs/guide/follow.md, with other addresses. The steps build on each other.
+ * A follower beside three stock members under a real API server, with mutual TLS on all ports. The commands are those
+ * of docs/guide/follow.md, with other addresses. The steps build on each other.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,6 +1,6 @@
 /**
- * Who calls while authentication is on. Each member gives tokens of its own, so a caller is a name here and a token there.
- * root may everything and stays so; alice and bob get and lose roles with the random calls.
+ * Who calls while authentication is on. Each member gives tokens of its own, so a caller is a name here and a token
+ * there. root may everything and stays so; alice and bob get and lose roles with the random calls.
  */
 import { utf8 } from "../../../src/base/bytes.ts";
 import * as rpc from "../../../src/proto/generated/rpc.ts";

@@ -1,4 +1,7 @@
-/** What is compared of an answer, and what is masked: random tokens, clocks, sizes of files, numbers of Raft that nobody promised. */
+/**
+ * What is compared of an answer, and what is masked: random tokens, clocks, sizes of files, numbers of Raft that nobody
+ * promised.
+ */
 import type { JsonObject, MethodInfo } from "../../../src/proto/message-codec.ts";
 import type { Answer } from "../../support/http-client.ts";
 import type { GrpcAnswer } from "./grpc-wire.ts";
@@ -13,7 +16,10 @@ const MASKED: Readonly<Record<string, readonly string[]>> = {
   LeaseTimeToLive: ["TTL"],
 };
 
-/** Lists that a real etcd gives in any order; Go's protobuf puts a second space into texts of alarms at the whim of the build. */
+/**
+ * Lists that a real etcd gives in any order; Go's protobuf puts a second space into texts of alarms at the whim of the
+ * build.
+ */
 const UNORDERED: Readonly<Record<string, readonly string[]>> = {
   LeaseLeases: ["leases"],
   LeaseTimeToLive: ["keys"],

@@ -1,6 +1,6 @@
 /**
- * gRPC calls over plain HTTP/2 that show everything a server answers: headers, message bytes, trailers, resets. Requests are any bytes with any
- * headers, so that calls which no client library would send can be compared too.
+ * gRPC calls over plain HTTP/2 that show everything a server answers: headers, message bytes, trailers, resets.
+ * Requests are any bytes with any headers, so that calls which no client library would send can be compared too.
  */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 

@@ -1,4 +1,7 @@
-/** What a run knows of the state of both members, learnt from the answers of the real one: random requests are drawn around it. */
+/**
+ * What a run knows of the state of both members, learnt from the answers of the real one: random requests are drawn
+ * around it.
+ */
 import {
   AlarmAction,
   AlarmMember,

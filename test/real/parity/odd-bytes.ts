@@ -1,4 +1,7 @@
-/** Encodings of a message that no encoder writes: what a parser makes of them shows whether it reads protobuf as Go's does. */
+/**
+ * Encodings of a message that no encoder writes: what a parser makes of them shows whether it reads protobuf as Go's
+ * does.
+ */
 import type { Prng } from "../../support/prng.ts";
 
 function varint(value: bigint): number[] {

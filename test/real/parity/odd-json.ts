@@ -1,4 +1,7 @@
-/** Bodies for the gateway: the JSON of a message in the many ways in which it may be written, and in some in which it may not. */
+/**
+ * Bodies for the gateway: the JSON of a message in the many ways in which it may be written, and in some in which it
+ * may not.
+ */
 import type { JsonValue } from "../../../src/proto/message-codec.ts";
 import type { Prng } from "../../support/prng.ts";
 

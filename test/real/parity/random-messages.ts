@@ -1,6 +1,7 @@
 /**
- * Random requests for any method, made from the generated tables of fields: a field's name says which pool its values come from. Pools are small, so
- * that requests meet, and hold the values at which implementations part: empty, negative, far beyond 2^53, out of an enumeration.
+ * Random requests for any method, made from the generated tables of fields: a field's name says which pool its values
+ * come from. Pools are small, so that requests meet, and hold the values at which implementations part: empty,
+ * negative, far beyond 2^53, out of an enumeration.
  */
 import { EMPTY_BYTES, utf8 } from "../../../src/base/bytes.ts";
 import type { FieldInfo, MessageCodec } from "../../../src/proto/message-codec.ts";

@@ -65,8 +65,8 @@ const METHODS = new Map<MethodInfo, number>([
 const PATIENCE_MS = 3000;
 
 /**
- * Never in odd encodings: a grant that lost its ID would get one of each server's choice, an alarm that nobody knows of would stay, and a stream could
- * get an order, a compaction a revision, that is left out below.
+ * Never in odd encodings: a grant that lost its ID would get one of each server's choice, an alarm that nobody knows of
+ * would stay, and a stream could get an order, a compaction a revision, that is left out below.
  */
 const ALWAYS_PLAIN: ReadonlySet<string> = new Set(["LeaseGrant", "Alarm", "RangeStream", "Compact"]);
 
@@ -145,7 +145,10 @@ export class RandomRun {
     this.#watches = new WatchPair(this.#twins, (twin) => this.#callers?.headers(twin, "root") ?? {});
   }
 
-  /** Restarts both members, on the data directory of the other one if `exchange`; the difference that watches showed before. */
+  /**
+   * Restarts both members, on the data directory of the other one if `exchange`; the difference that watches showed
+   * before.
+   */
   async restart(exchange: boolean): Promise<Difference | undefined> {
     const difference = await this.#compareWatches("watches before a restart");
     this.#watches!.close();
@@ -234,7 +237,8 @@ export class RandomRun {
     const before = await this.#compareWatches("watches");
     if (before !== undefined) return before;
     this.#watches!.send(request);
-    // etcd looks every 100 ms after watches that begin in the past: a compaction must not overtake that, nor a write a request for progress.
+    // etcd looks every 100 ms after watches that begin in the past: a compaction must not overtake that, nor a write a
+    // request for progress.
     await new Promise((resolve) => setTimeout(resolve, 130));
     return this.#compareWatches(`Watch ${JSON.stringify(rpc.WatchRequest.toJson(request))}`);
   }

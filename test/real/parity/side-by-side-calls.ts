@@ -1,4 +1,7 @@
-/** A chosen sequence of calls to both members of a pair; what they answer differently is gathered, and told together at the end. */
+/**
+ * A chosen sequence of calls to both members of a pair; what they answer differently is gathered, and told together at
+ * the end.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { KVService } from "../../../src/proto/generated/rpc.ts";
 import type { Fields, MethodInfo } from "../../../src/proto/message-codec.ts";

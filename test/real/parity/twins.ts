@@ -1,6 +1,6 @@
 /**
- * A real etcd and one of ours that hold themselves for the same member of the same cluster: they advertise equal URLs, so that their IDs, hashes
- * and whole answers are equal byte for byte.
+ * A real etcd and one of ours that hold themselves for the same member of the same cluster: they advertise equal URLs,
+ * so that their IDs, hashes and whole answers are equal byte for byte.
  */
 import { renameSync } from "node:fs";
 import { join } from "node:path";

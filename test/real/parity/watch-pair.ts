@@ -1,6 +1,6 @@
 /**
- * One watch stream to each of two members, given the same requests. What comes is compared watch by watch, with the events of messages joined: how many
- * revisions share a message is a matter of timing.
+ * One watch stream to each of two members, given the same requests. What comes is compared watch by watch, with the
+ * events of messages joined: how many revisions share a message is a matter of timing.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { EventType } from "../../../src/proto/generated/kv.ts";

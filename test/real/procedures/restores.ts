@@ -36,7 +36,10 @@ async function wipeAndRejoin(site: Site, first: Machine, others: readonly Machin
   await site.grow(first, others);
 }
 
-/** "Operating etcd clusters for Kubernetes" passes only --data-dir, so the restored name and peer URL are not the member's. */
+/**
+ * "Operating etcd clusters for Kubernetes" passes only --data-dir, so the restored name and peer URL are not the
+ * member's.
+ */
 const kubernetesIo: Procedure = {
   name: "kubernetes.io: a snapshot is restored without the member's name and peer URL",
   async run(site) {

@@ -1,6 +1,6 @@
 /**
- * The data-driven tests of quorums: `committed` and `vote` on majority and joint configurations. Each case is also computed in
- * ways that must agree; a disagreement shows up in the output.
+ * The data-driven tests of quorums: `committed` and `vote` on majority and joint configurations. Each case is also
+ * computed in ways that must agree; a disagreement shows up in the output.
  */
 import assert from "node:assert/strict";
 import { JointConfig } from "../../../src/core/raft/quorum/joint.ts";

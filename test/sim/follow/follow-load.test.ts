@@ -1,4 +1,7 @@
-/** The promise of docs/guide/follow.md: whatever happens to the standby, the source's load is bounded, and nothing stays open. */
+/**
+ * The promise of docs/guide/follow.md: whatever happens to the standby, the source's load is bounded, and nothing stays
+ * open.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../../src/base/bytes.ts";

@@ -11,7 +11,9 @@ import { DowngradeInfoSetRequest } from "../../../src/proto/generated/membership
 import { CompactionRequest } from "../../../src/proto/generated/rpc.ts";
 import { FollowWorld } from "./follow-world.ts";
 
-/** Cuts the standby off while the source writes, and returns the listing, and the periods that hold the time of a write. */
+/**
+ * Cuts the standby off while the source writes, and returns the listing, and the periods that hold the time of a write.
+ */
 async function afterOutage(during: (world: FollowWorld) => Promise<void>) {
   const world = await FollowWorld.start(1, { ships: true });
   await world.world.run(5000);

@@ -32,7 +32,9 @@ async function stateOf(cluster: RepairCluster, { running }: SimulatedNode): Prom
 
 type Story = (cluster: RepairCluster, node: SimulatedNode) => Promise<void>;
 
-/** Kills a member that has a long WAL and no snapshot. `restart` starts it with little memory, and must lose nothing. */
+/**
+ * Kills a member that has a long WAL and no snapshot. `restart` starts it with little memory, and must lose nothing.
+ */
 async function simulate(config: Partial<MemberConfig>, restart: Story): Promise<void> {
   const state = await stateAfter(config, async (cluster, node) => {
     cluster.crash(node, false);

@@ -1,4 +1,6 @@
-/** Members bootstrap, join and replace themselves under crashes and partitions. SIM_SEED and SIM_SEEDS choose the runs. */
+/**
+ * Members bootstrap, join and replace themselves under crashes and partitions. SIM_SEED and SIM_SEEDS choose the runs.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
-/** The quota guard, through the gRPC handlers and with its real timings. SIM_SEED and SIM_SEEDS choose the runs under faults. */
+/**
+ * The quota guard, through the gRPC handlers and with its real timings. SIM_SEED and SIM_SEEDS choose the runs under
+ * faults.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuotaGuard } from "../../../src/core/space/quota-guard.ts";

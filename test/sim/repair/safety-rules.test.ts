@@ -1,4 +1,7 @@
-/** Each safety rule of joining holds in the situation that it is for, and the simulation fails once the rule is defeated. */
+/**
+ * Each safety rule of joining holds in the situation that it is for, and the simulation fails once the rule is
+ * defeated.
+ */
 import assert from "node:assert/strict";
 import { type Rule, testRules, trustSilence } from "./safety-rule.ts";
 

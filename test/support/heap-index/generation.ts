@@ -1,6 +1,12 @@
-/** The past of a key, as `key-entry.ts` keeps it: closed generations, and arrays with main and sub of each revision in turn. */
+/**
+ * The past of a key, as `key-entry.ts` keeps it: closed generations, and arrays with main and sub of each revision in
+ * turn.
+ */
 
-/** When push() outgrows an array, V8 reserves room for 17 more numbers: too much for the few revisions that most keys have. */
+/**
+ * When push() outgrows an array, V8 reserves room for 17 more numbers: too much for the few revisions that most keys
+ * have.
+ */
 const COPIED_NUMBERS_MAX = 16;
 
 /** A closed generation: main and sub of each revision in turn, the last one the tombstone. */
@@ -23,7 +29,9 @@ export class Generation {
   }
 }
 
-/** The older part of a very long generation. In the place of a tombstone it has the put with which the next part begins. */
+/**
+ * The older part of a very long generation. In the place of a tombstone it has the put with which the next part begins.
+ */
 export class GenerationPart extends Generation {
   override outlasts(atRevision: number): boolean {
     return tombstoneMain(this) > atRevision;
@@ -45,7 +53,10 @@ export function withRevision(revisions: number[], main: number, sub: number): nu
   return all;
 }
 
-/** Removes so many revisions, in place: copies for a million keys would all outlive their scavenges, which then take 30 ms each. */
+/**
+ * Removes so many revisions, in place: copies for a million keys would all outlive their scavenges, which then take 30
+ * ms each.
+ */
 export function dropFirst(revisions: number[], count: number): void {
   if (count <= 0) return;
   const length = revisions.length - 2 * count;

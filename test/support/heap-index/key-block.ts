@@ -1,10 +1,12 @@
 /**
- * Neighbouring keys of the index (`ordered-keys.ts`). New ones go to the end, and to their places only when somebody needs the order:
+ * Neighbouring keys of the index (`ordered-keys.ts`). New ones go to the end, and to their places only when somebody
+ * needs the order:
  *
  *   add(d) add(b)   [a c e | d b]   unordered 2
  *   inOrder()       [a b c d e]     unordered 0
  *
- * A search for one place reads eight entries and their keys from all over the heap, and waits for the memory each time. Sorting reads each once.
+ * A search for one place reads eight entries and their keys from all over the heap, and waits for the memory each time.
+ * Sorting reads each once.
  */
 import type { KeyEntry } from "./key-entry.ts";
 
@@ -18,7 +20,10 @@ export class KeyBlock {
   changedAt: number;
   readonly #entries: KeyEntry[];
   #unordered: number;
-  /** The last count of a past revision, and that revision: all pages of a list ask for the same one. No key exists at revision 0. */
+  /**
+   * The last count of a past revision, and that revision: all pages of a list ask for the same one. No key exists at
+   * revision 0.
+   */
   #pastCount: number;
   #pastRevision: number;
 

@@ -1,14 +1,16 @@
 /**
- * The revisions of one key (etcd server/storage/mvcc/key_index.go). A life of a key from creation to tombstone is a generation.
+ * The revisions of one key (etcd server/storage/mvcc/key_index.go). A life of a key from creation to tombstone is a
+ * generation.
  *
  * put(1.0) put(2.0) tombstone(3.0) put(4.0) tombstone(5.0) put(6.0):
  *
  *   closed:   [1.0 2.0 3.0t] [4.0 5.0t]
  *   current:  created 6, version 1, newest 6.0, older: none
  *
- * A key that was put once is one object without arrays: this is the form of nearly all keys of a large store. After a tombstone the
- * entry is dead (version DEAD) until it is put again. Invariants: revisions ascend; every closed generation ends in its tombstone,
- * unless it is a {@link GenerationPart}; an entry without any generation is removed from the index by its owner.
+ * A key that was put once is one object without arrays: this is the form of nearly all keys of a large store. After a
+ * tombstone the entry is dead (version DEAD) until it is put again. Invariants: revisions ascend; every closed
+ * generation ends in its tombstone, unless it is a {@link GenerationPart}; an entry without any generation is removed
+ * from the index by its owner.
  */
 import { assert } from "../../../src/base/assert.ts";
 import {
@@ -26,7 +28,10 @@ import {
 export const BYTES_PER_WEIGHT = 2048;
 
 const DEAD = -1;
-/** Of a million revisions. V8 ends the process when an array outgrows 112 million numbers, for which 4 GB of database are enough. */
+/**
+ * Of a million revisions. V8 ends the process when an array outgrows 112 million numbers, for which 4 GB of database
+ * are enough.
+ */
 const PART_NUMBERS = 2 ** 21;
 
 /** Where a key stood at a revision; filled by {@link KeyEntry.find}, reused by callers. */
@@ -65,7 +70,9 @@ export class KeyEntry {
     this.#closed = undefined;
   }
 
-  /** For how many keys it counts where work is divided by keys, and may read their values: 1, or more for a large value. */
+  /**
+   * For how many keys it counts where work is divided by keys, and may read their values: 1, or more for a large value.
+   */
   get weight(): number {
     return 1 + Math.floor(this.newestBytes / BYTES_PER_WEIGHT);
   }
@@ -173,7 +180,10 @@ export class KeyEntry {
     return this.#closedAt(atRevision) !== undefined;
   }
 
-  /** The closed generation in which the key existed at a revision. The key of a lock may have a hundred thousand generations. */
+  /**
+   * The closed generation in which the key existed at a revision. The key of a lock may have a hundred thousand
+   * generations.
+   */
   #closedAt(atRevision: number): Generation | undefined {
     const closed = this.#closed;
     if (closed === undefined) return undefined;
@@ -182,8 +192,8 @@ export class KeyEntry {
   }
 
   /**
-   * Forgets what no read at or above a revision can see. True when one revision at or below it stays: the newest one of its
-   * generation, which may be a tombstone exactly at the revision.
+   * Forgets what no read at or above a revision can see. True when one revision at or below it stays: the newest one of
+   * its generation, which may be a tombstone exactly at the revision.
    */
   compact(atRevision: number): boolean {
     const closed = this.#closed;
@@ -212,9 +222,9 @@ export class KeyEntry {
   }
 
   /**
-   * True when (main, sub) is known here. After {@link compact} that is what stays of the revisions at or below its target: one, or two
-   * when the key was deleted and put again in the transaction of exactly that revision (DIVERGES: etcd keeps the
-   * tombstone only and cannot read the key any more; ADR 0011).
+   * True when (main, sub) is known here. After {@link compact} that is what stays of the revisions at or below its
+   * target: one, or two when the key was deleted and put again in the transaction of exactly that revision (DIVERGES:
+   * etcd keeps the tombstone only and cannot read the key any more; ADR 0011).
    */
   retains(main: number, sub: number): boolean {
     if (this.modMain === main && this.modSub === sub) return !this.isEmpty;
@@ -229,8 +239,8 @@ export class KeyEntry {
   }
 
   /**
-   * True when a compaction at a revision would keep (main, sub) and it is no tombstone: etcd leaves tombstones out here so that hashes
-   * equal those of versions that deleted them (key_index.go `keep`).
+   * True when a compaction at a revision would keep (main, sub) and it is no tombstone: etcd leaves tombstones out here
+   * so that hashes equal those of versions that deleted them (key_index.go `keep`).
    */
   keepsAt(atRevision: number, main: number, sub: number): boolean {
     const closed = this.#closed;

@@ -1,7 +1,8 @@
 /**
  * The twin of `src/core/mvcc/key-index.ts`: an index with one object per key and etcd's generations, on V8's heap.
  *
- * Ranges are given as on the wire: `end` empty = the single key, `"\0"` = everything from the key on, else key <= k < end.
+ * Ranges are given as on the wire: `end` empty = the single key, `"\0"` = everything from the key on, else key <= k <
+ * end.
  */
 import { assert } from "../../../src/base/assert.ts";
 import { FoundRevision, type KeyEntry } from "./key-entry.ts";
@@ -53,8 +54,9 @@ export class KeyIndex {
   }
 
   /**
-   * Visits the entries of a range in key order, live or not, at most `entriesMax` of them and none after the visitor returned false. Returns the key to
-   * go on from, undefined at the end. The visitor must not change the index. `atRevision`: those that do not exist then may be left out.
+   * Visits the entries of a range in key order, live or not, at most `entriesMax` of them and none after the visitor
+   * returned false. Returns the key to go on from, undefined at the end. The visitor must not change the index.
+   * `atRevision`: those that do not exist then may be left out.
    */
   scan(
     key: string,
@@ -70,8 +72,9 @@ export class KeyIndex {
   }
 
   /**
-   * Collects the keys of a range that exist at a revision into `hits`, up to `limit` (0: all), looking at no more than `entriesMax`
-   * entries. Returns the key to go on from when it stopped early for either reason, undefined at the end of the range.
+   * Collects the keys of a range that exist at a revision into `hits`, up to `limit` (0: all), looking at no more than
+   * `entriesMax` entries. Returns the key to go on from when it stopped early for either reason, undefined at the end
+   * of the range.
    */
   collect(
     key: string,
@@ -93,7 +96,10 @@ export class KeyIndex {
     return this.scan(key, end, entriesMax, visit, atRevision);
   }
 
-  /** The weight of the keys that {@link collect} would find; infinite when it would have to look at more than `entriesMax` entries. */
+  /**
+   * The weight of the keys that {@link collect} would find; infinite when it would have to look at more than
+   * `entriesMax` entries.
+   */
   weighCollected(key: string, end: string, atRevision: number, limit: number, entriesMax: number): number {
     let count = 0;
     let weight = 0;
@@ -114,14 +120,17 @@ export class KeyIndex {
     return counting.count;
   }
 
-  /** The same in slices: looks at about `entriesMax` entries or blocks; true when the range is counted. `end` is not empty here. */
+  /**
+   * The same in slices: looks at about `entriesMax` entries or blocks; true when the range is counted. `end` is not
+   * empty here.
+   */
   countSome(cursor: CountCursor, entriesMax: number): boolean {
     return this.#order.countSome(cursor, entriesMax);
   }
 
   /**
-   * Compacts the keys from one on until about `entriesMax` entries were seen. Returns the key to go on from, undefined at the end,
-   * and adds to `result`.
+   * Compacts the keys from one on until about `entriesMax` entries were seen. Returns the key to go on from, undefined
+   * at the end, and adds to `result`.
    */
   compactSome(from: string, atRevision: number, entriesMax: number, result: IndexCompaction): string | undefined {
     return this.#order.compactSome(from, atRevision, entriesMax, result, (entry) => this.#entries.delete(entry.key));

@@ -1,15 +1,16 @@
 /**
- * The keys of the store in byte order. They are kept in blocks of up to 256 entries in one array of blocks; a new key costs one binary
- * search for its block, which puts it in order later (`key-block.ts`). Each block knows how many of its keys are live and when that last changed, so that
- * counting a range costs a look per block, not per key: etcd walks the whole range for the `count` of every page of a list (ADR 0010).
+ * The keys of the store in byte order. They are kept in blocks of up to 256 entries in one array of blocks; a new key
+ * costs one binary search for its block, which puts it in order later (`key-block.ts`). Each block knows how many of
+ * its keys are live and when that last changed, so that counting a range costs a look per block, not per key: etcd
+ * walks the whole range for the `count` of every page of a list (ADR 0010).
  *
  *   firstKeys  ["a",            "k",            "t"]
  *   blocks     [[a c d e h j]   [k l o p r s]   [t u x y]]
  *   live        6               5 (p deleted)   4
  *   changedAt   812             934             77          count at revision 900: block 1 is walked, once; 0 and 2 are not
  *
- * Ranges: key <= k < end, and with {@link FROM_KEY} as their end everything from the key on. Walks that are cut into slices go on from a key; what is
- * put or deleted between slices does not disturb them.
+ * Ranges: key <= k < end, and with {@link FROM_KEY} as their end everything from the key on. Walks that are cut into
+ * slices go on from a key; what is put or deleted between slices does not disturb them.
  */
 import { KeyBlock } from "./key-block.ts";
 import type { KeyEntry } from "./key-entry.ts";
@@ -103,7 +104,10 @@ export class OrderedKeys {
     return block;
   }
 
-  /** Index in a block from which on its keys are not below `end` any more; their number when the range goes on behind it. */
+  /**
+   * Index in a block from which on its keys are not below `end` any more; their number when the range goes on behind
+   * it.
+   */
   #stopIn(at: number, end: string): number {
     const block = this.#blocks[at]!;
     if (end === FROM_KEY) return block.size;
@@ -112,11 +116,12 @@ export class OrderedKeys {
   }
 
   /**
-   * Visits the entries of a range in key order, live or not, at most `entriesMax` of them and none after the visitor returned false. Returns the key to
-   * go on from, undefined at the end. The visitor must not change the index.
+   * Visits the entries of a range in key order, live or not, at most `entriesMax` of them and none after the visitor
+   * returned false. Returns the key to go on from, undefined at the end. The visitor must not change the index.
    *
-   * `atRevision`: only keys that exist then are wanted. A block without any is skipped as one entry: in a queue, whose keys are created at one end and
-   * deleted at the other, all that were deleted since the last compaction come before the first live one.
+   * `atRevision`: only keys that exist then are wanted. A block without any is skipped as one entry: in a queue, whose
+   * keys are created at one end and deleted at the other, all that were deleted since the last compaction come before
+   * the first live one.
    */
   scan(
     key: string,
@@ -149,7 +154,10 @@ export class OrderedKeys {
     return undefined;
   }
 
-  /** Counts the keys that exist at a revision; looks at about `entriesMax` entries or blocks, and returns true when the range is counted. */
+  /**
+   * Counts the keys that exist at a revision; looks at about `entriesMax` entries or blocks, and returns true when the
+   * range is counted.
+   */
   countSome(cursor: CountCursor, entriesMax: number): boolean {
     const { key, end, atRevision } = cursor;
     const blocks = this.#blocks;
@@ -183,8 +191,8 @@ export class OrderedKeys {
   }
 
   /**
-   * Compacts the blocks from a key on until about `entriesMax` entries were seen. Returns the key to go on from, undefined at the end,
-   * and adds to `result`. Told of entries with nothing left: `forget`.
+   * Compacts the blocks from a key on until about `entriesMax` entries were seen. Returns the key to go on from,
+   * undefined at the end, and adds to `result`. Told of entries with nothing left: `forget`.
    */
   compactSome(
     from: string,

@@ -1,6 +1,7 @@
 /**
- * Arguments of the command line and inside of lines (txn, interactive watch): splitting, Go's escapes, and bytes that are not UTF-8,
- * which travel as base/text/raw-text.ts says. Source of behaviour: etcdctl/ctlv3/command/util.go (Argify).
+ * Arguments of the command line and inside of lines (txn, interactive watch): splitting, Go's escapes, and bytes that
+ * are not UTF-8, which travel as base/text/raw-text.ts says. Source of behaviour: etcdctl/ctlv3/command/util.go
+ * (Argify).
  */
 import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Errors of calls, worded as clientv3 words them: etcd's own refusals by their text alone, a deadline as Go's context, the rest as grpc-go prints
- * a status. Source of behaviour: client/v3 (ContextError), api/v3rpc/rpctypes.
+ * Errors of calls, worded as clientv3 words them: etcd's own refusals by their text alone, a deadline as Go's context,
+ * the rest as grpc-go prints a status. Source of behaviour: client/v3 (ContextError), api/v3rpc/rpctypes.
  */
 import { ETCD_ERRORS, type EtcdErrorName } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";

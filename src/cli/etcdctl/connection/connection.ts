@@ -1,7 +1,8 @@
 /**
- * etcdctl's connection to a cluster: sends calls to the endpoints that answer (`endpoints.ts`), waits for one while none does (until the call's deadline),
- * retries what is safe to send twice, and renews the auth token (`login.ts`). Source of behaviour: clientv3 (client.go, retry_interceptor.go, retry.go).
- * What scripts see of that, down to the words, is kept here; the library in `src/client` is free of it.
+ * etcdctl's connection to a cluster: sends calls to the endpoints that answer (`endpoints.ts`), waits for one while
+ * none does (until the call's deadline), retries what is safe to send twice, and renews the auth token (`login.ts`).
+ * Source of behaviour: clientv3 (client.go, retry_interceptor.go, retry.go). What scripts see of that, down to the
+ * words, is kept here; the library in `src/client` is free of it.
  */
 import type { ConnectionOptions } from "node:tls";
 import { WRITE_ELSEWHERE } from "../../../base/errors/damage-refusal.ts";
@@ -49,7 +50,10 @@ const REPEATABLE: ReadonlySet<string> = new Set([
 
 const API_VERSION_METADATA = { "client-api-version": "3.7" } as const;
 
-/** Whether a text of the request is not UTF-8. It would go out as another one: all passwords with such a byte would be the same. */
+/**
+ * Whether a text of the request is not UTF-8. It would go out as another one: all passwords with such a byte would be
+ * the same.
+ */
 function hasRawText(value: unknown): boolean {
   if (typeof value === "string") return hasRawBytes(value);
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return false;
@@ -149,7 +153,8 @@ export class Connection {
         if (error.code === GrpcCode.Unavailable && error.details === WRITE_ELSEWHERE) continue;
         if (await this.renewToken(failure, deadline)) continue;
         if (isKind(failure, "NotSupportedForLearner") && this.#endpoints.count > 1) continue;
-        // A member without a leader gives up after a time of its own. The original repeats writes then too, and may write twice.
+        // A member without a leader gives up after a time of its own. The original repeats writes then too, and may
+        // write twice.
         const gaveUp = failure.code === GrpcCode.DeadlineExceeded;
         if (!repeatable || !(gaveUp || failure.code === GrpcCode.Unavailable)) throw failure;
       }
@@ -209,8 +214,9 @@ export class Connection {
   }
 
   /**
-   * For what has no deadline, a token whose connection has broken is replaced first; clientv3 logs in before each stream. A member does not refuse a simple
-   * token whose login it has yet to apply, it waits: after a restore from a snapshot, in vain.
+   * For what has no deadline, a token whose connection has broken is replaced first; clientv3 logs in before each
+   * stream. A member does not refuse a simple token whose login it has yet to apply, it waits: after a restore from a
+   * snapshot, in vain.
    */
   async #channelForToken(deadline: Deadline, use: "call" | "stream"): Promise<GrpcChannel> {
     const channel = await this.#endpoints.readyChannel(deadline);

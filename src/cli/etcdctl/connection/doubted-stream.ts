@@ -1,4 +1,7 @@
-/** A stream that had to be opened with a token from before its connection broke. A restored cluster would never answer it. */
+/**
+ * A stream that had to be opened with a token from before its connection broke. A restored cluster would never answer
+ * it.
+ */
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../../../net/transport/client/grpc-client-call.ts";
 
@@ -10,7 +13,10 @@ export const TOKEN_REPLACED: CallStatus = {
   unprocessed: false,
 };
 
-/** As long as the stream has had no answer, logins go on; a new token ends it. `logIn` never rejects, and resolves to whether there is one. */
+/**
+ * As long as the stream has had no answer, logins go on; a new token ends it. `logIn` never rejects, and resolves to
+ * whether there is one.
+ */
 export function openUntilLogin(
   open: (listener: CallListener) => GrpcClientCall,
   listener: CallListener,

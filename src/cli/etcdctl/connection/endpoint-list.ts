@@ -1,4 +1,6 @@
-/** Which endpoints a command of --endpoints or --cluster asks. Source of behaviour: etcdctl/ctlv3/command/ep_command.go. */
+/**
+ * Which endpoints a command of --endpoints or --cluster asks. Source of behaviour: etcdctl/ctlv3/command/ep_command.go.
+ */
 import { ClusterService } from "../../../proto/generated/rpc.ts";
 import type { Invocation } from "../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";

@@ -20,7 +20,10 @@ export interface EndpointsConfig {
   readonly tls: ConnectionOptions | undefined;
   /** Undefined: no endpoint is behind a proxy. */
   readonly proxyFor: ProxyChoice | undefined;
-  /** Hears which endpoints are to blame when a call has run out of its time: "context deadline exceeded" alone names none. */
+  /**
+   * Hears which endpoints are to blame when a call has run out of its time: "context deadline exceeded" alone names
+   * none.
+   */
   readonly onNoAnswer: (endpoint: string, reason: string, usesTls: boolean) => void;
   /** Called once, after `onNoAnswer`, when a call without a deadline has long been waiting for its first connection. */
   readonly onLongWait?: () => void;

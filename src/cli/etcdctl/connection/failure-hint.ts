@@ -67,8 +67,8 @@ export function blamedSilence(reason: string | undefined, silences: readonly Sil
 }
 
 /**
- * `reason` is the text after `Error:`. Commands that list their failures by endpoint have none. `etcdctl` has the user's
- * connection flags, without which doctor might examine another cluster.
+ * `reason` is the text after `Error:`. Commands that list their failures by endpoint have none. `etcdctl` has the
+ * user's connection flags, without which doctor might examine another cluster.
  */
 export function errorHint(reason: string, limits: ClientLimits, etcdctl?: readonly string[]): string | undefined {
   if (/unexpected (HTTP status code|content-type)/.test(reason))

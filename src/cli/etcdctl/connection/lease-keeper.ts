@@ -1,4 +1,6 @@
-/** Keeps one lease alive: a request at once and then every third of its time to live, on a new stream when one breaks. */
+/**
+ * Keeps one lease alive: a request at once and then every third of its time to live, on a new stream when one breaks.
+ */
 import { settlement } from "../../../base/settlement.ts";
 import type { Timer } from "../../../io/clock.ts";
 import { sleep } from "../../../io/clock.ts";
@@ -10,7 +12,10 @@ import type { Connection } from "./connection.ts";
 import { TOKEN_REPLACED } from "./doubted-stream.ts";
 
 const RETRY_MS = 500;
-/** Assumed until the server has said otherwise. As in Go's client, a long --dial-timeout makes it longer: the cluster is far away then. */
+/**
+ * Assumed until the server has said otherwise. As in Go's client, a long --dial-timeout makes it longer: the cluster is
+ * far away then.
+ */
 const FIRST_TTL_MS_MIN = 5000;
 
 /** Resolves when the lease is gone. */

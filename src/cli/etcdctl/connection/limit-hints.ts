@@ -1,4 +1,6 @@
-/** Hints for exceeded limits. Several errors have one text on both ends, and only their number tells whose limit it is. */
+/**
+ * Hints for exceeded limits. Several errors have one text on both ends, and only their number tells whose limit it is.
+ */
 
 /** etcdctl's own limits in this run, in bytes. */
 export interface ClientLimits {

@@ -1,4 +1,7 @@
-/** The auth token of a connection: when etcdctl logs in, and when it does so again. Source of behaviour: clientv3 (client.go, retry_interceptor.go). */
+/**
+ * The auth token of a connection: when etcdctl logs in, and when it does so again. Source of behaviour: clientv3
+ * (client.go, retry_interceptor.go).
+ */
 
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { settlement } from "../../../base/settlement.ts";
@@ -31,7 +34,10 @@ interface Refresh {
   readonly waitedFor: Promise<void>;
 }
 
-/** For a login that is only a precaution; or half of --dial-timeout. During an election it may take longer than a short lease lives. */
+/**
+ * For a login that is only a precaution; or half of --dial-timeout. During an election it may take longer than a short
+ * lease lives.
+ */
 const REFRESH_WAIT_MS_MIN = 1000;
 const REFRESH_RETRY_MS = 500;
 
@@ -69,11 +75,15 @@ export class Login {
     this.#issuer = channel;
   }
 
-  /** After a call or a stream was refused: true when that was for its token, and a new one was got with which it can be made again. */
+  /**
+   * After a call or a stream was refused: true when that was for its token, and a new one was got with which it can be
+   * made again.
+   */
   async renewToken(failure: ClientError, deadline: Deadline): Promise<boolean> {
     const { username, password, token } = this.#config;
     if (token !== "") return false;
-    // Users that a certificate names have no token: the server looks at the newest users and roles when it is asked again.
+    // Users that a certificate names have no token: the server looks at the newest users and roles when it is asked
+    // again.
     if (username === "" || password === "") return isKind(failure, "AuthOldRevision");
     if (!isKind(failure, "UserEmpty") && !isKind(failure, "InvalidAuthToken") && !isKind(failure, "AuthOldRevision"))
       return false;
@@ -81,7 +91,10 @@ export class Login {
     return true;
   }
 
-  /** Other calls keep the old token meanwhile: they know what to do when that is refused, and without one they would be somebody else's. */
+  /**
+   * Other calls keep the old token meanwhile: they know what to do when that is refused, and without one they would be
+   * somebody else's.
+   */
   async #authenticate(deadline: Deadline): Promise<void> {
     try {
       const { username: name, password, otherPasswords = [] } = this.#config;

@@ -60,7 +60,10 @@ export async function withSession(
 export interface ClientSettings {
   readonly endpoints: readonly string[];
   readonly printer: Printer;
-  /** The configuration, for other endpoints than the flags' where given. Throws {@link CommandExit} for unusable TLS files. */
+  /**
+   * The configuration, for other endpoints than the flags' where given. Throws {@link CommandExit} for unusable TLS
+   * files.
+   */
   config(endpoints?: readonly string[]): ConnectionConfig;
 }
 
@@ -130,7 +133,10 @@ export async function connect(config: ConnectionConfig): Promise<Connection> {
   }
 }
 
-/** One after the other: a user's password takes the server a tenth of a second each time, and all at once would run out of their time. */
+/**
+ * One after the other: a user's password takes the server a tenth of a second each time, and all at once would run out
+ * of their time.
+ */
 export async function connectAll(config: ConnectionConfig, count: number): Promise<Connection[]> {
   const connections: Connection[] = [];
   while (connections.length < count) connections.push(await connect(config));
@@ -166,8 +172,8 @@ export function badArgs(reason: string): CommandExit {
 }
 
 /**
- * Flags that were not given take ETCDCTL_<FLAG>. Texts that a flag refuses are passed over, as etcdctl does, but a word that is no boolean switches off:
- * ETCDCTL_INSECURE_TRANSPORT=no must not send a password in the clear.
+ * Flags that were not given take ETCDCTL_<FLAG>. Texts that a flag refuses are passed over, as etcdctl does, but a word
+ * that is no boolean switches off: ETCDCTL_INSECURE_TRANSPORT=no must not send a password in the clear.
  */
 function applyEnvironment(invocation: Invocation): void {
   const { flags, command } = invocation;

@@ -1,6 +1,6 @@
 /**
- * Watches over one gRPC stream that survive broken connections: each begins again after the last revision it saw, so nothing is lost or seen
- * twice. Source of behaviour: client/v3/watch.go.
+ * Watches over one gRPC stream that survive broken connections: each begins again after the last revision it saw, so
+ * nothing is lost or seen twice. Source of behaviour: client/v3/watch.go.
  */
 
 import { Fifo } from "../../../base/collections/fifo.ts";
@@ -60,7 +60,10 @@ export class WatchStream {
   /** Why the stream is given up, when its token is the reason. */
   #staleToken: ClientError | undefined;
 
-  /** `endsWithoutLeader`: the watches end when the cluster has had no leader for a while; otherwise they wait for the next one. */
+  /**
+   * `endsWithoutLeader`: the watches end when the cluster has had no leader for a while; otherwise they wait for the
+   * next one.
+   */
   constructor(connection: Connection, options: { readonly endsWithoutLeader?: boolean } = {}) {
     this.#connection = connection;
     this.#endsWithoutLeader = options.endsWithoutLeader === true;

@@ -29,7 +29,10 @@ export interface ProcessEnd {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** Resolves when the program has ended. It writes where we write, and has nothing to read. `stop` ends it and its descendants. */
+/**
+ * Resolves when the program has ended. It writes where we write, and has nothing to read. `stop` ends it and its
+ * descendants.
+ */
 export async function runToEnd(
   command: readonly string[],
   env: NodeJS.ProcessEnv,
@@ -48,7 +51,8 @@ export async function runToEnd(
       child.once("close", (status, signal) => resolve({ status, signal }));
     }).finally(() => ending);
   } catch (error) {
-    // Node tells of some failures to start by an event and throws others: "" (a variable that was not set), ENOTDIR, E2BIG.
+    // Node tells of some failures to start by an event and throws others: "" (a variable that was not set), ENOTDIR,
+    // E2BIG.
     return { error: error as Error, status: null, signal: null };
   }
 }

@@ -32,7 +32,9 @@ export function readAllStdin(): Uint8Array {
   }
 }
 
-/** What a read takes at most: as Go's bufio, since a command that reads stdin after these lines sees only what is left. */
+/**
+ * What a read takes at most: as Go's bufio, since a command that reads stdin after these lines sees only what is left.
+ */
 const BUFFER_BYTES = 4096;
 
 /** Reads stdin line by line. */
@@ -65,7 +67,10 @@ export class StdinLines {
   }
 }
 
-/** The lines of stdin as they come, without their newlines, while the program goes on with other work. What no newline ends is none. */
+/**
+ * The lines of stdin as they come, without their newlines, while the program goes on with other work. What no newline
+ * ends is none.
+ */
 export async function* arrivingLines(): AsyncGenerator<string> {
   let begun: Uint8Array[] = [];
   for await (const chunk of process.stdin as AsyncIterable<Uint8Array>) {
@@ -129,7 +134,10 @@ export function promptOnStderr(): void {
   writePrompt = writeError;
 }
 
-/** Turns the terminal's echo off, shows the prompt and reads one line. A signal meanwhile ends the program, with the echo on again. */
+/**
+ * Turns the terminal's echo off, shows the prompt and reads one line. A signal meanwhile ends the program, with the
+ * echo on again.
+ */
 export async function askPassword(prompt: string): Promise<Passwords> {
   // Loaded where they are needed, as few calls ask for a password.
   const { spawnSync } = process.getBuiltinModule("node:child_process");

@@ -1,4 +1,6 @@
-/** The diff of a key, and the controls for how a value shows. A revealed secret is masked again when its view closes. */
+/**
+ * The diff of a key, and the controls for how a value shows. A revealed secret is masked again when its view closes.
+ */
 
 import { Eye, EyeOff } from "lucide-preact";
 import type { VNode } from "preact";

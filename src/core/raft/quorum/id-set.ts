@@ -1,4 +1,6 @@
-/** A small set of node IDs, kept sorted. Groups have a handful of members, so scanning an array beats hashing bigints. */
+/**
+ * A small set of node IDs, kept sorted. Groups have a handful of members, so scanning an array beats hashing bigints.
+ */
 export class IdSet {
   /** Ascending, without repetition; not to be changed from outside. */
   readonly ids: bigint[];

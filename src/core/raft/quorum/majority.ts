@@ -1,10 +1,10 @@
 /**
  * Decisions by a majority of a set of voters.
  *
- * The committed index of n voters is the highest index that floor(n/2)+1 of them have acknowledged: sort the acknowledged
- * indexes ascending (0 for silence) and take the one at position n - (floor(n/2)+1). Example: 2, 5, 7 -> 5.
- * The empty set agrees to everything (index infinity, vote won), so that a joint configuration with an empty half acts like
- * its other half. Keeps the behaviour of quorum/majority.go (etcd-io/raft v3.7.0).
+ * The committed index of n voters is the highest index that floor(n/2)+1 of them have acknowledged: sort the
+ * acknowledged indexes ascending (0 for silence) and take the one at position n - (floor(n/2)+1). Example: 2, 5, 7 ->
+ * 5. The empty set agrees to everything (index infinity, vote won), so that a joint configuration with an empty half
+ * acts like its other half. Keeps the behaviour of quorum/majority.go (etcd-io/raft v3.7.0).
  */
 import { IdSet } from "./id-set.ts";
 import { VoteResult } from "./vote-result.ts";

@@ -1,8 +1,8 @@
 /**
  * The active membership. Voters decide, learners only receive; while joint, two sets of voters must agree.
  *
- * Invariants: learners and voters (of either half) do not meet; learnersNext is part of the outgoing voters and empty unless
- * joint: such a member stays a voter until the joint configuration is left (example: demoting 3 of (1 2 3) gives
+ * Invariants: learners and voters (of either half) do not meet; learnersNext is part of the outgoing voters and empty
+ * unless joint: such a member stays a voter until the joint configuration is left (example: demoting 3 of (1 2 3) gives
  * voters=(1 2)&&(1 2 3) learners_next=(3), then voters=(1 2) learners=(3)).
  */
 import { JointConfig } from "../quorum/joint.ts";

@@ -54,11 +54,14 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   readonly #events: ClientConnectionEvents;
   readonly #pinger: Pinger;
   readonly #permitWithoutStream: boolean;
-  /** Calls that wait for one of the streams that the server allows at once, or for the socket. Thousands may be given up together. */
+  /**
+   * Calls that wait for one of the streams that the server allows at once, or for the socket. Thousands may be given up
+   * together.
+   */
   readonly #waiting: Set<GrpcClientCall>;
   /**
-   * The oldest of them, the first one last, and some that were given up. A Set finds its first member by going through all that were deleted in front of it: 5 us of
-   * 10,000.
+   * The oldest of them, the first one last, and some that were given up. A Set finds its first member by going through
+   * all that were deleted in front of it: 5 us of 10,000.
    */
   #inTurn: GrpcClientCall[];
   #willOpenWaiting: boolean;
@@ -128,7 +131,10 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     return call;
   }
 
-  /** Not while the socket is full: behind a server that does not read, the head and the reset of each call that is given up would stay there, in 5 KB. */
+  /**
+   * Not while the socket is full: behind a server that does not read, the head and the reset of each call that is given
+   * up would stay there, in 5 KB.
+   */
   get #hasRoom(): boolean {
     return this.streams.size < this.peer.maxConcurrentStreams && !this.output.blocked;
   }
@@ -200,7 +206,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   protected onStreamRemoved(): void {
     if (this.#waiting.size > 0 && !this.#willOpenWaiting) {
       this.#willOpenWaiting = true;
-      // Not at once: whoever gives up a call may be about to give up those that wait too. Each would be sent and reset, which servers take for a flood.
+      // Not at once: whoever gives up a call may be about to give up those that wait too. Each would be sent and reset,
+      // which servers take for a flood.
       queueMicrotask(() => {
         this.#willOpenWaiting = false;
         this.#openWaiting();

@@ -1,4 +1,7 @@
-/** A connection that is being made: from the socket over the TLS handshake to the server's first SETTINGS, which show that it speaks HTTP/2. */
+/**
+ * A connection that is being made: from the socket over the TLS handshake to the server's first SETTINGS, which show
+ * that it speaks HTTP/2.
+ */
 
 import { connect as connectTcp, type Socket } from "node:net";
 import { basename } from "node:path";
@@ -26,7 +29,10 @@ export interface DialOptions {
   readonly address: { readonly host: string; readonly port: number } | { readonly socketPath: string };
   /** On the way to a host, not to a Unix socket. */
   readonly proxy?: HttpProxy | undefined;
-  /** TLS when set; "h2" is negotiated, and `servername` is the host, or the name of the socket's file, unless it says another. */
+  /**
+   * TLS when set; "h2" is negotiated, and `servername` is the host, or the name of the socket's file, unless it says
+   * another.
+   */
   readonly tls?: DialTls | undefined;
   /** For the connection, the TLS handshake and the server's first SETTINGS. */
   readonly dialTimeoutMs?: number | undefined;
@@ -47,7 +53,10 @@ const LIMITS: TransportLimits = {
 const KEEPALIVE: KeepaliveOptions = { intervalMs: 0, timeoutMs: 20_000, minTimeMs: 0, permitWithoutStream: false };
 /** As in grpc-go: for the name, the connection, TLS and the first settings together. */
 export const GRPC_DIAL_TIMEOUT_MS = 20_000;
-/** Then the system asks a silent server whether it lives. Of a machine that lost its power a watch would never hear, where pings are off. */
+/**
+ * Then the system asks a silent server whether it lives. Of a machine that lost its power a watch would never hear,
+ * where pings are off.
+ */
 const IDLE_BEFORE_PROBES_MS = 15_000;
 
 export class Dialling {
@@ -179,7 +188,10 @@ export class Dialling {
   }
 }
 
-/** What etcd's clients want a certificate to name: the host, or of a socket `etcd.sock` for `/run/etcd.sock` and `member` for `member:2379`. */
+/**
+ * What etcd's clients want a certificate to name: the host, or of a socket `etcd.sock` for `/run/etcd.sock` and
+ * `member` for `member:2379`.
+ */
 export function serverNameOf(address: DialOptions["address"]): string {
   if ("host" in address) return address.host;
   const name = basename(address.socketPath);
@@ -205,6 +217,7 @@ function openSocket({ address, tls }: DialOptions, byName: LookupSettings, tunne
       : checkServerIdentity(host, certificate);
   const check = tls.checkServerIdentity ?? either;
   if (servername !== "" || name === "") return connect({ ...secure, servername, checkServerIdentity: check });
-  // An address is not sent: RFC 6066 forbids it, and Node from version 26 on refuses to. The certificate is checked for it all the same.
+  // An address is not sent: RFC 6066 forbids it, and Node from version 26 on refuses to. The certificate is checked for
+  // it all the same.
   return connect({ ...secure, servername, checkServerIdentity: (_host, certificate) => check(name, certificate) });
 }

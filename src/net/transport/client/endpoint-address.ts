@@ -1,5 +1,6 @@
 /**
- * What an endpoint says: where to connect and whether TLS is forbidden, needed or as configured. For all that dial a member as its clients.
+ * What an endpoint says: where to connect and whether TLS is forbidden, needed or as configured. For all that dial a
+ * member as its clients.
  * Source of behaviour: client/v3/internal/endpoint, client/v3/client.go (credentialsForEndpoint).
  */
 
@@ -11,8 +12,8 @@ export interface EndpointAddress {
 }
 
 /**
- * Parses `host:port`, `http://host:port` (what a URL may have besides is left out), `https://host:port`, `unix:path`, `unix://path` and `unixs:...`.
- * Without `portDefault` a host must have a port.
+ * Parses `host:port`, `http://host:port` (what a URL may have besides is left out), `https://host:port`, `unix:path`,
+ * `unix://path` and `unixs:...`. Without `portDefault` a host must have a port.
  */
 export function endpointAddress(endpoint: string, portDefault?: number): EndpointAddress {
   const unix = /^(unixs?):(?:\/\/)?(.*)$/.exec(endpoint);

@@ -1,6 +1,7 @@
 /**
- * A gRPC client on one connection: dialling, unary calls as promises or callbacks, streams. Reconnecting and choosing among endpoints is the
- * business of the layer above, which learns from `onClosed`, `onDraining` and `CallStatus.unprocessed` what it needs.
+ * A gRPC client on one connection: dialling, unary calls as promises or callbacks, streams. Reconnecting and choosing
+ * among endpoints is the business of the layer above, which learns from `onClosed`, `onDraining` and
+ * `CallStatus.unprocessed` what it needs.
  */
 
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";

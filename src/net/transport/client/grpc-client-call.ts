@@ -33,9 +33,15 @@ export function malformedReply(error: unknown): string {
 export interface CallListener {
   /** Names and values in turn of the reply's headers, before the first message. */
   onHeaders?(fields: readonly string[]): void;
-  /** One message: stays as it is while referenced, but a small one holds up to 64 KiB of others. A ProtoError from here ends the call as Internal. */
+  /**
+   * One message: stays as it is while referenced, but a small one holds up to 64 KiB of others. A ProtoError from here
+   * ends the call as Internal.
+   */
   onMessage(message: Uint8Array): void;
-  /** If set, it takes the place of `onMessage`, and gets the body as it arrives, envelopes included: a view, valid in this call. */
+  /**
+   * If set, it takes the place of `onMessage`, and gets the body as it arrives, envelopes included: a view, valid in
+   * this call.
+   */
   onBody?(bytes: Uint8Array): void;
   /** The reply is plain HTTP, for `onBody`: it may have any content type, and ends without trailers. */
   readonly isPlain?: boolean;
@@ -183,7 +189,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     this.#listener.onDrain?.();
   }
 
-  // ---- reply -----------------------------------------------------------------------------------------------------------
+  // ---- reply --------------------------------------------------------------------------------------------------------
 
   /** Headers, or trailers when `last`. */
   onHead(head: ResponseHead, last: boolean): void {
@@ -320,7 +326,10 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
   }
 }
 
-/** A reply was asked for, so its size is believed sooner than a request's: after one full frame for 4 MiB, and one move is enough for 1 GiB. */
+/**
+ * A reply was asked for, so its size is believed sooner than a request's: after one full frame for 4 MiB, and one move
+ * is enough for 1 GiB.
+ */
 const REPLY_GROWTH = { growth: 256 };
 const NO_FIELDS: readonly string[] = [];
 const DEADLINE_EXCEEDED = "context deadline exceeded";

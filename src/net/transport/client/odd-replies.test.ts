@@ -1,4 +1,7 @@
-/** What stands at the address may be a web server, a proxy or a broken gRPC server: its answer ends the call with a reason, and never with success. */
+/**
+ * What stands at the address may be a web server, a proxy or a broken gRPC server: its answer ends the call with a
+ * reason, and never with success.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type OutgoingHttpHeaders, type ServerHttp2Stream } from "node:http2";

@@ -1,6 +1,6 @@
 /**
- * Through which proxy an endpoint is reached: HTTPS_PROXY and NO_PROXY, whatever the scheme of the endpoint. Source of behaviour: grpc-go's
- * internal/resolver/delegatingresolver, golang.org/x/net/http/httpproxy.
+ * Through which proxy an endpoint is reached: HTTPS_PROXY and NO_PROXY, whatever the scheme of the endpoint. Source of
+ * behaviour: grpc-go's internal/resolver/delegatingresolver, golang.org/x/net/http/httpproxy.
  */
 import { BlockList, type IPVersion, isIP } from "node:net";
 import type { DialOptions } from "./dialling.ts";
@@ -25,7 +25,10 @@ export function proxyOf(address: DialOptions["address"], choice: ProxyChoice | u
   return "host" in address ? choice?.(address.host, address.port) : undefined;
 }
 
-/** `host:port` or `http://user:password@host:port`. The scheme does not count: the proxy is always spoken to in the clear. */
+/**
+ * `host:port` or `http://user:password@host:port`. The scheme does not count: the proxy is always spoken to in the
+ * clear.
+ */
 function parseProxy(text: string): HttpProxy | undefined {
   if (text === "") return undefined;
   try {
@@ -41,7 +44,10 @@ function parseProxy(text: string): HttpProxy | undefined {
   }
 }
 
-/** Names with or without their subdomains, addresses, networks, each with a port or without; `*`: everything. This machine is never reached through a proxy. */
+/**
+ * Names with or without their subdomains, addresses, networks, each with a port or without; `*`: everything. This
+ * machine is never reached through a proxy.
+ */
 export function exclusions(
   list: string,
   { loopbackBits = 8 }: { readonly loopbackBits?: number } = {},

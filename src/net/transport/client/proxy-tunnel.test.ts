@@ -6,7 +6,10 @@ import { CA_CERTIFICATE, SERVER_CERTIFICATE, SERVER_KEY } from "../../../../test
 import { NodeClock } from "../../../io/node/clock.ts";
 import { GrpcChannel } from "./grpc-channel.ts";
 
-/** Answers the first request with `status`, in two pieces, and then carries what comes. A server that speaks first is heard in the same piece as the answer. */
+/**
+ * Answers the first request with `status`, in two pieces, and then carries what comes. A server that speaks first is
+ * heard in the same piece as the answer.
+ */
 async function startProxy(status: string): Promise<{ port: number; requests: string[]; close: () => void }> {
   const requests: string[] = [];
   const server = createServer((inner) => {

@@ -12,7 +12,10 @@ export interface HttpProxy {
 const HEAD_BYTES_MAX = 65536;
 const HEAD_END = "\r\n\r\n";
 
-/** Asks on a fresh connection to the proxy. `done` hears why there is no way, or undefined: from then on the socket is one to the server. */
+/**
+ * Asks on a fresh connection to the proxy. `done` hears why there is no way, or undefined: from then on the socket is
+ * one to the server.
+ */
 export function askForTunnel(
   socket: Socket,
   { host, port }: { readonly host: string; readonly port: number },

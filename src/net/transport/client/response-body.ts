@@ -41,8 +41,8 @@ const QUEUED_BYTES_MAX = 4 << 20;
 const CHUNK_BYTES = 1 << 20;
 
 /**
- * The body of a streamed response, as fast as it is consumed. Chunks belong to the caller. The stream is given up if the
- * caller stalls. Throws StreamEnded or GrpcError, after all that has arrived.
+ * The body of a streamed response, as fast as it is consumed. Chunks belong to the caller. The stream is given up if
+ * the caller stalls. Throws StreamEnded or GrpcError, after all that has arrived.
  */
 export async function* responseBody(link: BodyLink, clock: Clock, body: BodyRequest): AsyncGenerator<Uint8Array> {
   const queue: Uint8Array[] = [];

@@ -1,6 +1,7 @@
 /**
  * Time limits for a Snapshot call. An open one pins the member's database: etcd's defragmentation waits for it, and
- * every write waits for that. So each call carries a deadline, which the member enforces even if this process is frozen.
+ * every write waits for that. So each call carries a deadline, which the member enforces even if this process is
+ * frozen.
  *
  * A deadline cannot be extended, and a snapshot cannot be resumed. A receiver that can begin again therefore starts
  * with a short one ({@link SnapshotAttempts}). Any other needs one that suffices for a very slow link.
@@ -46,7 +47,9 @@ export interface SnapshotLimits {
   end(): boolean;
 }
 
-/** Gives a call up when it stalls, or when its speed shows that it will miss its deadline. The next may get more time. */
+/**
+ * Gives a call up when it stalls, or when its speed shows that it will miss its deadline. The next may get more time.
+ */
 export class SnapshotAttempts implements SnapshotLimits {
   readonly #clock: Clock;
   readonly #sizeBytes: number;

@@ -1,6 +1,6 @@
 /**
- * Deadlines of calls on one timer: a wheel of doubly linked lists. Setting and clearing one costs a few writes, whatever the number of calls.
- * Deadlines beyond one turn of the wheel are met again each turn until they are due.
+ * Deadlines of calls on one timer: a wheel of doubly linked lists. Setting and clearing one costs a few writes,
+ * whatever the number of calls. Deadlines beyond one turn of the wheel are met again each turn until they are due.
  */
 import { filledArray } from "../../../base/collections/filled-array.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
@@ -68,7 +68,10 @@ export class Deadlines {
     this.#count--;
   }
 
-  /** Whether the entry's deadline is over, though `onDeadline` may still be to come: the wheel is a few milliseconds late, a busy process more. */
+  /**
+   * Whether the entry's deadline is over, though `onDeadline` may still be to come: the wheel is a few milliseconds
+   * late, a busy process more.
+   */
   isOver(entry: DeadlineEntry): boolean {
     return entry.deadlineMs !== undefined && entry.deadlineMs <= this.#clock.now();
   }

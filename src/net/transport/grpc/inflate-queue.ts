@@ -1,4 +1,7 @@
-/** Request messages of one call that are compressed or wait for a turn, and those behind them: they come out in order, whether inflated at once or off the main thread. */
+/**
+ * Request messages of one call that are compressed or wait for a turn, and those behind them: they come out in order,
+ * whether inflated at once or off the main thread.
+ */
 import { Fifo } from "../../../base/collections/fifo.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { InflateResult, Inflater } from "./inflater.ts";

@@ -1,4 +1,7 @@
-/** gzip-compressed request messages: small ones at once, larger ones off the main thread, a few at a time. The output of each is bounded. */
+/**
+ * gzip-compressed request messages: small ones at once, larger ones off the main thread, a few at a time. The output of
+ * each is bounded.
+ */
 
 import { gunzip, gunzipSync } from "node:zlib";
 import { TransientMap } from "../../../base/collections/transient-map.ts";
@@ -8,10 +11,16 @@ import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 const SYNC_BYTES_MAX = 8192;
 /** A small message may still inflate a thousandfold: beyond this it is done off the main thread. */
 const SYNC_OUTPUT_BYTES_MAX = 65536;
-/** Nor beyond this many times its size, or the least: one read holds hundreds of messages, and to decode 64 KiB may take milliseconds. */
+/**
+ * Nor beyond this many times its size, or the least: one read holds hundreds of messages, and to decode 64 KiB may take
+ * milliseconds.
+ */
 const SYNC_GROWTH_MAX = 16;
 const SYNC_OUTPUT_BYTES_MIN = 1024;
-/** Each may take a whole message of memory. An inflation goes to the thread pool and back for every 16 KiB, so several keep the pool busy. */
+/**
+ * Each may take a whole message of memory. An inflation goes to the thread pool and back for every 16 KiB, so several
+ * keep the pool busy.
+ */
 const RUNNING_MAX = 8;
 
 export type InflateResult =

@@ -1,12 +1,12 @@
 /**
- * Memory for the parts of big replies, used again by any call once the kernel has the bytes. V8 lets some 60 MB of fresh memory pile up before it
- * collects them, and `malloc` seldom gives them back to the system.
+ * Memory for the parts of big replies, used again by any call once the kernel has the bytes. V8 lets some 60 MB of
+ * fresh memory pile up before it collects them, and `malloc` seldom gives them back to the system.
  *
  *     lent      | part 4 | part 5 | part 6 |        spare | part 3 |
  *               in the socket   in the stream's queue
  *
- * A part has left the stream when what is queued there is no more than what was lent after it; the socket held it at the latest when
- * everything gathered then was handed over, and is done with it when it has written that far.
+ * A part has left the stream when what is queued there is no more than what was lent after it; the socket held it at
+ * the latest when everything gathered then was handed over, and is done with it when it has written that far.
  */
 import { unfilledBuffer } from "../../../base/platform.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";

@@ -1,4 +1,7 @@
-/** Puts gRPC messages on a stream: straight into the connection's output when the windows allow, else into the stream's queue. */
+/**
+ * Puts gRPC messages on a stream: straight into the connection's output when the windows allow, else into the stream's
+ * queue.
+ */
 import { SHARED_BYTES_MAX } from "../../../base/memory/byte-slab.ts";
 import { ENVELOPE_BYTES, writeEnvelope } from "../../../codec/grpc/envelope.ts";
 import { FrameFlag } from "../../../codec/http2/frame.ts";
@@ -6,8 +9,8 @@ import type { Http2Stream } from "../http2/http2-stream.ts";
 import { BY_REFERENCE_BYTES, copyInto } from "../socket/socket-output.ts";
 
 /**
- * Writes or queues the message made of these parts, `bytes` in all. With `last` the stream's sending side ends with it; returns true when
- * END_STREAM has been written.
+ * Writes or queues the message made of these parts, `bytes` in all. With `last` the stream's sending side ends with it;
+ * returns true when END_STREAM has been written.
  */
 export function writeMessage(stream: Http2Stream, parts: readonly Uint8Array[], bytes: number, last: boolean): boolean {
   const http2 = stream.http2;
@@ -39,8 +42,8 @@ export function writeMessage(stream: Http2Stream, parts: readonly Uint8Array[], 
 }
 
 /**
- * Queues the message with its envelope. A server copies a first part that may be cut from a slab: it would keep 64 KiB for as long as its client likes,
- * and count as its own bytes. Further parts may wait for many clients.
+ * Queues the message with its envelope. A server copies a first part that may be cut from a slab: it would keep 64 KiB
+ * for as long as its client likes, and count as its own bytes. Further parts may wait for many clients.
  */
 export function queueMessage(stream: Http2Stream, parts: readonly Uint8Array[], bytes: number): void {
   const first = parts[0];
@@ -52,7 +55,10 @@ export function queueMessage(stream: Http2Stream, parts: readonly Uint8Array[], 
   for (let i = isCopied ? 1 : 0; i < parts.length; i++) stream.enqueue(parts[i]!);
 }
 
-/** Writes or queues messages that lie in `run` one behind the other with their envelopes: one DATA frame for all. The bytes are copied. */
+/**
+ * Writes or queues messages that lie in `run` one behind the other with their envelopes: one DATA frame for all. The
+ * bytes are copied.
+ */
 export function writeRun(stream: Http2Stream, run: Uint8Array, messages: number): void {
   const http2 = stream.http2;
   const bytes = run.length;

@@ -1,10 +1,14 @@
 /**
- * Spare memory for the parts of replies, of all calls of a transport. A part counts as its own bytes while it waits for its client (ADR 0053), so short ones
- * do not get the memory of long ones. All parts of a list are short when it has only keys, or its values are not cached.
+ * Spare memory for the parts of replies, of all calls of a transport. A part counts as its own bytes while it waits for
+ * its client (ADR 0053), so short ones do not get the memory of long ones. All parts of a list are short when it has
+ * only keys, or its values are not cached.
  */
 import { SpareMemory } from "../../../base/memory/spare-memory.ts";
 
-/** Lengths are rounded up to a multiple of this, and shorter ones to a power of two, so that parts of about one length fit each other's memory. */
+/**
+ * Lengths are rounded up to a multiple of this, and shorter ones to a power of two, so that parts of about one length
+ * fit each other's memory.
+ */
 const GRAIN_BYTES = 65_536;
 
 export class ReplyMemory {

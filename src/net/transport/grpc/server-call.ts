@@ -15,7 +15,10 @@ export type GrpcMethod = UnaryMethod | StreamMethod;
 /** One request message, one reply. Called with the whole message once the client half-closed. */
 export interface UnaryMethod {
   readonly kind: "unary";
-  /** `message` is a view of a receive buffer: valid until this function returns. Throwing an EtcdError fails the call with it. */
+  /**
+   * `message` is a view of a receive buffer: valid until this function returns. Throwing an EtcdError fails the call
+   * with it.
+   */
   handle(call: ServerCall, message: Uint8Array): void;
 }
 
@@ -23,8 +26,8 @@ export interface UnaryMethod {
 export interface StreamMethod {
   readonly kind: "stream";
   /**
-   * The client sends as many messages as it likes, and their end counts as one received, as in go-grpc-middleware. Without it the transport refuses
-   * calls that do not have exactly one.
+   * The client sends as many messages as it likes, and their end counts as one received, as in go-grpc-middleware.
+   * Without it the transport refuses calls that do not have exactly one.
    */
   readonly clientStreams?: boolean;
   open(call: ServerCall): void;
@@ -58,7 +61,10 @@ export interface ServerCall {
   metadata(key: string): string | undefined;
   /** Milliseconds on Clock.now() when the client's grpc-timeout ends; undefined without one. */
   readonly deadlineMs: number | undefined;
-  /** True after the client reset the stream, its connection ended or its deadline passed. Replies are then dropped silently. */
+  /**
+   * True after the client reset the stream, its connection ended or its deadline passed. Replies are then dropped
+   * silently.
+   */
   readonly cancelled: boolean;
   /** True once the call ended in any way. */
   readonly finished: boolean;
@@ -67,7 +73,10 @@ export interface ServerCall {
   onMessage: ((message: Uint8Array) => void) | undefined;
   /** Stream calls only: the client sent END_STREAM after the messages before. */
   onHalfClose: (() => void) | undefined;
-  /** Once, when `cancelled` becomes true; also when the transport fails the call (bad message, a callback that threw). Never after `end` or `fail`. */
+  /**
+   * Once, when `cancelled` becomes true; also when the transport fails the call (bad message, a callback that threw).
+   * Never after `end` or `fail`.
+   */
   onCancel: (() => void) | undefined;
   /** Once, when `finished` becomes true. It belongs to the admission of streams, not to the handler. */
   onFinish?: (() => void) | undefined;
@@ -77,7 +86,10 @@ export interface ServerCall {
   readonly bufferedBytes: number;
   /** Bytes that may be sent, about, before `send` asks to wait. */
   readonly roomBytes: number;
-  /** For what the handler keeps that grows with what the client asks. The transport counts the call itself, a single request, and what is sent. */
+  /**
+   * For what the handler keeps that grows with what the client asks. The transport counts the call itself, a single
+   * request, and what is sent.
+   */
   readonly charge: Charge;
   /** Its connection has megabytes of unary replies yet to send: a large one should be made {@link afterCongestion}. */
   readonly isCongested: boolean;
@@ -85,25 +97,27 @@ export interface ServerCall {
   afterCongestion(goOn: () => void): void;
 
   /**
-   * Sends one message made of the parts in order (the transport prefixes the gRPC envelope; no copy is made of big parts).
-   * Parts must not change afterwards. Returns false when the caller should wait for onDrain before sending more.
+   * Sends one message made of the parts in order (the transport prefixes the gRPC envelope; no copy is made of big
+   * parts). Parts must not change afterwards. Returns false when the caller should wait for onDrain before sending
+   * more.
    */
   send(...parts: Uint8Array[]): boolean;
   /**
-   * Sends several small messages at once: `run`, at most {@link RUN_BYTES_MAX}, has them one behind the other, each with its gRPC envelope.
-   * The bytes are copied: they are the caller's again after the call. Returns as `send` does.
+   * Sends several small messages at once: `run`, at most {@link RUN_BYTES_MAX}, has them one behind the other, each
+   * with its gRPC envelope. The bytes are copied: they are the caller's again after the call. Returns as `send` does.
    * `repeatedEvents`: those of its watch events that the call has already sent to another watcher (ADR 0039).
    */
   sendRun(run: Uint8Array, messages: number, repeatedEvents?: number): boolean;
   /**
-   * Starts one message of exactly `messageBytes` that follows in pieces through `continueMessage` (lists of hundreds of megabytes).
-   * Both return false when the caller should wait for onDrain.
+   * Starts one message of exactly `messageBytes` that follows in pieces through `continueMessage` (lists of hundreds of
+   * megabytes). Both return false when the caller should wait for onDrain.
    */
   beginMessage(messageBytes: number): boolean;
   continueMessage(...parts: Uint8Array[]): boolean;
   /**
-   * Memory for a part of a big reply, contents undefined, which is used again once it was sent, by any call. Only for a part of this call,
-   * passed on whole before the next one is asked for or the call is ended; whoever does not send it must not ask again.
+   * Memory for a part of a big reply, contents undefined, which is used again once it was sent, by any call. Only for a
+   * part of this call, passed on whole before the next one is asked for or the call is ended; whoever does not send it
+   * must not ask again.
    */
   lend(bytes: number): Uint8Array;
   /** send + end(OK) in one go: the fast path of unary calls (headers, data and trailers in one write). */

@@ -1,8 +1,9 @@
 /**
- * The replies to unary calls that wait for one client to take them, and the calls that wait meanwhile: a request of forty bytes may ask for a megabyte.
+ * The replies to unary calls that wait for one client to take them, and the calls that wait meanwhile: a request of
+ * forty bytes may ask for a megabyte.
  *
- * What a client leaves unread for good must not stop its other calls. So streams do not count, and a reply ceases to when its own window stays closed: behind
- * a proxy of HTTP/2, the other calls are those of other clients.
+ * What a client leaves unread for good must not stop its other calls. So streams do not count, and a reply ceases to
+ * when its own window stays closed: behind a proxy of HTTP/2, the other calls are those of other clients.
  */
 import { TransientMap } from "../../../base/collections/transient-map.ts";
 import { DEFAULT_WINDOW_BYTES } from "../../../codec/http2/frame.ts";

@@ -1,4 +1,7 @@
-/** A request of node:http that counts the pieces of its body which have arrived and were not read. A piece may be a single byte. */
+/**
+ * A request of node:http that counts the pieces of its body which have arrived and were not read. A piece may be a
+ * single byte.
+ */
 import { IncomingMessage } from "node:http";
 import type { MemoryAccount } from "../socket/memory-account.ts";
 

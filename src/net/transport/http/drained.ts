@@ -1,6 +1,6 @@
 /**
- * Waiting for a client to read on. All who wait for one stream share the wait: of small pieces thousands may, and with listeners of their own they
- * would take quadratic time to wake, and Node would warn of a leak.
+ * Waiting for a client to read on. All who wait for one stream share the wait: of small pieces thousands may, and with
+ * listeners of their own they would take quadratic time to wake, and Node would warn of a leak.
  */
 import type { Writable } from "node:stream";
 import { ClientGoneError } from "./http-exchange.ts";

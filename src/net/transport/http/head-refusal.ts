@@ -1,7 +1,13 @@
-/** Heads that node:http lets through although a proxy before it may have read them differently. Their connections end with the refusal. */
+/**
+ * Heads that node:http lets through although a proxy before it may have read them differently. Their connections end
+ * with the refusal.
+ */
 import type { IncomingMessage } from "node:http";
 
-/** From here on Node drops fields without a word, also a `Content-Length` that it obeys (CVE-2026-58044). Its newer releases refuse them. */
+/**
+ * From here on Node drops fields without a word, also a `Content-Length` that it obeys (CVE-2026-58044). Its newer
+ * releases refuse them.
+ */
 const FIELDS_MAX = 1000;
 
 /** The status that the head deserves; undefined for one that can be served. */

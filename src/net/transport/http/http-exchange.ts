@@ -11,7 +11,10 @@ import type { ConnectionInfo } from "../socket/connection-info.ts";
 
 export interface HttpExchange {
   readonly method: string;
-  /** Path without the query, decoded: whoever compares it sees what a handler sees. May be rewritten before a handler gets it. */
+  /**
+   * Path without the query, decoded: whoever compares it sees what a handler sees. May be rewritten before a handler
+   * gets it.
+   */
   path: string;
   /** Without the question mark; empty when there is none. */
   readonly query: string;
@@ -31,14 +34,23 @@ export interface HttpExchange {
 
   /** Complete response in one go. HEAD requests send the headers only. */
   respond(status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | string): void;
-  /** Streamed response: head, then pieces, each flushed. `write` resolves when the client can take more; rejects when it went away. */
+  /**
+   * Streamed response: head, then pieces, each flushed. `write` resolves when the client can take more; rejects when it
+   * went away.
+   */
   start(status: number, headers: Readonly<Record<string, string>>): void;
   /** The caller may overwrite the bytes once `onReleased` is called, which an exchange need never do. */
   write(piece: Uint8Array, onReleased?: () => void): Promise<void>;
-  /** Where a response has chunks, each piece is one. After this call, the next pieces make one chunk of exactly `bytes` (more than 0). */
+  /**
+   * Where a response has chunks, each piece is one. After this call, the next pieces make one chunk of exactly `bytes`
+   * (more than 0).
+   */
   beginChunk?(bytes: number): void;
   end(): void;
-  /** Ends the exchange at once, whatever is still under way: HTTP/1.1 loses its connection. Calls onCancel unless the exchange was over. */
+  /**
+   * Ends the exchange at once, whatever is still under way: HTTP/1.1 loses its connection. Calls onCancel unless the
+   * exchange was over.
+   */
   abort(): void;
 }
 

@@ -1,4 +1,7 @@
-/** One connection of HTTP/1.1: its latest request, and the memory that node:http holds for it, as a part of the budget of all clients (ADR 0053). */
+/**
+ * One connection of HTTP/1.1: its latest request, and the memory that node:http holds for it, as a part of the budget
+ * of all clients (ADR 0053).
+ */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { ClientMemory } from "../socket/client-memory.ts";
@@ -60,7 +63,10 @@ export class Http1Client {
     return this.#unanswered === 1 && this.#exchange?.hasResponded === false ? this.#exchange : undefined;
   }
 
-  /** The head of a request has arrived. Until its answer has left, the head counts, its unread body, and its place in the queue. */
+  /**
+   * The head of a request has arrived. Until its answer has left, the head counts, its unread body, and its place in
+   * the queue.
+   */
   arrived(request: IncomingMessage, response: ServerResponse): void {
     this.lastResponse = response;
     this.heads.ended(request, response);

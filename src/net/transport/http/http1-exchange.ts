@@ -174,8 +174,9 @@ export class Http1Exchange implements HttpExchange {
   }
 
   /**
-   * Writes a small piece as one chunk (RFC 9112 section 7.1) in one packet, without node:http, which would send head, piece and end of the
-   * chunk through three writes in a later tick: peers exchange thousands of such pieces a second. False when it has to go the usual way.
+   * Writes a small piece as one chunk (RFC 9112 section 7.1) in one packet, without node:http, which would send head,
+   * piece and end of the chunk through three writes in a later tick: peers exchange thousands of such pieces a second.
+   * False when it has to go the usual way.
    */
   #writeChunk(piece: Uint8Array): boolean {
     const response = this.#response;

@@ -1,6 +1,7 @@
 /**
- * HTTP/1.1 on a port that also speaks HTTP/2: sockets whose first bytes are not the HTTP/2 preface are handed to a node:http server that never
- * listens itself. Its timeouts end half-sent requests (slow loris); requests become HttpExchange.
+ * HTTP/1.1 on a port that also speaks HTTP/2: sockets whose first bytes are not the HTTP/2 preface are handed to a
+ * node:http server that never listens itself. Its timeouts end half-sent requests (slow loris); requests become
+ * HttpExchange.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
@@ -99,7 +100,8 @@ export class Http1Server {
       else refuse(request.socket, status);
     };
     // One at a time and a turn for each, as they come: others are served in between.
-    // Only the response that has the socket hears of its end. Behind a refusal that node:http makes itself, none gets it.
+    // Only the response that has the socket hears of its end. Behind a refusal that node:http makes itself, none gets
+    // it.
     if (response.socket !== null) serve();
     else response.once("socket", () => this.#options.clock.nextTurn(serve));
   }
@@ -129,8 +131,8 @@ export class Http1Server {
   }
 
   /**
-   * The client is gone, or has closed only its half, as `nc -N` does: nobody can tell. As in Go's server, its request is cancelled and may still be
-   * answered. In all other states the socket ends now.
+   * The client is gone, or has closed only its half, as `nc -N` does: nobody can tell. As in Go's server, its request
+   * is cancelled and may still be answered. In all other states the socket ends now.
    */
   #onClientEnd(socket: Socket): void {
     const exchange = this.#clients.get(socket)?.onlyUnanswered;
@@ -200,7 +202,9 @@ export class Http1Server {
     this.#closeIfDrained();
   }
 
-  /** Not earlier: node:http would close the connection of a response that has ended, whatever still waits in its socket. */
+  /**
+   * Not earlier: node:http would close the connection of a response that has ended, whatever still waits in its socket.
+   */
   #closeIfDrained(): void {
     if (this.#draining && this.#open.size === 0) this.#server.close();
   }
@@ -211,7 +215,10 @@ export class Http1Server {
   }
 }
 
-/** Whether the next bytes to the client would begin the answer to the request that is being read. `last` belongs to the last head that came. */
+/**
+ * Whether the next bytes to the client would begin the answer to the request that is being read. `last` belongs to the
+ * last head that came.
+ */
 function isAnswerDue(last: ServerResponse | undefined): boolean {
   if (last === undefined) return true;
   return last.req.complete ? last.writableFinished : last.socket !== null && !last.headersSent;
@@ -229,8 +236,8 @@ function refuse(socket: Duplex, status: number): void {
 const ENDS_WITH_HEAD = 2;
 
 /**
- * Leaves the body of an upgrade in the socket, from where it is read again if the upgrade is declined. Node 26 takes it out. Its
- * `shouldUpgradeCallback` is no way around that: it loses the requests behind one that it declines.
+ * Leaves the body of an upgrade in the socket, from where it is read again if the upgrade is declined. Node 26 takes it
+ * out. Its `shouldUpgradeCallback` is no way around that: it loses the requests behind one that it declines.
  */
 function leaveUpgradeBodies(socket: Socket): void {
   const parser = httpParserOf(socket);
@@ -254,8 +261,8 @@ function plainHead(request: IncomingMessage): Uint8Array {
 }
 
 /**
- * Scripts may end the lines of a head without a carriage return, and Go's server takes that (RFC 9112 section 2.2); node:http does not. Only for
- * the first bytes of a connection, which hold what a script says.
+ * Scripts may end the lines of a head without a carriage return, and Go's server takes that (RFC 9112 section 2.2);
+ * node:http does not. Only for the first bytes of a connection, which hold what a script says.
  */
 function withCarriageReturns(first: Uint8Array): Uint8Array {
   const lineEnd = first.indexOf(0x0a);

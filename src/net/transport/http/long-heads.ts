@@ -1,6 +1,6 @@
 /**
- * Counts what node:http holds of the heads of a connection's requests: the one that is arriving, those whose answers have not left, and the last one. Heads
- * of a usual size do not count, nor does the first read of one.
+ * Counts what node:http holds of the heads of a connection's requests: the one that is arriving, those whose answers
+ * have not left, and the last one. Heads of a usual size do not count, nor does the first read of one.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -10,7 +10,10 @@ const USUAL_BYTES_MAX = 4096;
 /** Two strings, and their places in the list. */
 const FIELD_OVERHEAD_BYTES = 64;
 
-/** llhttp reads from the socket by itself. The callback for each read is the only sign of a head that does not end; it is old, though not documented. */
+/**
+ * llhttp reads from the socket by itself. The callback for each read is the only sign of a head that does not end; it
+ * is old, though not documented.
+ */
 interface ReadParser {
   readonly constructor: { readonly kOnExecute?: number };
   [slot: number]: ((parsed: unknown) => void) | null | undefined;

@@ -2,7 +2,10 @@
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
 import { ClientGoneError } from "./http-exchange.ts";
 
-/** Of small frames there may be as many as the window has bytes: those that wait are gathered in blocks of up to this size. */
+/**
+ * Of small frames there may be as many as the window has bytes: those that wait are gathered in blocks of up to this
+ * size.
+ */
 const BLOCK_BYTES_MAX = 16_384;
 
 export class RequestBody {

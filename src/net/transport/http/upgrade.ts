@@ -19,5 +19,8 @@ export interface UpgradeRequest {
   whenDraining(callback: () => void): void;
 }
 
-/** Takes the connection over and returns true, or returns false: the request is then served as if it had asked for nothing. */
+/**
+ * Takes the connection over and returns true, or returns false: the request is then served as if it had asked for
+ * nothing.
+ */
 export type UpgradeHandler = (request: UpgradeRequest) => boolean;

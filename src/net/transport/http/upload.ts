@@ -1,8 +1,9 @@
 /**
- * A large body past node:http, which puts each read into fresh memory: received so, a database of 150 MB costs a third of the CPU time.
+ * A large body past node:http, which puts each read into fresh memory: received so, a database of 150 MB costs a third
+ * of the CPU time.
  *
- * Only the first request of a connection, with its whole head in the first bytes and a body in chunks: that is how members send their database. All others
- * are node:http's. The connection ends with the response.
+ * Only the first request of a connection, with its whole head in the first bytes and a body in chunks: that is how
+ * members send their database. All others are node:http's. The connection ends with the response.
  */
 import { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";

@@ -1,6 +1,7 @@
 /**
- * A token bucket for events that cost us work and bring the peer nothing: control frames, empty DATA, resets. Productive frames earn tokens
- * back. The clock is read only when the bucket runs dry, so that ordinary traffic pays one subtraction.
+ * A token bucket for events that cost us work and bring the peer nothing: control frames, empty DATA, resets.
+ * Productive frames earn tokens back. The clock is read only when the bucket runs dry, so that ordinary traffic pays
+ * one subtraction.
  */
 import type { Clock } from "../../../io/clock.ts";
 

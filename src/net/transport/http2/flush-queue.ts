@@ -1,4 +1,7 @@
-/** Connections that have something to send at the end of this turn: one commit answers hundreds of them, and one microtask is enough for all. */
+/**
+ * Connections that have something to send at the end of this turn: one commit answers hundreds of them, and one
+ * microtask is enough for all.
+ */
 import { queueMicrotask } from "../../../io/clock.ts";
 
 export interface Flushable {

@@ -1,6 +1,7 @@
 /**
- * Remembers what header blocks decoded to. A client repeats the same few bytes for every call of one method; while the dynamic table stays as
- * it is, equal bytes mean an equal list. Blocks that change the table are never kept. Clients of one kind repeat the same on all their connections.
+ * Remembers what header blocks decoded to. A client repeats the same few bytes for every call of one method; while the
+ * dynamic table stays as it is, equal bytes mean an equal list. Blocks that change the table are never kept. Clients of
+ * one kind repeat the same on all their connections.
  */
 import type { Interned } from "../../../base/collections/interned.ts";
 import { type HpackDecoder, HpackResult } from "../../../codec/http2/hpack-decoder.ts";
@@ -71,7 +72,9 @@ export class HeadCache<Head> {
     return head;
   }
 
-  /** Not before it recurs: where each call names another time limit, the key alone would be a sixth of what a put costs. */
+  /**
+   * Not before it recurs: where each call names another time limit, the key alone would be a sixth of what a put costs.
+   */
   #share(at: number): KeptHead<Head> {
     const entry = this.#entries[at]!;
     const key = JSON.stringify([entry.generation, ...entry.block, ...entry.fields]);

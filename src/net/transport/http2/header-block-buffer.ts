@@ -1,4 +1,7 @@
-/** Gathers a header block that comes as HEADERS and CONTINUATION frames, within limits of bytes and frames (CVE-2024-27316 and kin). */
+/**
+ * Gathers a header block that comes as HEADERS and CONTINUATION frames, within limits of bytes and frames
+ * (CVE-2024-27316 and kin).
+ */
 import { concatBytes } from "../../../base/bytes.ts";
 
 /** A block may have so many frames, and one more for each of these bytes: large ones come in frames of 16 kB. */

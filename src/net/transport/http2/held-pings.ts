@@ -1,10 +1,11 @@
 /**
- * PINGs whose acknowledgement can wait. Clients of Go and Java measure the path to learn how large their windows should be: they send a PING when DATA
- * arrives and none is under way. Acknowledged at once, that is one for nearly every small reply, and it costs both sides more than the reply's
- * own DATA. As long as it is held they send no other, and small replies need no larger windows. Nothing in them waits for it.
+ * PINGs whose acknowledgement can wait. Clients of Go and Java measure the path to learn how large their windows should
+ * be: they send a PING when DATA arrives and none is under way. Acknowledged at once, that is one for nearly every
+ * small reply, and it costs both sides more than the reply's own DATA. As long as it is held they send no other, and
+ * small replies need no larger windows. Nothing in them waits for it.
  *
- * After one to two periods the acknowledgement may leave with the next reply, and after as long again it leaves alone. The measurements are
- * in docs/adr/0007.
+ * After one to two periods the acknowledgement may leave with the next reply, and after as long again it leaves alone.
+ * The measurements are in docs/adr/0007.
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import type { Clock } from "../../../io/clock.ts";

@@ -1,6 +1,6 @@
 /**
- * What both ends of an HTTP/2 connection share beyond the exchange of frames (http2-receiver.ts, http2-sender.ts): the socket's events, resets, the end of
- * the connection, and peers that get no further.
+ * What both ends of an HTTP/2 connection share beyond the exchange of frames (http2-receiver.ts, http2-sender.ts): the
+ * socket's events, resets, the end of the connection, and peers that get no further.
  */
 import { utf8 } from "../../../base/bytes.ts";
 import { Fifo } from "../../../base/collections/fifo.ts";
@@ -18,7 +18,10 @@ import { UnfinishedWatch } from "./unfinished.ts";
 /** How long a connection that ends by our GOAWAY may take to close. */
 const CLOSE_GRACE_MS = 1000;
 const LONG_READ_MS = 2;
-/** What TLS gives at once, and less than a full buffer of a plain socket. After a smaller read there is mostly nothing left. */
+/**
+ * What TLS gives at once, and less than a full buffer of a plain socket. After a smaller read there is mostly nothing
+ * left.
+ */
 const FULL_READ_BYTES = 16384;
 /** Of a read that makes much work. */
 const PIECE_BYTES = 4096;
@@ -93,9 +96,10 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   }
 
   /**
-   * Node reads up to 32 times from one socket that has more before it looks at the others: after a read that made much work they are looked at first. Small
-   * reads, of one call say, are not worth the 0.3 us for the time. When many sockets made much work, the others' larger reads wait for the next turn, and so do those of
-   * one whose last full read did: 64 KiB may ask for two thousand watches.
+   * Node reads up to 32 times from one socket that has more before it looks at the others: after a read that made much
+   * work they are looked at first. Small reads, of one call say, are not worth the 0.3 us for the time. When many
+   * sockets made much work, the others' larger reads wait for the next turn, and so do those of one whose last full
+   * read did: 64 KiB may ask for two thousand watches.
    */
   #receiveInTurn(buffer: Uint8Array, length: number): void {
     if (
@@ -200,8 +204,8 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   protected abstract onConnectionError(code: Http2ErrorCode, reason: string): void;
 
   /**
-   * Sends what is gathered, then closes; the peer has a moment to take it. `isOwed`: it gets all that the socket holds, however slowly it reads; one that
-   * takes nothing is found by `sweep`.
+   * Sends what is gathered, then closes; the peer has a moment to take it. `isOwed`: it gets all that the socket holds,
+   * however slowly it reads; one that takes nothing is found by `sweep`.
    */
   end(isOwed = false): void {
     if (this.ended) return;
@@ -230,7 +234,8 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   }
 
   /**
-   * Called every few seconds: closes a connection whose peer takes nothing from its socket or does not finish what it began.
+   * Called every few seconds: closes a connection whose peer takes nothing from its socket or does not finish what it
+   * began.
    */
   sweep(nowMs: number): void {
     if (this.#unfinishedWatch.isLate(nowMs, this.receiving)) {
@@ -246,8 +251,9 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   }
 
   /**
-   * A peer that sends much over a slow way and hears nothing takes us for dead: its keepalive PING waits behind its own DATA. grpc-go's windows are small,
-   * so it answers with updates all the time. Ours are large, so one is sent for its own sake.
+   * A peer that sends much over a slow way and hears nothing takes us for dead: its keepalive PING waits behind its own
+   * DATA. grpc-go's windows are small, so it answers with updates all the time. Ours are large, so one is sent for its
+   * own sake.
    */
   #showLife(): void {
     const isOneWay = this.receivedBytes > this.#sweptReceivedBytes && this.output.sentBytes === this.#sweptSentBytes;

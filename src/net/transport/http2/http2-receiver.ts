@@ -1,6 +1,7 @@
 /**
- * The receiving half of an HTTP/2 connection (RFC 9113): dispatch of frames, settings, flow control, header blocks in several frames. Subclasses
- * decide what a header block means. Sending is in http2-sender.ts, the connection's beginning and end in http2-connection.ts.
+ * The receiving half of an HTTP/2 connection (RFC 9113): dispatch of frames, settings, flow control, header blocks in
+ * several frames. Subclasses decide what a header block means. Sending is in http2-sender.ts, the connection's
+ * beginning and end in http2-connection.ts.
  */
 import { IdTable } from "../../../base/collections/id-table.ts";
 import {
@@ -90,7 +91,9 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     return this.#block?.bytes ?? 0;
   }
 
-  /** The first `length` bytes of a buffer came from the socket. Streams get views of it, which last until they return. */
+  /**
+   * The first `length` bytes of a buffer came from the socket. Streams get views of it, which last until they return.
+   */
   receive(buffer: Uint8Array, length: number): void {
     this.receivedBytes += length;
     this.sawBytes = true;
@@ -191,7 +194,8 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
 
   #onDataWithoutStream(stream: Http2Stream | undefined, streamId: number, frameBytes: number): boolean {
     if (this.isIdle(streamId)) return this.connectionError(Http2ErrorCode.ProtocolError, "DATA on idle stream");
-    // What was on its way when we reset the stream may be many small messages. They cost less than those of an open one.
+    // What was on its way when we reset the stream may be many small messages. They cost less than those of an open
+    // one.
     if (frameBytes > 0 && this.wasGivenUp(streamId)) return true;
     if (!this.spend(1)) return false;
     if (stream !== undefined) this.resetStream(stream, Http2ErrorCode.StreamClosed);

@@ -1,6 +1,6 @@
 /**
- * The sending half of an HTTP/2 connection: frames are gathered during a turn of the loop and leave in one write at its end; DATA obeys the
- * peer's windows and the socket's pace, stream by stream in turn.
+ * The sending half of an HTTP/2 connection: frames are gathered during a turn of the loop and leave in one write at its
+ * end; DATA obeys the peer's windows and the socket's pace, stream by stream in turn.
  */
 import type { Socket } from "node:net";
 import {
@@ -106,8 +106,8 @@ export abstract class Http2Sender {
   queueFlush(): void {
     if (this.reading || this.#flushQueued) return;
     this.#flushQueued = true;
-    // Measured (bench/transport.ts): the next turn instead costs 1-2 us more per call with one caller and saves little with many,
-    // since replies that belong together are written in one callback anyway.
+    // Measured (bench/transport.ts): the next turn instead costs 1-2 us more per call with one caller and saves little
+    // with many, since replies that belong together are written in one callback anyway.
     this.#flushes.add(this);
   }
 
@@ -138,7 +138,9 @@ export abstract class Http2Sender {
     }
   }
 
-  /** One round of frames, at most WRITE_BYTES_MAX. Returns the payload bytes written; 0 when nothing can be sent now. */
+  /**
+   * One round of frames, at most WRITE_BYTES_MAX. Returns the payload bytes written; 0 when nothing can be sent now.
+   */
   #pumpRound(): number {
     if (this.#awaitsPiece) return 0;
     const round = this.round;
@@ -185,7 +187,10 @@ export abstract class Http2Sender {
     );
   }
 
-  /** Writes the head of a DATA frame, with so many messages in it, whose payload the caller appends; the windows are the caller's to count. */
+  /**
+   * Writes the head of a DATA frame, with so many messages in it, whose payload the caller appends; the windows are the
+   * caller's to count.
+   */
   beginData(streamId: number, payloadBytes: number, flags: number, messages = 1): void {
     const output = this.output;
     output.reserve(FRAME_HEADER_BYTES);

@@ -1,9 +1,9 @@
 /**
- * One HTTP/2 stream: its two flow-control windows and the bytes that wait to be sent. What the bytes mean is up to the subclasses
- * (gRPC call, plain HTTP exchange, client call).
+ * One HTTP/2 stream: its two flow-control windows and the bytes that wait to be sent. What the bytes mean is up to the
+ * subclasses (gRPC call, plain HTTP exchange, client call).
  *
- * Life: open -> (`remoteEnded`, `localEnded` in any order) -> closed. `closed` also after RST_STREAM either way or the end of the
- * connection; from then on the connection does not know the stream and nothing is sent for it.
+ * Life: open -> (`remoteEnded`, `localEnded` in any order) -> closed. `closed` also after RST_STREAM either way or the
+ * end of the connection; from then on the connection does not know the stream and nothing is sent for it.
  */
 import { FrameFlag, type Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import type { TransportLimits } from "../socket/limits.ts";
@@ -21,7 +21,10 @@ export interface StreamCarrier {
   sendWindow: number;
   /** True when DATA of this many bytes may go out now. */
   canSend(stream: Http2Stream, bytes: number): boolean;
-  /** Writes the head of a DATA frame with so many messages in it; the payload is appended to `output`, the windows are the caller's to count. */
+  /**
+   * Writes the head of a DATA frame with so many messages in it; the payload is appended to `output`, the windows are
+   * the caller's to count.
+   */
   beginData(streamId: number, bytes: number, flags: number, messages?: number): void;
   /** What was written leaves at the end of this turn. */
   queueFlush(): void;
@@ -81,9 +84,15 @@ export abstract class Http2Stream {
   abstract onData(bytes: Uint8Array, start: number, end: number, last: boolean): void;
   /** The peer sent END_STREAM (after its DATA). */
   abstract onRemoteEnd(): void;
-  /** The stream ended early: reset by the peer or by us because of its misbehaviour, or the connection went away. `closed` is set already. */
+  /**
+   * The stream ended early: reset by the peer or by us because of its misbehaviour, or the connection went away.
+   * `closed` is set already.
+   */
   abstract onAborted(errorCode: number): void;
-  /** Called when everything queued has left and `queueEnd` was called: send what ends the stream, unless `ended` says that the last DATA did. */
+  /**
+   * Called when everything queued has left and `queueEnd` was called: send what ends the stream, unless `ended` says
+   * that the last DATA did.
+   */
   protected abstract writeEnd(ended?: boolean): void;
   /** Whether the last DATA may end the stream: not where trailers follow. */
   protected get endsWithData(): boolean {
@@ -134,7 +143,10 @@ export abstract class Http2Stream {
     this.#endQueued = false;
   }
 
-  /** Writes at most one frame of at most `bytesMax` payload (within both windows), and the end when the queue is empty. Returns the payload bytes. */
+  /**
+   * Writes at most one frame of at most `bytesMax` payload (within both windows), and the end when the queue is empty.
+   * Returns the payload bytes.
+   */
   pump(bytesMax: number): number {
     const bytes = Math.min(bytesMax, this.queuedBytes);
     const ended = bytes > 0 && bytes === this.queuedBytes && this.#endQueued && this.endsWithData;
@@ -180,7 +192,10 @@ export abstract class Http2Stream {
     }
   }
 
-  /** Takes note that `bytes` of DATA have been dealt with, and gives them back as window once they are half of its initial size. */
+  /**
+   * Takes note that `bytes` of DATA have been dealt with, and gives them back as window once they are half of its
+   * initial size.
+   */
   credit(bytes: number): void {
     this.uncreditedBytes += bytes;
     if (this.creditPaused || this.remoteEnded || this.closed) return;

@@ -1,6 +1,6 @@
 /**
- * Keepalive of HTTP/2 connections as grpc-go has it (internal/transport http2_server and http2_client): pings to a silent peer,
- * and on the server the policing of pings from clients.
+ * Keepalive of HTTP/2 connections as grpc-go has it (internal/transport http2_server and http2_client): pings to a
+ * silent peer, and on the server the policing of pings from clients.
  */
 import type { Clock, Timer } from "../../../io/clock.ts";
 
@@ -15,7 +15,10 @@ export interface KeepaliveOptions {
   readonly permitWithoutStream: boolean;
 }
 
-/** etcd's defaults: --grpc-keepalive-interval 2h, -timeout 20s, -min-time 5s. DIVERGES: etcd permits no pings without calls. */
+/**
+ * etcd's defaults: --grpc-keepalive-interval 2h, -timeout 20s, -min-time 5s. DIVERGES: etcd permits no pings without
+ * calls.
+ */
 export const DEFAULT_KEEPALIVE: KeepaliveOptions = {
   intervalMs: 7_200_000,
   timeoutMs: 20_000,
@@ -23,7 +26,10 @@ export const DEFAULT_KEEPALIVE: KeepaliveOptions = {
   permitWithoutStream: true,
 };
 
-/** What an interval given to a client comes to: grpc-go raises short ones to ten seconds, and etcd allows a ping every five. */
+/**
+ * What an interval given to a client comes to: grpc-go raises short ones to ten seconds, and etcd allows a ping every
+ * five.
+ */
 export function clientIntervalMs(givenMs: number): number {
   return givenMs > 0 ? Math.max(10_000, givenMs) : 0;
 }
@@ -44,8 +50,9 @@ export interface KeepaliveTarget {
 }
 
 /**
- * Looks per interval: whether bytes came is a flag, which costs the reader nothing, so silence is known to a quarter of the interval only
- * (grpc-go takes the time of each read). Never less than the interval: servers end connections that ping too often.
+ * Looks per interval: whether bytes came is a flag, which costs the reader nothing, so silence is known to a quarter of
+ * the interval only (grpc-go takes the time of each read). Never less than the interval: servers end connections that
+ * ping too often.
  */
 const LOOKS = 4;
 
@@ -113,7 +120,8 @@ export class Pinger {
       this.#target.onKeepaliveTimeout();
       return;
     }
-    // An answer comes soon, and silence may begin behind it. Twice at least: after a loop that was held up, timers run before sockets are read.
+    // An answer comes soon, and silence may begin behind it. Twice at least: after a loop that was held up, timers run
+    // before sockets are read.
     const delayMs = Math.min(this.#intervalMs / LOOKS, this.#timeoutMs / 2, leftMs);
     this.#leftMs = leftMs - delayMs;
     this.#arm(delayMs);

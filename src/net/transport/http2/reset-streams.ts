@@ -1,4 +1,7 @@
-/** The last streams that we reset or refused. Frames for them may still be on their way and are ignored (RFC 9113 section 5.1). */
+/**
+ * The last streams that we reset or refused. Frames for them may still be on their way and are ignored (RFC 9113
+ * section 5.1).
+ */
 const REMEMBERED = 256;
 
 export class ResetStreams {

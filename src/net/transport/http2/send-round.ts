@@ -1,4 +1,7 @@
-/** The streams of one connection that have something to send, served in turn, one frame each: a big reply does not starve small ones. */
+/**
+ * The streams of one connection that have something to send, served in turn, one frame each: a big reply does not
+ * starve small ones.
+ */
 import { filledArray } from "../../../base/collections/filled-array.ts";
 import type { Http2Stream } from "./http2-stream.ts";
 
@@ -40,7 +43,10 @@ export class SendRound {
     while (this.#count > 0) this.take();
   }
 
-  /** Closed streams leave first. While the peer gives no window nobody's turn comes, and each call that was given up would stay here with its request. */
+  /**
+   * Closed streams leave first. While the peer gives no window nobody's turn comes, and each call that was given up
+   * would stay here with its request.
+   */
   #makeRoom(): void {
     const open: Http2Stream[] = [];
     const size = this.#ring.length;

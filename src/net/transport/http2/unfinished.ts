@@ -1,6 +1,6 @@
 /**
- * What a peer has begun and not finished: its handshake, a header block, a frame. The first two must be whole in time, as the head of an HTTP/1.1 request; a
- * frame must go on arriving.
+ * What a peer has begun and not finished: its handshake, a header block, a frame. The first two must be whole in time,
+ * as the head of an HTTP/1.1 request; a frame must go on arriving.
  */
 export interface UnfinishedState {
   /** The peer's first SETTINGS are here. */

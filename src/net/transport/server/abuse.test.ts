@@ -1,6 +1,6 @@
 /**
- * What hostile or broken peers do: each is refused within bounds and cleanly (GOAWAY, RST_STREAM or a closed socket), and another client
- * on the same transport never notices.
+ * What hostile or broken peers do: each is refused within bounds and cleanly (GOAWAY, RST_STREAM or a closed socket),
+ * and another client on the same transport never notices.
  */
 import assert from "node:assert/strict";
 import { connect } from "node:net";

@@ -1,4 +1,7 @@
-/** Which calls are refused by their head alone, before any method sees them: the wording is grpc-go's, since clients and tests look at it. */
+/**
+ * Which calls are refused by their head alone, before any method sees them: the wording is grpc-go's, since clients and
+ * tests look at it.
+ */
 
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { goQuote } from "../../../base/go/go-quote.ts";

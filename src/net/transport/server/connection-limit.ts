@@ -1,4 +1,7 @@
-/** How many connections the listeners of a transport may have open together: further ones are closed by the system as they come. */
+/**
+ * How many connections the listeners of a transport may have open together: further ones are closed by the system as
+ * they come.
+ */
 import type { Server, Socket } from "node:net";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
@@ -48,7 +51,10 @@ export class ConnectionLimit {
     for (const server of this.#servers) this.#apply(server);
   }
 
-  /** Node closes what comes to a listener that has as many connections as it may: one is enough when all together are too many. */
+  /**
+   * Node closes what comes to a listener that has as many connections as it may: one is enough when all together are
+   * too many.
+   */
   #apply(server: Server): void {
     server.maxConnections = this.#isFull ? 1 : Number.POSITIVE_INFINITY;
   }

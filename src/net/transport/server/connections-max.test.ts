@@ -1,4 +1,6 @@
-/** Connections beyond the limit are closed as they come; the others are served, and there is room again when one ends. */
+/**
+ * Connections beyond the limit are closed as they come; the others are served, and there is room again when one ends.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";

@@ -1,6 +1,7 @@
 /**
- * The graceful end of a connection in two GOAWAYs (RFC 9113, section 6.8): the first asks for no more streams; once a PING behind it has come round, the
- * second says which streams are still taken. When those have ended the connection may.
+ * The graceful end of a connection in two GOAWAYs (RFC 9113, section 6.8): the first asks for no more streams; once a
+ * PING behind it has come round, the second says which streams are still taken. When those have ended the connection
+ * may.
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import { goAwayFrame, Http2ErrorCode, pingFrame, STREAM_ID_MAX } from "../../../codec/http2/frame.ts";

@@ -10,7 +10,10 @@ import type { GrpcMethod } from "../grpc/server-call.ts";
 const CALLS = 20_000;
 const CALL_MS = 0.02;
 
-/** How many lists have been handled when another client's call of `bytes` is, which it sends during list number `askedAt`. */
+/**
+ * How many lists have been handled when another client's call of `bytes` is, which it sends during list number
+ * `askedAt`.
+ */
 async function listsBeforeCall(load: {
   sockets: number;
   listsEach: number;

@@ -1,7 +1,7 @@
 /**
- * A gRPC call on the server's side: its head, its deadline, and its requests (envelopes, gzip). The answering half is grpc-server-reply.ts. The
- * wording of refusals is grpc-go's, since clients and tests look at it. A unary call costs one object and, in the usual case, no further
- * allocation of ours.
+ * A gRPC call on the server's side: its head, its deadline, and its requests (envelopes, gzip). The answering half is
+ * grpc-server-reply.ts. The wording of refusals is grpc-go's, since clients and tests look at it. A unary call costs
+ * one object and, in the usual case, no further allocation of ours.
  */
 import { WRITE_ELSEWHERE } from "../../../base/errors/damage-refusal.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -274,7 +274,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   #deliverEnd(): void {
     const route = this.head.route!;
     const reader = this.#reader;
-    // Behind the request of a unary call nothing is read any more; a few bytes that announce no message yet count as none.
+    // Behind the request of a unary call nothing is read any more; a few bytes that announce no message yet count as
+    // none.
     if (reader?.incomplete && !reader.inPrefix && this.#request === undefined) {
       this.refuse(route.kind === "unary" ? GrpcCode.Unknown : GrpcCode.Internal, "unexpected EOF");
       return;

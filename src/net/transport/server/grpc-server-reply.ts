@@ -1,6 +1,6 @@
 /**
- * The answering half of a gRPC call on the server's side: headers, messages, trailers, and the ends that a call can come to. The requests are
- * the business of grpc-server-call.ts, its one subclass: a unary call costs one object.
+ * The answering half of a gRPC call on the server's side: headers, messages, trailers, and the ends that a call can
+ * come to. The requests are the business of grpc-server-call.ts, its one subclass: a unary call costs one object.
  */
 import { EtcdError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -18,7 +18,10 @@ import type { Charge } from "../socket/charge.ts";
 import type { RequestHead } from "./request-head.ts";
 import type { ServerConnection } from "./server-connection.ts";
 
-/** Runs that wait, however short. Events that come one by one would make 1400 of them, with 400 kB of objects, before their bytes are too many. */
+/**
+ * Runs that wait, however short. Events that come one by one would make 1400 of them, with 400 kB of objects, before
+ * their bytes are too many.
+ */
 const QUEUED_RUNS_MAX = 64;
 
 /**
@@ -279,7 +282,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     if (!this.finished) this.tell(this.onDrain);
   }
 
-  // ---- ends ------------------------------------------------------------------------------------------------------------
+  // ---- ends ---------------------------------------------------------------------------------------------------------
 
   /** The call is over for the handler: counts it and gives back what it holds. */
   #finish(code: GrpcCode, message: string): void {

@@ -1,6 +1,6 @@
 /**
- * TLS handshakes that are to begin. Each has the processor for a millisecond or so, and after a restart a thousand clients come at the same moment: all at once
- * they held the loop for a third of a second.
+ * TLS handshakes that are to begin. Each has the processor for a millisecond or so, and after a restart a thousand
+ * clients come at the same moment: all at once they held the loop for a third of a second.
  */
 import type { Clock } from "../../../io/clock.ts";
 import { TurnBudget } from "../../../io/turn-budget.ts";

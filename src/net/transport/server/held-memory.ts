@@ -1,4 +1,7 @@
-/** What a server holds for one HTTP/2 connection, kept in its account (`socket/client-memory.ts`). A call that is answered at once costs two additions. */
+/**
+ * What a server holds for one HTTP/2 connection, kept in its account (`socket/client-memory.ts`). A call that is
+ * answered at once costs two additions.
+ */
 import { TransientMap } from "../../../base/collections/transient-map.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
@@ -21,7 +24,9 @@ const CALLS_ALWAYS_ADMITTED = 16;
 const BYTES_ALWAYS_TAKEN = 32 << 10;
 /** The same as JSON (`test/memory/counted-memory.test.ts`). */
 const PLAIN_CALL_BYTES = 6144;
-/** Unsent replies from which on large reads wait, and their share of a small budget. The kernel has further megabytes. */
+/**
+ * Unsent replies from which on large reads wait, and their share of a small budget. The kernel has further megabytes.
+ */
 const UNSENT_BYTES_MAX = 2 << 20;
 const UNSENT_SHARE = 1 / 256;
 

@@ -1,4 +1,7 @@
-/** A plain HTTP request over HTTP/2 (gateway, health, metrics, peer endpoints): Go's HTTP client negotiates h2 wherever TLS offers it. */
+/**
+ * A plain HTTP request over HTTP/2 (gateway, health, metrics, peer endpoints): Go's HTTP client negotiates h2 wherever
+ * TLS offers it.
+ */
 
 import { utf8 } from "../../../base/bytes.ts";
 import { goQuote } from "../../../base/go/go-quote.ts";

@@ -1,4 +1,7 @@
-/** The listeners of a transport, and the sockets that they accept: from the connection over the TLS handshake to the first bytes, which tell what is spoken. */
+/**
+ * The listeners of a transport, and the sockets that they accept: from the connection over the TLS handshake to the
+ * first bytes, which tell what is spoken.
+ */
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";

@@ -1,6 +1,6 @@
 /**
- * How a server acknowledges the PINGs of one client (RFC 9113, section 6.7): those that measure the path wait a while for company (`held-pings.ts`), and too
- * many end the connection.
+ * How a server acknowledges the PINGs of one client (RFC 9113, section 6.7): those that measure the path wait a while
+ * for company (`held-pings.ts`), and too many end the connection.
  */
 import { pingFrame } from "../../../codec/http2/frame.ts";
 import { HeldPing, type HeldPings, measuresPath } from "../http2/held-pings.ts";

@@ -1,4 +1,6 @@
-/** Waits for the first bytes of accepted sockets, which tell the protocol. A socket that sends none in time is closed. */
+/**
+ * Waits for the first bytes of accepted sockets, which tell the protocol. A socket that sends none in time is closed.
+ */
 import type { Socket } from "node:net";
 import type { Clock, Timer } from "../../../io/clock.ts";
 
@@ -7,7 +9,10 @@ export class ProtocolSniffer {
   readonly #timeoutMs: number;
   /** Until when each may take, the first one's time first. */
   readonly #sockets: Map<Socket, number>;
-  /** For the first one, or for one that has been decided since: most are within a millisecond, and a timer for each would cost more than they do. */
+  /**
+   * For the first one, or for one that has been decided since: most are within a millisecond, and a timer for each
+   * would cost more than they do.
+   */
   #timer: Timer | undefined;
 
   constructor(clock: Clock, timeoutMs: number) {
@@ -18,8 +23,8 @@ export class ProtocolSniffer {
   }
 
   /**
-   * Asks `decide` with all that has arrived so far until it returns what is to be done with the socket, which is then the caller's again.
-   * `onSilentEnd`: the socket closed without a byte.
+   * Asks `decide` with all that has arrived so far until it returns what is to be done with the socket, which is then
+   * the caller's again. `onSilentEnd`: the socket closed without a byte.
    */
   sniff(socket: Socket, decide: (bytes: Uint8Array) => (() => void) | undefined, onSilentEnd?: () => void): void {
     let seen: Uint8Array | undefined;

@@ -1,4 +1,7 @@
-/** One byte of a header block can stand for a field of 4 KiB, which is checked each time: unpaid, 60 KB of such blocks would hold the loop for seconds. */
+/**
+ * One byte of a header block can stand for a field of 4 KiB, which is checked each time: unpaid, 60 KB of such blocks
+ * would hold the loop for seconds.
+ */
 import { FIELD_OVERHEAD_BYTES } from "../../../codec/http2/hpack-decoder.ts";
 import type { RequestHead } from "./request-head.ts";
 
@@ -7,12 +10,18 @@ const LIST_BYTES_FREE = 8192;
 const LIST_GROWTH_FREE = 16;
 const LIST_BYTES_PER_TOKEN = 128;
 
-/** Fields that are escaped and sent back cost far more than a check, and those of honest clients are short. Huffman's code does not halve a text. */
+/**
+ * Fields that are escaped and sent back cost far more than a check, and those of honest clients are short. Huffman's
+ * code does not halve a text.
+ */
 const QUOTED_BYTES_FREE = 512;
 const QUOTED_GROWTH_FREE = 2;
 const QUOTED_BYTES_PER_TOKEN = 8;
 
-/** Tokens of the flood budget for a header list that came in a block of `blockBytes`; 0 unless the list is many times as large. */
+/**
+ * Tokens of the flood budget for a header list that came in a block of `blockBytes`; 0 unless the list is many times as
+ * large.
+ */
 export function repetitionCost(head: RequestHead, blockBytes: number): number {
   const cost = listCost(head.ordinaryBytes + head.countedBytes, blockBytes);
   const repeatedBytes = head.quotedBytes - QUOTED_BYTES_FREE - QUOTED_GROWTH_FREE * blockBytes;

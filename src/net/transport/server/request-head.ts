@@ -1,4 +1,7 @@
-/** The header list of one request, checked against RFC 9113 section 8 and taken apart for gRPC. Shared by all calls with the same header block. */
+/**
+ * The header list of one request, checked against RFC 9113 section 8 and taken apart for gRPC. Shared by all calls with
+ * the same header block.
+ */
 import { isGrpcContentType, replyContentType } from "../../../codec/grpc/content-type.ts";
 import { binaryHeaderFault } from "../../../codec/grpc/status.ts";
 import { parseTimeout } from "../../../codec/grpc/timeout.ts";

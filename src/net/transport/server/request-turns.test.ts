@@ -61,7 +61,10 @@ async function endAtOnce(raw: RawHttp2, streams: readonly number[], bytes = 1000
   await raw.settle();
 }
 
-/** A message whose first byte is `id`, in a frame of a few kilobytes that is inflated at once to more than a frame holds. */
+/**
+ * A message whose first byte is `id`, in a frame of a few kilobytes that is inflated at once to more than a frame
+ * holds.
+ */
 function sendLarge(raw: RawHttp2, id: number): void {
   const data = raw.message(id, gzipSync(Buffer.concat([Uint8Array.of(id), randomBytes(2000)], 17_000)));
   data[FRAME_HEADER_BYTES] = 1;

@@ -1,9 +1,11 @@
 /**
- * Requests whose work is out of proportion to the read that completes them. Nine bytes end a call that has gathered megabytes, 2 KB of gzip stand for 2 MB, and
- * 13 bytes ask for a page of metrics: a hundred nested transactions that ended in one read would hold the loop for a minute.
+ * Requests whose work is out of proportion to the read that completes them. Nine bytes end a call that has gathered
+ * megabytes, 2 KB of gzip stand for 2 MB, and 13 bytes ask for a page of metrics: a hundred nested transactions that
+ * ended in one read would hold the loop for a minute.
  *
- * They are handled at once until they have taken some milliseconds together. The next ones wait for a later turn, in which connections alternate. Unlike the
- * pieces of `io/turn-budget.ts`, which wait in one line, they can be withdrawn, and a long one is followed by a rest.
+ * They are handled at once until they have taken some milliseconds together. The next ones wait for a later turn, in
+ * which connections alternate. Unlike the pieces of `io/turn-budget.ts`, which wait in one line, they can be withdrawn,
+ * and a long one is followed by a rest.
  */
 import { FairQueue } from "../../../base/collections/fair-queue.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
@@ -51,7 +53,10 @@ export class RequestTurns {
     return () => this.#waiting.delete(remoteAddress, take);
   }
 
-  /** Nothing is handled any more. Calls withdraw their requests only when the socket has closed, which is after the next turn. */
+  /**
+   * Nothing is handled any more. Calls withdraw their requests only when the socket has closed, which is after the next
+   * turn.
+   */
   stop(): void {
     this.#isStopped = true;
     this.#rest?.cancel();

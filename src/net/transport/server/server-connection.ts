@@ -1,4 +1,7 @@
-/** An HTTP/2 connection accepted by the server: turns header blocks into gRPC calls and plain HTTP exchanges, polices the client, shuts down gracefully. */
+/**
+ * An HTTP/2 connection accepted by the server: turns header blocks into gRPC calls and plain HTTP exchanges, polices
+ * the client, shuts down gracefully.
+ */
 
 import { equalBytes } from "../../../base/bytes.ts";
 import { CONNECTION_PREFACE, FRAME_PAYLOAD_BYTES_MIN, Http2ErrorCode, pingFrame } from "../../../codec/http2/frame.ts";
@@ -43,7 +46,9 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   readonly #onGone: (connection: ServerConnection) => void;
   #prefaceSeen: number;
   #lastStreamId: number;
-  /** The highest number that the client left out: all above it, up to the last, were streams (RFC 9113 section 5.1.1). */
+  /**
+   * The highest number that the client left out: all above it, up to the last, were streams (RFC 9113 section 5.1.1).
+   */
   #lastSkippedId: number;
   /** Since a graceful end was asked for. */
   #drain: Drain | undefined;
@@ -132,7 +137,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   #open(streamId: number, head: RequestHead, endStream: boolean): boolean {
-    // Streams after the last GOAWAY are the client's to send again elsewhere; what else it has sent for them is on its way.
+    // Streams after the last GOAWAY are the client's to send again elsewhere; what else it has sent for them is on its
+    // way.
     if (this.#drain?.accepts(streamId) === false) {
       this.resetStreams.add(streamId);
       return this.spend(1);
@@ -205,8 +211,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   /**
-   * The client has brought about the end of a call, whose work may go on. That gets around a limit of open ones (CVE-2023-44487); without one it could as
-   * well leave them open. False when the connection has ended for it.
+   * The client has brought about the end of a call, whose work may go on. That gets around a limit of open ones
+   * (CVE-2023-44487); without one it could as well leave them open. False when the connection has ended for it.
    */
   countCutShort(): boolean {
     if (!limitsStreams(this.limits) || this.#resets.spend(1)) return true;
@@ -221,13 +227,16 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     if (counts) this.onPeerReset(stream);
   }
 
-  /** Has a request of so many bytes handled, at once or later (request-turns.ts). If later, the returned function withdraws it. */
+  /**
+   * Has a request of so many bytes handled, at once or later (request-turns.ts). If later, the returned function
+   * withdraws it.
+   */
   takeTurn(bytes: number, handle: () => void): (() => void) | undefined {
     const turns = bytes > FRAME_PAYLOAD_BYTES_MIN ? this.context.largeTurns : this.context.smallTurns;
     return turns.run(this.info.remoteAddress, handle);
   }
 
-  // ---- memory ----------------------------------------------------------------------------------------------------------
+  // ---- memory -------------------------------------------------------------------------------------------------------
 
   #countBuffered(): void {
     // TLS reports the end of a write only in the next turn. Its first record is in a buffer that counts already.
@@ -256,7 +265,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     else this.connectionError(Http2ErrorCode.EnhanceYourCalm, "the server holds too much memory for this connection");
   }
 
-  // ---- pings and shutdown ----------------------------------------------------------------------------------------------
+  // ---- pings and shutdown -------------------------------------------------------------------------------------------
 
   protected onPing(opaque: Uint8Array): boolean {
     return this.#pings.onPing(opaque) || this.connectionError(Http2ErrorCode.EnhanceYourCalm, "too_many_pings");

@@ -1,4 +1,7 @@
-/** A watch that is silent outlasts a short failure of the network: its client would not hear that the connection was given up. */
+/**
+ * A watch that is silent outlasts a short failure of the network: its client would not hear that the connection was
+ * given up.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
@@ -8,7 +11,10 @@ import { echoTransport } from "../../../../test/support/echo-transport.ts";
 
 const TABLE = "/proc/net/tcp";
 
-/** Seconds until the system probes the connection that was accepted from this port; undefined while another timer runs, or none. */
+/**
+ * Seconds until the system probes the connection that was accepted from this port; undefined while another timer runs,
+ * or none.
+ */
 function secondsToProbe(serverPort: number, clientPort: number): number | undefined {
   const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
   const row = new RegExp(`:${hex(serverPort)} \\w+:${hex(clientPort)} \\w+ \\S+ 02:(\\w+)`);

@@ -85,7 +85,8 @@ export class TlsListener {
   }
 
   #onSecured(socket: TLSSocket): void {
-    // Node leaves a socket open whose records break. Its older releases, such as 20.19, do not listen for errors any more.
+    // Node leaves a socket open whose records break. Its older releases, such as 20.19, do not listen for errors any
+    // more.
     socket.on("error", () => socket.destroy());
     const below = socketBelow(socket);
     if (below !== undefined) this.#unsecured.delete(below);
@@ -126,7 +127,9 @@ export class TlsListener {
   }
 }
 
-/** `allowPartialTrustChain` for a server: Node (20 to 24) leaves it out when it makes a server's context of its options. */
+/**
+ * `allowPartialTrustChain` for a server: Node (20 to 24) leaves it out when it makes a server's context of its options.
+ */
 function trustGivenAuthorities(server: TlsServer, material: SecureContextOptions): void {
   if (material.allowPartialTrustChain === true) serverContextOf(server)?.setAllowPartialTrustChain();
 }

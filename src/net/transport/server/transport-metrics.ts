@@ -1,9 +1,12 @@
 /**
- * Counters of the transport as plain fields: the hot path adds to them, the metrics page reads them when asked. One object may serve
- * several listeners.
+ * Counters of the transport as plain fields: the hot path adds to them, the metrics page reads them when asked. One
+ * object may serve several listeners.
  */
 
-/** What grpc_server_started_total, handled_total, msg_received_total, msg_sent_total and handling_seconds show of one method. */
+/**
+ * What grpc_server_started_total, handled_total, msg_received_total, msg_sent_total and handling_seconds show of one
+ * method.
+ */
 export class MethodStats {
   /** "/package.Service/Method". */
   readonly path: string;
@@ -14,7 +17,10 @@ export class MethodStats {
   readonly handledByCode: number[];
   messagesReceived: number;
   messagesSent: number;
-  /** Sum and buckets of handling times, kept only when asked for; the buckets are cumulative from {@link HANDLING_SECONDS_BUCKETS}. */
+  /**
+   * Sum and buckets of handling times, kept only when asked for; the buckets are cumulative from
+   * {@link HANDLING_SECONDS_BUCKETS}.
+   */
   handlingSeconds: number;
   readonly handlingBuckets: number[];
 

@@ -1,5 +1,6 @@
 /**
- * The server's side of the network: listeners that speak gRPC over HTTP/2, plain HTTP over HTTP/2 and HTTP/1.1 on one port, with TLS or without.
+ * The server's side of the network: listeners that speak gRPC over HTTP/2, plain HTTP over HTTP/2 and HTTP/1.1 on one
+ * port, with TLS or without.
  *
  * ```
  * accept -> [TLS handshake] -> first bytes -> preface: ServerConnection (gRPC calls, HTTP exchanges)
@@ -50,11 +51,16 @@ export interface TransportOptions {
   readonly upgrade?: UpgradeHandler | undefined;
   /** Bodies sent there by HTTP/1.1 are large: their pieces are lent. */
   readonly uploadPath?: string | undefined;
-  /** Headers of answers to gRPC calls over TLS that say where they come from: pages of other origins may only read what allows it. */
+  /**
+   * Headers of answers to gRPC calls over TLS that say where they come from: pages of other origins may only read what
+   * allows it.
+   */
   readonly originHeaders?: OriginHeaders | undefined;
   readonly limits?: Partial<TransportLimits> | undefined;
   readonly keepalive?: Partial<KeepaliveOptions> | undefined;
-  /** Clients with TLS may ping more often than `keepalive` says, and without calls. A flood still ends their connection. */
+  /**
+   * Clients with TLS may ping more often than `keepalive` says, and without calls. A flood still ends their connection.
+   */
   readonly allowsTlsPings?: boolean | undefined;
   readonly metrics?: TransportMetrics | undefined;
   /** May be shared with other transports. Default: no bound on all connections together. */
@@ -188,8 +194,8 @@ export class Transport {
   }
 
   /**
-   * Stops listening, lets calls and requests in flight finish and closes; what is still open after `graceMs` is cut off.
-   * Resolves when every socket is closed.
+   * Stops listening, lets calls and requests in flight finish and closes; what is still open after `graceMs` is cut
+   * off. Resolves when every socket is closed.
    */
   async close(graceMs: number): Promise<void> {
     if (!this.#incoming.isClosing) {

@@ -11,12 +11,15 @@ export function bindHost(host: string): string | undefined {
 }
 
 /**
- * Connections that wait to be accepted: the system lowers it to what it allows (Linux: net.core.somaxconn), which is what Go asks for. Node's
- * default of 511 makes some clients wait a second or more when thousands come back at once.
+ * Connections that wait to be accepted: the system lowers it to what it allows (Linux: net.core.somaxconn), which is
+ * what Go asks for. Node's default of 511 makes some clients wait a second or more when thousands come back at once.
  */
 const LISTEN_BACKLOG = 65535;
 
-/** For every listener. Without `exclusive`, workers of node:cluster share one socket: two members would take turns at the clients of one port. */
+/**
+ * For every listener. Without `exclusive`, workers of node:cluster share one socket: two members would take turns at
+ * the clients of one port.
+ */
 export const LISTENING: ListenOptions = { backlog: LISTEN_BACKLOG, exclusive: true };
 
 /** An address without the form that IPv4 takes on an IPv6 socket. */

@@ -1,7 +1,8 @@
 /**
- * Which hosts a certificate stands for, by the rules of Go's crypto/x509 (Certificate.VerifyHostname): subject alternative names only, never the common
- * name; IP addresses against IP entries only. OpenSSL and Node refuse some that etcd's clusters use: a wildcard before a single label (`*.etcd`, for the
- * pods of a Kubernetes service), and one that stands for a label with an underscore.
+ * Which hosts a certificate stands for, by the rules of Go's crypto/x509 (Certificate.VerifyHostname): subject
+ * alternative names only, never the common name; IP addresses against IP entries only. OpenSSL and Node refuse some
+ * that etcd's clusters use: a wildcard before a single label (`*.etcd`, for the pods of a Kubernetes service), and one
+ * that stands for a label with an underscore.
  */
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";

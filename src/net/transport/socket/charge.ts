@@ -1,4 +1,7 @@
-/** What those who serve one call hold for it, as a part of its connection's account (`client-memory.ts`). All of it is given back when the call ends. */
+/**
+ * What those who serve one call hold for it, as a part of its connection's account (`client-memory.ts`). All of it is
+ * given back when the call ends.
+ */
 import type { MemoryAccount } from "./memory-account.ts";
 
 /**
@@ -43,7 +46,10 @@ export class Charge {
     this.#account?.memory.sawAnswer(held.list + held.unsent);
   }
 
-  /** A message waits whose parts may wait for others too, and then count once. They count until the result is called, also after the end. */
+  /**
+   * A message waits whose parts may wait for others too, and then count once. They count until the result is called,
+   * also after the end.
+   */
   share(parts: readonly Uint8Array[], answerBytes: number): () => void {
     const account = this.#account;
     account?.share(parts, answerBytes);

@@ -83,7 +83,10 @@ export class ClientMemory {
   #arrivingBytes: number;
   #arrivingDiscount: number;
   #largeTlsBytes: number;
-  /** What does not count: at least the largest answer that is held, within its limit, and at most all but arriving requests. */
+  /**
+   * What does not count: at least the largest answer that is held, within its limit, and at most all but arriving
+   * requests.
+   */
   #answerBytes: number;
   #isEvictionDue: boolean;
   #isReleaseDue: boolean;
@@ -216,7 +219,7 @@ export class ClientMemory {
     this.#promisedBytes += bytes;
   }
 
-  // ---- for accounts --------------------------------------------------------------------------------------------------
+  // ---- for accounts -------------------------------------------------------------------------------------------------
 
   add(bytes: number): void {
     this.#transitBytes += bytes;
@@ -266,7 +269,7 @@ export class ClientMemory {
     this.#stallCheck = undefined;
   }
 
-  // ---- when memory is tight ------------------------------------------------------------------------------------------
+  // ---- when memory is tight -----------------------------------------------------------------------------------------
 
   #onTight(): void {
     this.#watchStalls();

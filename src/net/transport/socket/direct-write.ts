@@ -1,7 +1,8 @@
 /**
- * Writing to the kernel at once, past the socket's stream. A stream's write makes a request object, keeps state for a completion that has
- * happened already, and calls back in a later tick: 3 us of a reply's 20 (linearizable get, 100 clients of etcd's benchmark). The kernel takes
- * nearly every reply at once, so it is simply asked to; what it does not take goes the stream's way.
+ * Writing to the kernel at once, past the socket's stream. A stream's write makes a request object, keeps state for a
+ * completion that has happened already, and calls back in a later tick: 3 us of a reply's 20 (linearizable get, 100
+ * clients of etcd's benchmark). The kernel takes nearly every reply at once, so it is simply asked to; what it does not
+ * take goes the stream's way.
  */
 import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
@@ -9,7 +10,10 @@ import { descriptorOf, handleOf } from "./node-internals.ts";
 
 export class DirectWriter {
   readonly #socket: Socket;
-  /** The socket's handle when its descriptor was looked up. The socket lets go of it when it closes, before the number can belong to another one. */
+  /**
+   * The socket's handle when its descriptor was looked up. The socket lets go of it when it closes, before the number
+   * can belong to another one.
+   */
   #handle: unknown;
   /** -1 when there is none to be had (TLS, other systems). */
   #descriptor: number;
@@ -21,8 +25,9 @@ export class DirectWriter {
   }
 
   /**
-   * Writes `buffer[start, start + length)` as far as the kernel takes it now. Returns the bytes written: 0 when earlier bytes wait in the socket,
-   * when there is no descriptor, or when the socket has a problem, which its own write reports.
+   * Writes `buffer[start, start + length)` as far as the kernel takes it now. Returns the bytes written: 0 when earlier
+   * bytes wait in the socket, when there is no descriptor, or when the socket has a problem, which its own write
+   * reports.
    */
   write(buffer: Uint8Array, start: number, length: number): number {
     const socket = this.#socket;

@@ -1,8 +1,10 @@
 /**
- * The addresses of a host, the names of an address and SRV records, found so that a name without an answer holds up no other (ADR 0046).
+ * The addresses of a host, the names of an address and SRV records, found so that a name without an answer holds up no
+ * other (ADR 0046).
  *
- * Node asks getaddrinfo(3) on its thread pool: two at a time, in a queue, and nothing calls one off, not even the end of the process. So the hosts file
- * is read and DNS is asked from the event loop, as etcd's Go does. The system decides what those two leave open.
+ * Node asks getaddrinfo(3) on its thread pool: two at a time, in a queue, and nothing calls one off, not even the end
+ * of the process. So the hosts file is read and DNS is asked from the event loop, as etcd's Go does. The system decides
+ * what those two leave open.
  */
 import type { LookupAddress, LookupOptions, ResolverOptions, SrvRecord } from "node:dns";
 import type { Resolver } from "node:dns/promises";
@@ -26,7 +28,10 @@ export interface NameSources {
   system(host: string, options: LookupOptions): Promise<LookupAddress[]>;
 }
 
-/** What the system is being asked. Of the whole process, as its threads are: a name takes one of them, however often it is dialled. */
+/**
+ * What the system is being asked. Of the whole process, as its threads are: a name takes one of them, however often it
+ * is dialled.
+ */
 const systemLookups = new Map<string, Promise<LookupAddress[]>>();
 
 /** The modules are loaded where they are needed: most programs dial addresses. */
@@ -64,7 +69,10 @@ export class HostLookup {
     this.#isCancelled = false;
   }
 
-  /** At least one address. Rejects as `dns.lookup` does; with the code ETIMEOUT when no name server answers, and ECANCELLED. */
+  /**
+   * At least one address. Rejects as `dns.lookup` does; with the code ETIMEOUT when no name server answers, and
+   * ECANCELLED.
+   */
   async find(host: string, options: LookupOptions = {}): Promise<LookupAddress[]> {
     if (isIP(host) !== 0) return [{ address: host, family: isIP(host) }];
     // As the target of an SRV record it says that there is no such service (RFC 2782).
@@ -149,8 +157,9 @@ function lookupError(host: string, code: string): NodeJS.ErrnoException {
 }
 
 /**
- * Of several addresses, Node gives up each but the last after 250 ms, where Go lets it go on beside the next. This is enough for a round trip between
- * continents, and leaves time for a third address within the two seconds that peers and etcdctl have.
+ * Of several addresses, Node gives up each but the last after 250 ms, where Go lets it go on beside the next. This is
+ * enough for a round trip between continents, and leaves time for a third address within the two seconds that peers and
+ * etcdctl have.
  */
 const ADDRESS_ATTEMPT_MS = 750;
 
@@ -178,14 +187,20 @@ export async function hostAddresses(host: string): Promise<string[]> {
   return (await new HostLookup().find(host)).map(({ address }) => address);
 }
 
-/** The names of an address; rejects when there are none. Node's own answer from the hosts file lacks the first name, which is the full one. */
+/**
+ * The names of an address; rejects when there are none. Node's own answer from the hosts file lacks the first name,
+ * which is the full one.
+ */
 export async function hostNames(address: string, sources: NameSources = MACHINE_SOURCES): Promise<string[]> {
   const [hosts = "", resolvConf = ""] = await nameFiles(sources);
   const listed = listedNames(hosts, address);
   return listed.length > 0 ? listed : sources.resolver(resolverPatience(resolvConf)).reverse(address);
 }
 
-/** At least one record, of the first name along the search list that has any. Rejects with the code of Node's that the name itself failed with. */
+/**
+ * At least one record, of the first name along the search list that has any. Rejects with the code of Node's that the
+ * name itself failed with.
+ */
 export async function srvRecords(name: string): Promise<SrvRecord[]> {
   const resolvConf = (await MACHINE_SOURCES.file("/etc/resolv.conf")) ?? "";
   const resolver = MACHINE_SOURCES.resolver(resolverPatience(resolvConf));

@@ -1,4 +1,7 @@
-/** How many connections there may be, and what each may use and do. Defaults are wide for ordinary clients and narrow for floods. */
+/**
+ * How many connections there may be, and what each may use and do. Defaults are wide for ordinary clients and narrow
+ * for floods.
+ */
 export interface TransportLimits {
   /** Open connections of all transports that share their metrics; further ones are closed as they come. */
   readonly connectionsMax: number;
@@ -6,15 +9,23 @@ export interface TransportLimits {
   readonly messageBytesMax: number;
   /** SETTINGS_MAX_CONCURRENT_STREAMS; Infinity announces none, as etcd does by default. */
   readonly concurrentStreamsMax: number;
-  /** SETTINGS_MAX_HEADER_LIST_SIZE, and the largest head of HTTP/1.1 (Go's limit there). A call whose list is larger is refused alone. */
+  /**
+   * SETTINGS_MAX_HEADER_LIST_SIZE, and the largest head of HTTP/1.1 (Go's limit there). A call whose list is larger is
+   * refused alone.
+   */
   readonly headerListBytesMax: number;
-  /** Largest header block as it is encoded: what a connection holds of an unfinished one. Beyond it the connection ends. */
+  /**
+   * Largest header block as it is encoded: what a connection holds of an unfinished one. Beyond it the connection ends.
+   */
   readonly headerBlockBytesMax: number;
   /** Receive window of each stream. */
   readonly streamWindowBytes: number;
   /** Receive window of the connection. */
   readonly connectionWindowBytes: number;
-  /** Bytes of incomplete or unanswered request messages, and of large header lists of open calls, held for one connection. */
+  /**
+   * Bytes of incomplete or unanswered request messages, and of large header lists of open calls, held for one
+   * connection.
+   */
   readonly gatheredBytesMax: number;
   /** `send` returns false from here on; `onDrain` comes below a quarter of it. */
   readonly sendHighWaterBytes: number;
@@ -22,12 +33,21 @@ export interface TransportLimits {
   readonly stallTimeoutMs: number;
   /** How often stalls are looked for. */
   readonly sweepIntervalMs: number;
-  /** From connect to the first request's bytes that tell HTTP/1.1 from HTTP/2, for the TLS handshake, and for the SETTINGS of HTTP/2. */
+  /**
+   * From connect to the first request's bytes that tell HTTP/1.1 from HTTP/2, for the TLS handshake, and for the
+   * SETTINGS of HTTP/2.
+   */
   readonly handshakeTimeoutMs: number;
-  /** Calls that the client cuts short (by a reset, a refused message, a deadline), where open ones are limited: a burst, then so many a second. */
+  /**
+   * Calls that the client cuts short (by a reset, a refused message, a deadline), where open ones are limited: a burst,
+   * then so many a second.
+   */
   readonly resetBurst: number;
   readonly resetsPerSecond: number;
-  /** HTTP/1.1: time for the head of a request (HTTP/2: for a header block, and for a frame to go on), and for the whole request (0: no limit, where bodies may stay open). */
+  /**
+   * HTTP/1.1: time for the head of a request (HTTP/2: for a header block, and for a frame to go on), and for the whole
+   * request (0: no limit, where bodies may stay open).
+   */
   readonly http1HeaderTimeoutMs: number;
   readonly http1RequestTimeoutMs: number;
   /** HTTP/1.1: from a response to the next request; 0: no limit. */
@@ -37,7 +57,10 @@ export interface TransportLimits {
 /** The window up to which grpc-go grows its own. */
 export const WINDOW_BYTES_MAX: number = 16 * 1024 * 1024;
 
-/** For a server that takes requests of this size. Each is sent without waiting for a window, as to etcd on a connection in use. */
+/**
+ * For a server that takes requests of this size. Each is sent without waiting for a window, as to etcd on a connection
+ * in use.
+ */
 export function requestLimits(messageBytesMax: number): Pick<TransportLimits, "messageBytesMax" | "streamWindowBytes"> {
   const streamWindowBytes = Math.min(Math.max(messageBytesMax, DEFAULT_LIMITS.streamWindowBytes), WINDOW_BYTES_MAX);
   return { messageBytesMax, streamWindowBytes };

@@ -8,7 +8,9 @@ export const FIRST_BYTES: number = 8 << 10;
 const MODEST_BYTES = 64 << 10;
 /** With less in transit, a connection is not worth closing. */
 const STALLED_BYTES_MIN = 4096;
-/** A client is stalled if it moves less than a share of what waits for it in this time. Go's client retries for 2.5 s. */
+/**
+ * A client is stalled if it moves less than a share of what waits for it in this time. Go's client retries for 2.5 s.
+ */
 const STALL_MS = 1400;
 const PROGRESS_SHARE_MIN = 1 / 64;
 
@@ -123,7 +125,10 @@ export class MemoryAccount {
     return nowMs - this.#lastProgress.atMs >= STALL_MS;
   }
 
-  /** For an eviction. What it held at the last one too counts twice: a client that reads holds an answer only for a moment. */
+  /**
+   * For an eviction. What it held at the last one too counts twice: a client that reads holds an answer only for a
+   * moment.
+   */
   weigh(): number {
     const { bytes } = this;
     const keptBytes = Math.min(bytes, this.#weighedBytes);
@@ -155,7 +160,10 @@ export class MemoryAccount {
     this.memory.markArriving(bytes);
   }
 
-  /** A part waits to be sent, with which its queue has `answerBytes`. It is to be released, also when the account is closed. */
+  /**
+   * A part waits to be sent, with which its queue has `answerBytes`. It is to be released, also when the account is
+   * closed.
+   */
   retain(part: Uint8Array, answerBytes: number): void {
     this.#partBytes += partBytes(part);
     this.memory.retain(part);
@@ -167,7 +175,10 @@ export class MemoryAccount {
     this.memory.release(part);
   }
 
-  /** Retains the parts of a message outside of a stream's queue, until {@link unshare} gets the same list or the account is closed. */
+  /**
+   * Retains the parts of a message outside of a stream's queue, until {@link unshare} gets the same list or the account
+   * is closed.
+   */
   share(parts: readonly Uint8Array[], answerBytes: number): void {
     if (this.#isClosed) return;
     (this.#shared ??= new Set()).add(parts);

@@ -1,4 +1,7 @@
-/** What /etc/hosts, /etc/resolv.conf and /etc/nsswitch.conf say about a name (hosts(5), resolv.conf(5), nsswitch.conf(5)). */
+/**
+ * What /etc/hosts, /etc/resolv.conf and /etc/nsswitch.conf say about a name (hosts(5), resolv.conf(5),
+ * nsswitch.conf(5)).
+ */
 import { isIP } from "node:net";
 import { shortestSpelling } from "./bind-host.ts";
 
@@ -41,7 +44,9 @@ function optionOf(resolvConf: string, name: string): number | undefined {
   return /^\d+$/.test(value) ? Number(value) : undefined;
 }
 
-/** How many milliseconds a name server has for an answer, and how often each is asked; with glibc's defaults and limits. */
+/**
+ * How many milliseconds a name server has for an answer, and how often each is asked; with glibc's defaults and limits.
+ */
 export function resolverPatience(resolvConf: string): { readonly timeout: number; readonly tries: number } {
   const within = (value: number, max: number): number => Math.min(Math.max(value, 1), max);
   return {
@@ -50,7 +55,10 @@ export function resolverPatience(resolvConf: string): { readonly timeout: number
   };
 }
 
-/** The full names that DNS is asked for, in order. One with `ndots` dots is tried as it is before the domains of `search` are put behind it. */
+/**
+ * The full names that DNS is asked for, in order. One with `ndots` dots is tried as it is before the domains of
+ * `search` are put behind it.
+ */
 export function searchedNames(resolvConf: string, name: string): string[] {
   if (name.endsWith(".")) return [withoutRoot(name)];
   const ndots = optionOf(resolvConf, "ndots") ?? 1;

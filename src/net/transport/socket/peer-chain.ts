@@ -1,10 +1,13 @@
 /**
- * The certificates that the other side of a TLS connection sent. Both of Node's ways to them do harm in some of its versions (ADR 0048):
+ * The certificates that the other side of a TLS connection sent. Both of Node's ways to them do harm in some of its
+ * versions (ADR 0048):
  *
- * - `getPeerCertificate()` describes every field, and some malformed ones end the process. With issuers it hangs on authorities that sign each other.
+ * - `getPeerCertificate()` describes every field, and some malformed ones end the process. With issuers it hangs on
+ *   authorities that sign each other.
  * - `getPeerX509Certificate()` takes the issuers out of the connection and never frees them.
  *
- * So the peer's own certificate comes from the session, as OpenSSL encodes it, and its issuers are read on demand, once.
+ * So the peer's own certificate comes from the session, as OpenSSL encodes it, and its issuers are read on demand,
+ * once.
  *
  * ```
  * session = SEQ { version, protocol, cipher, id, secret, [1] time, [2] timeout, [3] certificate of the peer, ... }
@@ -42,7 +45,10 @@ export class PeerChain {
     return this.#leaf;
   }
 
-  /** All others, as they were sent; nobody need vouch for them. To be asked while the socket is open. Their memory may be lost for good. */
+  /**
+   * All others, as they were sent; nobody need vouch for them. To be asked while the socket is open. Their memory may
+   * be lost for good.
+   */
   issuers(): readonly X509Certificate[] {
     if (this.#issuers !== undefined) return this.#issuers;
     this.#issuers = [];

@@ -1,9 +1,10 @@
 /**
- * Lets a TLS connection go on although OpenSSL refuses the other side's certificates, if another verifier accepts them (ADR 0048). That the other side
- * holds the certificate's key is proved by the handshake, whatever OpenSSL thinks of the chain; a client still checks the server's name afterwards.
+ * Lets a TLS connection go on although OpenSSL refuses the other side's certificates, if another verifier accepts them
+ * (ADR 0048). That the other side holds the certificate's key is proved by the handshake, whatever OpenSSL thinks of
+ * the chain; a client still checks the server's name afterwards.
  *
- * Node has no option for this but to turn its check off. Here the check stays on, and one of Node's internals is told another result: where that
- * is missing, OpenSSL's refusal stands.
+ * Node has no option for this but to turn its check off. Here the check stays on, and one of Node's internals is told
+ * another result: where that is missing, OpenSSL's refusal stands.
  */
 import type { ClientRequest } from "node:http";
 import type { Socket } from "node:net";
@@ -36,8 +37,9 @@ const ISSUERS_MAX = 7;
 const REFUSED_ISSUER_BYTES_MAX = 1 << 20;
 
 /**
- * The opinion of a verifier of lists, whose first certificate is the peer's. Issuers that are read may never be freed. So they are read only if the
- * certificate needs them, and once strangers have sent too many, only for certificates that were trusted before.
+ * The opinion of a verifier of lists, whose first certificate is the peer's. Issuers that are read may never be freed.
+ * So they are read only if the certificate needs them, and once strangers have sent too many, only for certificates
+ * that were trusted before.
  */
 export function secondOpinionOf(isTrusted: (chain: readonly Uint8Array[]) => boolean): SecondOpinion {
   const trustedBefore = new Set<string>();
@@ -66,7 +68,8 @@ export function askIfRefused(socket: Socket, opinion: SecondOpinion | undefined)
     if (Object.hasOwn(handle, "verifyError")) delete handle.verifyError;
     const chain = newPeerChain(socket as TLSSocket);
     if (chain === undefined) return;
-    // Node asks this of a trusted server to check its name. Its own answer walks the issuers, and is empty once they were read.
+    // Node asks this of a trusted server to check its name. Its own answer walks the issuers, and is empty once they
+    // were read.
     Object.assign(socket, { getPeerCertificate: () => namesOf(chain) });
     const rejection = handle.verifyError?.();
     if (rejection && opinion(chain, rejection.message)) handle.verifyError = () => null;

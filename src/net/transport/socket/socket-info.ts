@@ -28,7 +28,8 @@ function tlsInfo(socket: TLSSocket): NonNullable<ConnectionInfo["tls"]> {
   const chain = peerChain(socket);
   let name: string | undefined;
   return {
-    // Looked for when somebody asks: the certificate has to be parsed, and only users who are known by their certificates need it.
+    // Looked for when somebody asks: the certificate has to be parsed, and only users who are known by their
+    // certificates need it.
     get peerCommonName(): string {
       name ??= chain === undefined ? "" : commonName(chain.raw);
       return name;

@@ -1,11 +1,12 @@
 /**
- * Bytes from a socket, without the price of a stream: Node reads each chunk into fresh memory of 64 KiB, cuts it to size and passes it
- * through the stream's queue. Here a socket reads into one buffer that all connections of a transport share. A reader that is done with
- * the bytes when its callback returns looks at that buffer itself; for others what arrived is copied into a slab, so that views of it stay valid for
- * as long as they are referenced.
+ * Bytes from a socket, without the price of a stream: Node reads each chunk into fresh memory of 64 KiB, cuts it to
+ * size and passes it through the stream's queue. Here a socket reads into one buffer that all connections of a
+ * transport share. A reader that is done with the bytes when its callback returns looks at that buffer itself; for
+ * others what arrived is copied into a slab, so that views of it stay valid for as long as they are referenced.
  *
- * Node offers this for sockets that connect (`onread` of net.connect); for accepted ones the same fields are set on the socket, found by
- * their descriptions on a socket made with `onread`. Where they are missing, chunks come as "data" events.
+ * Node offers this for sockets that connect (`onread` of net.connect); for accepted ones the same fields are set on the
+ * socket, found by their descriptions on a socket made with `onread`. Where they are missing, chunks come as "data"
+ * events.
  *
  * Measured (etcd's benchmark, linearizable get, 100 clients): see ADR 0007.
  */
@@ -72,7 +73,10 @@ export class InputBuffer {
   }
 }
 
-/** TLS goes on decrypting what it has read after a pause. Those bytes wait in the socket's stream, and so do all that follow them. */
+/**
+ * TLS goes on decrypting what it has read after a pause. Those bytes wait in the socket's stream, and so do all that
+ * follow them.
+ */
 function unlessPaused(socket: Socket, onBytes: OnBytes): OnBytes {
   return (length, buffer) =>
     socket.readableFlowing === true && socket.readableLength === 0
@@ -80,7 +84,10 @@ function unlessPaused(socket: Socket, onBytes: OnBytes): OnBytes {
       : socket.push(Buffer.from(buffer.subarray(0, length)));
 }
 
-/** The same memory and no Buffer: its `slice` would not copy, and code that reads bytes is quicker when it meets one kind of array. */
+/**
+ * The same memory and no Buffer: its `slice` would not copy, and code that reads bytes is quicker when it meets one
+ * kind of array.
+ */
 function plain(chunk: Buffer): Uint8Array {
   return new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
 }

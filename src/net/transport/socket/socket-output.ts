@@ -1,8 +1,8 @@
 /**
- * Gathers the bytes that one turn of the loop produces for a socket and hands them over in one write. Small pieces are copied into a
- * buffer; big ones are passed by reference, in order, through writev. Buffers come from a pool that all connections of a transport share:
- * a plain socket usually takes a write at once, so one buffer serves thousands of connections. TLS reports the end of a write in the next
- * turn, and has the buffer until then.
+ * Gathers the bytes that one turn of the loop produces for a socket and hands them over in one write. Small pieces are
+ * copied into a buffer; big ones are passed by reference, in order, through writev. Buffers come from a pool that all
+ * connections of a transport share: a plain socket usually takes a write at once, so one buffer serves thousands of
+ * connections. TLS reports the end of a write in the next turn, and has the buffer until then.
  */
 import type { Socket } from "node:net";
 import { SpareMemory } from "../../../base/memory/spare-memory.ts";
@@ -13,14 +13,20 @@ const BUFFER_BYTES = 65536;
 const SMALL_BUFFER_BYTES = 2048;
 /** Pieces from this size on are not copied. */
 export const BY_REFERENCE_BYTES = 4096;
-/** Smaller ones are copied all the same when the kernel will take all at once: one direct write costs less than several through the socket's stream. */
+/**
+ * Smaller ones are copied all the same when the kernel will take all at once: one direct write costs less than several
+ * through the socket's stream.
+ */
 const DIRECT_BYTES_MAX = 16384;
 /** The largest piece that is copied when memory is short. A few of them fit the small buffer. */
 const SPARING_COPY_BYTES_MAX = 512;
 /** More unsent bytes than this in the socket: DATA waits for the socket's drain. */
 const BLOCKED_BYTES = 262144;
 
-/** Free buffers that are kept for good: when a commit answers many connections at once, each holds one until its bytes leave. */
+/**
+ * Free buffers that are kept for good: when a commit answers many connections at once, each holds one until its bytes
+ * leave.
+ */
 const FREE_MAX = 16;
 const SMALL_FREE_MAX = 1024;
 
@@ -123,7 +129,10 @@ export class SocketOutput {
     return this.#socket.writableLength;
   }
 
-  /** Calls back when the kernel has all that was gathered so far, which must be something. Never if the socket fails before. */
+  /**
+   * Calls back when the kernel has all that was gathered so far, which must be something. Never if the socket fails
+   * before.
+   */
   whenWritten(callback: () => void): void {
     this.#onWritten ??= [];
     this.#onWritten.push(callback);
@@ -196,7 +205,10 @@ export class SocketOutput {
     this.#chunkStart = this.at;
   }
 
-  /** What a small buffer holds moves into the next: the kernel takes one piece at once, and several go through the socket's stream. */
+  /**
+   * What a small buffer holds moves into the next: the kernel takes one piece at once, and several go through the
+   * socket's stream.
+   */
   #nextBuffer(bytes: number): void {
     const { buffer, at } = this;
     const hadBuffer = this.#hasBuffer;

@@ -10,7 +10,10 @@ export class SocketStall {
     this.#sinceMs = -1;
   }
 
-  /** To be asked every few seconds: has the peer taken nothing for so long? `sentBytes` were handed to the socket since the start. */
+  /**
+   * To be asked every few seconds: has the peer taken nothing for so long? `sentBytes` were handed to the socket since
+   * the start.
+   */
   isLate(nowMs: number, unsentBytes: number, sentBytes: number, timeoutMs: number): boolean {
     const taken = sentBytes - unsentBytes;
     if (unsentBytes === 0 || taken !== this.#takenBytes || unsentBytes < this.#unsentBytes) {

@@ -1,4 +1,6 @@
-/** What failed in TLS, in the words of Go's crypto/tls (alert.go), which operators of etcd know and look for in logs. */
+/**
+ * What failed in TLS, in the words of Go's crypto/tls (alert.go), which operators of etcd know and look for in logs.
+ */
 
 /** By OpenSSL's names. */
 const ALERTS: Readonly<Record<string, string>> = {
@@ -14,8 +16,8 @@ const ALERTS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Node has no call that sends an alert: a member of ours that refuses a certificate after the handshake closes the connection, which the other side
- * tells as what it most likely is.
+ * Node has no call that sends an alert: a member of ours that refuses a certificate after the handshake closes the
+ * connection, which the other side tells as what it most likely is.
  */
 export const CLOSED_AFTER_HANDSHAKE =
   'closed by the peer after the TLS handshake, as after "remote error: tls: bad certificate"';
@@ -54,7 +56,10 @@ const FAILURES: Readonly<Record<string, string>> = {
   ERR_SSL_WRONG_VERSION_NUMBER: NO_HANDSHAKE,
 };
 
-/** An alert of the other side, a certificate that is not believed or a failed handshake as Go says it; any other error by its message. */
+/**
+ * An alert of the other side, a certificate that is not believed or a failed handshake as Go says it; any other error
+ * by its message.
+ */
 export function tlsErrorText(error: NodeJS.ErrnoException & { readonly reason?: string }): string {
   // A name had several addresses. The error of all has no message; Go gives that of the first.
   if (error instanceof AggregateError) return tlsErrorText(error.errors[0]);

@@ -1,6 +1,6 @@
 /**
- * A client of the etcd cluster behind --discovery-endpoints: reads, writes and watches the registry. One connection, to the first endpoint
- * that takes one; after a failure the next is tried.
+ * A client of the etcd cluster behind --discovery-endpoints: reads, writes and watches the registry. One connection, to
+ * the first endpoint that takes one; after a failure the next is tried.
  */
 
 import { prefixRangeEnd, utf8, utf8Text } from "../../../base/bytes.ts";
@@ -42,7 +42,10 @@ export class DiscoveryService {
   readonly #secondOpinions: SecondOpinionPolicy | undefined;
   #channel: GrpcChannel | undefined;
   #next: number;
-  /** Endpoints are dialled one after the other, so it is long only once none was reached: one that is switched off holds up the next. */
+  /**
+   * Endpoints are dialled one after the other, so it is long only once none was reached: one that is switched off holds
+   * up the next.
+   */
   #dialTimeoutMs: number;
 
   constructor(config: DiscoveryConfig, clock: Clock, secondOpinions?: SecondOpinionPolicy) {
@@ -72,7 +75,10 @@ export class DiscoveryService {
     await this.#watched(channel.unary(KVService.put.path, request, { timeoutMs: this.#config.requestTimeoutMs }));
   }
 
-  /** Hands over what is written below a prefix from a revision on, until `take` returns true. Rejects with GrpcError when the stream ends before. */
+  /**
+   * Hands over what is written below a prefix from a revision on, until `take` returns true. Rejects with GrpcError
+   * when the stream ends before.
+   */
   async watch(prefix: string, startRevision: number, take: (entry: RegistryEntry) => boolean): Promise<void> {
     const channel = await this.#connected();
     const key = utf8(prefix);

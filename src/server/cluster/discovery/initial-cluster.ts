@@ -1,6 +1,6 @@
 /**
- * Where the initial members of a member without data come from: the configuration, DNS SRV records, or a discovery service that hears of this
- * member first (etcd server/embed/config.go PeerURLsMapAndToken, etcdserver/bootstrap.go).
+ * Where the initial members of a member without data come from: the configuration, DNS SRV records, or a discovery
+ * service that hears of this member first (etcd server/embed/config.go PeerURLsMapAndToken, etcdserver/bootstrap.go).
  */
 
 import { goQuote } from "../../../base/go/go-quote.ts";
@@ -17,7 +17,10 @@ import { joinByDiscovery } from "./join-cluster.ts";
 import type { NameResolver } from "./name-resolver.ts";
 import { srvCluster } from "./srv-cluster.ts";
 
-/** The configuration with the members to start from; with a discovery service only this member, until it has joined. Rejects with BootstrapError. */
+/**
+ * The configuration with the members to start from; with a discovery service only this member, until it has joined.
+ * Rejects with BootstrapError.
+ */
 export async function planInitialCluster(
   config: ServerConfig,
   resolver: NameResolver,
@@ -51,7 +54,10 @@ export async function planInitialCluster(
   return { ...config, initialCluster: members.join(",") };
 }
 
-/** The initial cluster, which the discovery service knows where there is one: the member joins through it. Rejects with BootstrapError. */
+/**
+ * The initial cluster, which the discovery service knows where there is one: the member joins through it. Rejects with
+ * BootstrapError.
+ */
 export async function discoverMembers(
   config: MemberConfig,
   outside: { readonly clock: Clock; readonly logger: Logger } & WithSecondOpinionPolicy,

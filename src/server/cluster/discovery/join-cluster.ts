@@ -1,6 +1,7 @@
 /**
  * Registration of a new member with a discovery service, and the wait for the others
- * (etcd server/etcdserver/api/v3discovery/discovery.go, JoinCluster). A service that does not answer is asked again and again.
+ * (etcd server/etcdserver/api/v3discovery/discovery.go, JoinCluster). A service that does not answer is asked again and
+ * again.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
@@ -33,8 +34,8 @@ interface ClusterView {
 }
 
 /**
- * Registers `memberId` with `urls` ("name=url,name=url") and waits until the cluster is complete; resolves to the text of --initial-cluster.
- * Rejects with {@link DiscoveryError}.
+ * Registers `memberId` with `urls` ("name=url,name=url") and waits until the cluster is complete; resolves to the text
+ * of --initial-cluster. Rejects with {@link DiscoveryError}.
  */
 export async function joinByDiscovery(
   config: DiscoveryConfig,

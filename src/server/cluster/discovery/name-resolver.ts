@@ -12,7 +12,10 @@ export interface SrvTarget {
 export interface NameResolver {
   /** Targets of an SRV name, in the order of their priorities. Rejects with {@link NameError}. */
   srv(name: string): Promise<readonly SrvTarget[]>;
-  /** An address of a host, IPv4 before IPv6, in its shortest spelling: also of a host that is an address. Rejects with {@link NameError}. */
+  /**
+   * An address of a host, IPv4 before IPv6, in its shortest spelling: also of a host that is an address. Rejects with
+   * {@link NameError}.
+   */
   address(host: string): Promise<string>;
 }
 

@@ -1,5 +1,6 @@
 /**
- * The members that registered themselves under one discovery token (etcd server/etcdserver/api/v3discovery, clusterInfo):
+ * The members that registered themselves under one discovery token (etcd server/etcdserver/api/v3discovery,
+ * clusterInfo):
  *
  *     /_etcd/registry/<token>/_config/size            "3"
  *     /_etcd/registry/<token>/members/<member ID>     "name=http://host:2380"

@@ -1,7 +1,8 @@
 /**
- * The initial cluster by DNS SRV records: `_etcd-server-ssl._tcp.<domain>` for members with TLS, `_etcd-server._tcp.<domain>` for those without
- * (etcd client/pkg/srv/srv.go, server/embed/config.go GetDNSClusterNames). The record whose address is that of an advertised peer URL is this
- * member; the others get numbers as names.
+ * The initial cluster by DNS SRV records: `_etcd-server-ssl._tcp.<domain>` for members with TLS,
+ * `_etcd-server._tcp.<domain>` for those without (etcd client/pkg/srv/srv.go, server/embed/config.go
+ * GetDNSClusterNames). The record whose address is that of an advertised peer URL is this member; the others get
+ * numbers as names.
  */
 import { joinHostPort, splitHostPort } from "../../../base/go/go-address.ts";
 import { type GoUrl, urlTexts } from "../../../base/go/go-url.ts";

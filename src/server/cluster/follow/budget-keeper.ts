@@ -1,4 +1,6 @@
-/** The budget of `core/follow/source-budget.ts` over time. Work is on record before it begins, so a crash forgives none. */
+/**
+ * The budget of `core/follow/source-budget.ts` over time. Work is on record before it begins, so a crash forgives none.
+ */
 import { LateAttempts, type Transfer } from "../../../base/transfer-speed.ts";
 import {
   afterTransfer,

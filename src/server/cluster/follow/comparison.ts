@@ -114,8 +114,8 @@ async function holding<T>(store: Store, revision: number, use: () => Promise<T>)
 }
 
 /**
- * Compares at `base`. If the source compacts that meanwhile, it goes on at `revision`, and then with the source's latest
- * keys, so it never starts over. `readRevision` is that of the last page.
+ * Compares at `base`. If the source compacts that meanwhile, it goes on at `revision`, and then with the source's
+ * latest keys, so it never starts over. `readRevision` is that of the last page.
  *
  * The copy's keys bound each request: etcd counts all keys up to the end of a range, whatever its limit.
  */

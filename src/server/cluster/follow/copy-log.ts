@@ -30,7 +30,9 @@ export class CopyLog {
     return misplacement?.message ?? damage.current?.message;
   }
 
-  /** Calls `then` in a turn in which this member leads, and has applied all that was proposed. Rejects once it stops. */
+  /**
+   * Calls `then` in a turn in which this member leads, and has applied all that was proposed. Rejects once it stops.
+   */
   async whenIdle<T>(then: () => T | Promise<T>): Promise<T> {
     const member = this.#member;
     for (;;) {

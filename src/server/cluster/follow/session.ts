@@ -66,7 +66,10 @@ export class Session {
     this.#pauses.end();
   }
 
-  /** Resolves when the copy is equal to the source at its revision, which may take a snapshot. Rejects with SourceConflict. */
+  /**
+   * Resolves when the copy is equal to the source at its revision, which may take a snapshot. Rejects with
+   * SourceConflict.
+   */
   async open(): Promise<void> {
     const { member, copy, roster } = this.#parts;
     const { clusterId: sourceId, term, surplusMin: surplus } = this.#seen;

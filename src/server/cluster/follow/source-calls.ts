@@ -1,4 +1,7 @@
-/** The transport under `Source`: the login, a deadline on every call, and the check that one cluster gives all responses. */
+/**
+ * The transport under `Source`: the login, a deadline on every call, and the check that one cluster gives all
+ * responses.
+ */
 
 import { idHex } from "../../../base/bytes.ts";
 import { ETCD_ERRORS, type EtcdErrorName } from "../../../base/errors/etcd-error.ts";

@@ -57,7 +57,9 @@ export class SourceRoster {
     this.#warnedOf = stale;
   }
 
-  /** Tries in the background to reach the voters that have never responded. The next {@link read} records the result. */
+  /**
+   * Tries in the background to reach the voters that have never responded. The next {@link read} records the result.
+   */
   visit(): void {
     const { clock, config } = this.#member;
     const { members, sourceId: clusterId } = this.#copy.record;

@@ -44,8 +44,8 @@ interface Failure {
 type Probe = FoundSource | Failure;
 
 /**
- * Prefers the cluster of the copy, and then a member that does not lead: a hash holds up the writes of etcd. Only members
- * with a quorum count. Rejects with SourceRefusal if one responds and none can be used.
+ * Prefers the cluster of the copy, and then a member that does not lead: a hash holds up the writes of etcd. Only
+ * members with a quorum count. Rejects with SourceRefusal if one responds and none can be used.
  */
 export async function findSource(parts: SourceParts, wishes: SourceWishes): Promise<FoundSource> {
   const { clusterId, failed } = wishes;

@@ -191,7 +191,8 @@ export class Source {
 
   /**
    * The changes of all keys from a revision on, in groups as they arrive. Never ends without an error, which may be
-   * SnapshotNeeded. Those for the copy are confirmed, and may leave out revisions that a snapshot has brought meanwhile.
+   * SnapshotNeeded. Those for the copy are confirmed, and may leave out revisions that a snapshot has brought
+   * meanwhile.
    */
   events(startRevision: number, purpose: "copy" | "comparison", signal?: AbortSignal): AsyncGenerator<EventGroup> {
     const { clock, copy } = this.#parts;

@@ -1,4 +1,7 @@
-/** Everything outside its process that a joining member uses. Real: `repair/node-repair.ts`. Simulated: `test/sim/repair`. */
+/**
+ * Everything outside its process that a joining member uses. Real: `repair/node-repair.ts`. Simulated:
+ * `test/sim/repair`.
+ */
 import { urlTexts } from "../../../base/go/go-url.ts";
 import type { EmptyStatus, PeerState } from "../../../core/membership/bootstrap-step.ts";
 import type { Joiner } from "../../../core/membership/join-step.ts";
@@ -23,7 +26,9 @@ export interface ClusterAdmin {
 /** The member without data, as its peer listener sees it. */
 export interface EmptyMember {
   status(): EmptyStatus;
-  /** Raft traffic arrived: a cluster exists that counts this address as a member. `peerUrls`: the sender's, if given. */
+  /**
+   * Raft traffic arrived: a cluster exists that counts this address as a member. `peerUrls`: the sender's, if given.
+   */
   onRaftTraffic(peerUrls: readonly string[]): void;
 }
 

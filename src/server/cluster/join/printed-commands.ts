@@ -29,7 +29,9 @@ export function etcdctlWords(
   return ["etcdctl", ...flags];
 }
 
-/** As {@link etcdctlWords}, for this member itself. The --join-* files are another cluster's if it has a CA of its own. */
+/**
+ * As {@link etcdctlWords}, for this member itself. The --join-* files are another cluster's if it has a CA of its own.
+ */
 export function ownEtcdctlWords(config: MemberConfig, { needsLogin }: { readonly needsLogin: boolean }): string[] {
   const { trustedCaFile } = config.clientTls;
   const isOtherCa = trustedCaFile !== "" && config.joinCacert !== "" && config.joinCacert !== trustedCaFile;

@@ -1,4 +1,7 @@
-/** The archive at --backup-url or a snapshot file, as a first start uses it. Each request has a backup worker of its own. */
+/**
+ * The archive at --backup-url or a snapshot file, as a first start uses it. Each request has a backup worker of its
+ * own.
+ */
 import { rm, rmdir } from "node:fs/promises";
 import type { FirstStartRequest, PointWithWarnings } from "../../../backup/restore/first-start.ts";
 import { parseArchiveUrl } from "../../../backup/store/archive-url.ts";
@@ -87,7 +90,9 @@ function workerSource(
 
 type RestoreDirs = Pick<MemberConfig, "dataDir" | "walDir">;
 
-/** A restore needs vacant directories, and these hold data that was set aside. The WAL comes last: it makes a member. */
+/**
+ * A restore needs vacant directories, and these hold data that was set aside. The WAL comes last: it makes a member.
+ */
 async function restoreBesideOldData(
   fileSystem: FileSystem,
   { dataDir, walDir }: RestoreDirs,

@@ -58,7 +58,10 @@ export async function makeRoom(location: Location, bytes: number): Promise<void>
   if (!(await fits())) throw new RepairRefusal(`it needs ${humanBytes(bytes + RESERVE_BYTES)} of free disk space`);
 }
 
-/** A crash in between leaves a member without a database, which the next start repairs. `damagedPath`: see `DatabaseFacts`. */
+/**
+ * A crash in between leaves a member without a database, which the next start repairs. `damagedPath`: see
+ * `DatabaseFacts`.
+ */
 export async function installStaged(location: Location, damagedPath: string): Promise<string | undefined> {
   const { fileSystem, dirs } = location;
   const file = await fileSystem.open(stagedPath(dirs), "write");

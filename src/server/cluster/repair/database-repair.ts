@@ -1,6 +1,7 @@
 /**
  * Makes the replacement for a damaged database beside a usable WAL: a base from the first source that fits, and the
- * WAL's committed entries replayed onto it. The replay is that of `etcdutl recover`, so it changes nothing but the file.
+ * WAL's committed entries replayed onto it. The replay is that of `etcdutl recover`, so it changes nothing but the
+ * file.
  */
 
 import { unreachable } from "../../../base/assert.ts";

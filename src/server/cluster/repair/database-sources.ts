@@ -44,7 +44,9 @@ async function makeRoomLikeOwn(environment: RepairEnvironment): Promise<void> {
   await makeRoom(environment, (await environment.fileSystem.stat(environment.dirs.db))?.size ?? 0);
 }
 
-/** From the first other voter that gives its database and is not in doubt. `accept` rejects if the copy does not fit. */
+/**
+ * From the first other voter that gives its database and is not in doubt. `accept` rejects if the copy does not fit.
+ */
 export async function stageFromPeer<T>(
   environment: RepairEnvironment,
   owner: Owner,

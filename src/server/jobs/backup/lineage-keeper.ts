@@ -102,8 +102,8 @@ export class LineageKeeper {
   }
 
   /**
-   * Call it between a new history's first segment and its base. Of two members that begin one at the same time, at least
-   * one sees the other's here, however slow the store is, and records that they are no rivals.
+   * Call it between a new history's first segment and its base. Of two members that begin one at the same time, at
+   * least one sees the other's here, however slow the store is, and records that they are no rivals.
    */
   async confirm(history: string): Promise<void> {
     if (this.#unconfirmed !== history) return;

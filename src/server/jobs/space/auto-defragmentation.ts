@@ -63,7 +63,9 @@ export class AutoDefragmentation {
     return threatensReserve({ sizeBytes, smallestBytes: this.#smallestBytes }, limits);
   }
 
-  /** Starts a run without a pause or a turn, even during a compaction. It does not replace the one that follows that. */
+  /**
+   * Starts a run without a pause or a turn, even during a compaction. It does not replace the one that follows that.
+   */
   startIfUrgent(): void {
     const member = this.#member;
     if (this.#isRunning || !this.isUrgent() || member.state.backend.defragmentsInFlight > 0) return;

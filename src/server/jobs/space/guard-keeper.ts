@@ -1,4 +1,6 @@
-/** Tells the quota guard what it cannot see itself (time, the disk, other members), and logs and saves its decisions. */
+/**
+ * Tells the quota guard what it cannot see itself (time, the disk, other members), and logs and saves its decisions.
+ */
 
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { GUARD_OFF } from "../../../base/text/quota-guard-off.ts";

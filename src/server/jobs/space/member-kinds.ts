@@ -8,7 +8,9 @@ import type { PeerRequests } from "../../member/peer-transport.ts";
 
 /** A member keeps its ID when it is restarted with the other program. */
 const REPEAT_MS = 10_000;
-/** A member that has never answered counts as etcd-ts for so long, so that a restart within the reserve raises no alarm. */
+/**
+ * A member that has never answered counts as etcd-ts for so long, so that a restart within the reserve raises no alarm.
+ */
 const SILENT_MS_MAX = 60_000;
 
 interface Probe {

@@ -1,6 +1,6 @@
 /**
- * Keeps snapshots of the database (for a follower, a client or a backup) from filling the disk. The quota does not count
- * the replaced pages that they keep from reuse, so the oldest snapshot is cancelled when those become too many.
+ * Keeps snapshots of the database (for a follower, a client or a backup) from filling the disk. The quota does not
+ * count the replaced pages that they keep from reuse, so the oldest snapshot is cancelled when those become too many.
  */
 
 import { humanBytes } from "../../../base/text/human-bytes.ts";

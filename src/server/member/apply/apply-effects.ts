@@ -1,6 +1,6 @@
 /**
- * What follows from applied entries outside of the replicated state: watchers hear of changes, raft of its configuration, reads are released,
- * compactions begin, and metrics and the log tell of requests.
+ * What follows from applied entries outside of the replicated state: watchers hear of changes, raft of its
+ * configuration, reads are released, compactions begin, and metrics and the log tell of requests.
  */
 import type { Sequence } from "../../../base/collections/sequence.ts";
 import { type Version, versionsEqual } from "../../../base/text/semver.ts";
@@ -23,7 +23,9 @@ import type { ApplyEffects } from "./apply-loop.ts";
 import { followMembership } from "./membership-effects.ts";
 import { raiseNoSpace } from "./no-space-alarm.ts";
 
-/** Leases that a promotion handles in one turn, for each key that a write handles in one: a lease costs a tenth as much. */
+/**
+ * Leases that a promotion handles in one turn, for each key that a write handles in one: a lease costs a tenth as much.
+ */
 const LEASES_PER_KEY = 10;
 
 export class MemberEffects implements ApplyEffects {
@@ -67,8 +69,9 @@ export class MemberEffects implements ApplyEffects {
   }
 
   membershipChanged(change: MembershipChange): void {
-    // Its commit index would go to the disk with the next entry. Who is left of two members, and was killed before that, would ask for the vote of the one
-    // that was removed. (etcd commits its database at once. A log that fails says so to who writes next.)
+    // Its commit index would go to the disk with the next entry. Who is left of two members, and was killed before
+    // that, would ask for the vote of the one that was removed. (etcd commits its database at once. A log that fails
+    // says so to who writes next.)
     this.#log.sync().catch(() => undefined);
     followMembership(this.#member, change);
   }
@@ -85,7 +88,8 @@ export class MemberEffects implements ApplyEffects {
 
   firstCommitInTerm(term: number): void {
     const { clock, isLeader, node, reads } = this.#member;
-    // DIVERGES: etcd takes the first entry of an earlier leader for its own, and renews leases whose expiry is further on in the log.
+    // DIVERGES: etcd takes the first entry of an earlier leader for its own, and renews leases whose expiry is further
+    // on in the log.
     if (isLeader && term === node.basicStatus().hardState.term) this.promoteLessor();
     reads.firstCommitInTerm();
     clock.nextTurn(() => this.#versions.monitor());

@@ -1,11 +1,15 @@
 /**
- * Applies committed entries in order, in slices that do not hold the loop (etcd server/etcdserver/server.go: applyAll, apply).
+ * Applies committed entries in order, in slices that do not hold the loop (etcd server/etcdserver/server.go: applyAll,
+ * apply).
  *
  * Invariants:
- * - Entries at or below the consistent index were applied before the restart, or by the sender of the database: only raft's bookkeeping sees them.
- * - Entries that the log held at the start are replayed: they change the state, but issue no token, raise no alarm and answer nobody.
+ * - Entries at or below the consistent index were applied before the restart, or by the sender of the database: only
+ *   raft's bookkeeping sees them.
+ * - Entries that the log held at the start are replayed: they change the state, but issue no token, raise no alarm and
+ *   answer nobody.
  * - A slice ends with the consistent index in the same batch of the backend as the effects of its entries.
- * - Whoever waits for a configuration change hears of it after raft knows that it is applied, else the next one would be refused.
+ * - Whoever waits for a configuration change hears of it after raft knows that it is applied, else the next one would
+ *   be refused.
  * - While the database is behind, nothing is applied until it has caught up: writers wait, and memory stays bounded.
  */
 
@@ -121,7 +125,9 @@ export class ApplyLoop {
     applied: AppliedPosition;
     consistentIndex: number;
     claimed?: ClaimedEntries;
-    /** The last entry of the WAL at the start. Its commit index would not do: that is written only with the next entry. */
+    /**
+     * The last entry of the WAL at the start. Its commit index would not do: that is written only with the next entry.
+     */
     ownLogEnd?: LogPosition;
     /** See `MemberConfig`. */
     writeStepsMs: number;
@@ -181,8 +187,8 @@ export class ApplyLoop {
   }
 
   /**
-   * A snapshot took the place of everything up to its index. Its database may hold more: an etcd that was killed sends it with the commit index of its
-   * log, which may be older.
+   * A snapshot took the place of everything up to its index. Its database may hold more: an etcd that was killed sends
+   * it with the commit index of its log, which may be older.
    */
   restored(state: MemberState, { index, term, confState }: AppliedPosition): void {
     assert(this.#jobs.length === 0, "a snapshot is installed between applied entries");
@@ -204,7 +210,8 @@ export class ApplyLoop {
     this.#busy = true;
     let job = this.#jobs[0];
     while (job !== undefined && !this.#stopped) {
-      // A snapshot asks for its turn without entries, maybe while an earlier one is being installed: it must not stay queued.
+      // A snapshot asks for its turn without entries, maybe while an earlier one is being installed: it must not stay
+      // queued.
       if (job.entries.length > 0 && this.#state.backend.isBehind) {
         this.#pause = this.#clock.setTimer(CATCH_UP_MS, this.#run);
         return;
@@ -264,8 +271,8 @@ export class ApplyLoop {
         if (this.#reader.isV2) this.#sawV2 = true;
         if (isNew && !this.#applyRequest(entry)) return false;
       } else if (term !== this.#appliedTerm) {
-        // DIVERGES: later empty entries of a term are changes of the configuration that raft passed over. etcd prolongs all leases for each of them, also
-        // those whose revocation is in the log.
+        // DIVERGES: later empty entries of a term are changes of the configuration that raft passed over. etcd prolongs
+        // all leases for each of them, also those whose revocation is in the log.
         this.#effects.firstCommitInTerm(term);
       }
     }

@@ -1,9 +1,10 @@
 /**
- * A database says up to which entry it has applied the log, and a member that starts passes over those. It may be ahead of its own log: the others send
- * the rest again. But a backup that was put in its place by hand, or a copy that was made after those of the logs, claims entries that the cluster has
- * yet to make.
+ * A database says up to which entry it has applied the log, and a member that starts passes over those. It may be ahead
+ * of its own log: the others send the rest again. But a backup that was put in its place by hand, or a copy that was
+ * made after those of the logs, claims entries that the cluster has yet to make.
  *
- * DIVERGES: etcd passes over them too. It does not serve until the log has come so far, and then serves without their writes.
+ * DIVERGES: etcd passes over them too. It does not serve until the log has come so far, and then serves without their
+ * writes.
  */
 import { type Version, version, versionLessThan } from "../../../base/text/semver.ts";
 import type { ConsistentIndex } from "../../../core/apply/consistent-index.ts";
@@ -29,7 +30,10 @@ export class ClaimedEntries {
     this.#knowsTerm = consistent.term > 0 && !versionLessThan(clusterVersion ?? version(0, 0), FIRST_WITH_TERM);
   }
 
-  /** Why the database cannot hold this committed entry, which it claims; or undefined. `isAwaited`: whether a request of this member waits for it. */
+  /**
+   * Why the database cannot hold this committed entry, which it claims; or undefined. `isAwaited`: whether a request of
+   * this member waits for it.
+   */
   refusal(entry: { readonly index: number; readonly term: number }, isAwaited: () => boolean): string | undefined {
     const { databasePath, consistent, lastLogIndex } = this.#found;
     const { index, term } = consistent;

@@ -1,4 +1,7 @@
-/** Committed changes of the membership: they go to the members in the database and to raft's configuration, which must not part. */
+/**
+ * Committed changes of the membership: they go to the members in the database and to raft's configuration, which must
+ * not part.
+ */
 import type { EtcdError } from "../../../base/errors/etcd-error.ts";
 import { saveConfState } from "../../../core/apply/consistent-index.ts";
 import type { MembershipChange } from "../../../core/membership/cluster.ts";
@@ -45,8 +48,8 @@ export class ConfChanges {
   }
 
   /**
-   * A change that the database has. Raft has it too, unless the snapshot that came with the database named the members before it: etcd 3.6 starts with
-   * those that its log says are committed.
+   * A change that the database has. Raft has it too, unless the snapshot that came with the database named the members
+   * before it: etcd 3.6 starts with those that its log says are committed.
    */
   follow(change: ConfChange, index: number): void {
     const stored = standingIn(this.#storedConfState(), change.nodeId);

@@ -1,4 +1,7 @@
-/** What a change of the membership means outside of the replicated state: connections come, go or move, and the log tells. */
+/**
+ * What a change of the membership means outside of the replicated state: connections come, go or move, and the log
+ * tells.
+ */
 import { idHex } from "../../../base/bytes.ts";
 import type { MembershipChange } from "../../../core/membership/cluster.ts";
 import { MemberRemovedError } from "../../../net/peer/peer-error.ts";

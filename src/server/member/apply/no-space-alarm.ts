@@ -1,4 +1,7 @@
-/** The alarm NOSPACE: raised by the member whose database is beyond its quota, after which the whole cluster refuses writes that need room. */
+/**
+ * The alarm NOSPACE: raised by the member whose database is beyond its quota, after which the whole cluster refuses
+ * writes that need room.
+ */
 
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import { GUARD_OFF } from "../../../base/text/quota-guard-off.ts";
@@ -14,8 +17,8 @@ export function fits({ outOfSpace, state }: MemberHost, costBytes: number): bool
 }
 
 /**
- * The answer to a write that does not fit. As in etcd it comes when the alarm is raised, or could not be: who asks for the member's health next must
- * find it. A full disk raises none, since it would outlive the shortage.
+ * The answer to a write that does not fit. As in etcd it comes when the alarm is raised, or could not be: who asks for
+ * the member's health next must find it. A full disk raises none, since it would outlive the shortage.
  *
  * DIVERGES: etcd proposes the alarm again for each write that it refuses.
  */
@@ -29,8 +32,8 @@ function hasRaised({ memberId, state }: MemberHost): boolean {
 }
 
 /**
- * The alarms of a type, or all, as this member shows them. While its disk is full that includes a NOSPACE of its own, which is in no log and ends with
- * the shortage.
+ * The alarms of a type, or all, as this member shows them. While its disk is full that includes a NOSPACE of its own,
+ * which is in no log and ends with the shortage.
  */
 export function toldAlarms(member: MemberHost, type: AlarmType): readonly AlarmMember[] {
   const raised = member.state.alarms.get(type);

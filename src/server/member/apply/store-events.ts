@@ -5,8 +5,8 @@ import type { EventSource } from "../../../core/watch/event-source.ts";
 import type { Clock } from "../../../io/clock.ts";
 
 /**
- * Of one scan. The disk may be slow, and so may memory: while V8 collects for the sake of array buffers, it makes a step of 0.2 ms for each new one, and
- * each event is one.
+ * Of one scan. The disk may be slow, and so may memory: while V8 collects for the sake of array buffers, it makes a
+ * step of 0.2 ms for each new one, and each event is one.
  */
 const SCAN_MS_MAX = 5;
 

@@ -4,7 +4,10 @@ import type { MemberHost } from "../member-host.ts";
 
 const APPLY_WAIT_MS = 1000;
 
-/** Calls back when everything up to `index` is applied here; `index` is not applied yet. The returned function ends the wait. */
+/**
+ * Calls back when everything up to `index` is applied here; `index` is not applied yet. The returned function ends the
+ * wait.
+ */
 export function whenApplied({ onApplied }: MemberHost, index: number, callback: () => void): () => void {
   const forget = (): void => void onApplied.delete(listener);
   const listener = (applied: number): void => {
@@ -17,8 +20,8 @@ export function whenApplied({ onApplied }: MemberHost, index: number, callback: 
 }
 
 /**
- * Until everything committed now is applied; rejects with TimeoutWaitAppliedIndex. Raft itself is asked what that is: the others' disks may have
- * committed, and they applied, what this one still writes.
+ * Until everything committed now is applied; rejects with TimeoutWaitAppliedIndex. Raft itself is asked what that is:
+ * the others' disks may have committed, and they applied, what this one still writes.
  */
 export function committedApplied(member: MemberHost): Promise<void> {
   const target = member.node.basicStatus().hardState.commit;

@@ -10,7 +10,9 @@ import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { bootstrapNew, bootstrapRestart } from "./bootstrap.ts";
 
-/** How many members raft is to put into the log at a start with this flag, after a first start that has left it empty. */
+/**
+ * How many members raft is to put into the log at a start with this flag, after a first start that has left it empty.
+ */
 function foundersAfterCut(initialClusterState: "new" | "existing"): Promise<number> {
   const clock = new SimulatedClock();
   const fileSystem = new SimulatedDisk({ clock, random: new SeededRandom(1) });

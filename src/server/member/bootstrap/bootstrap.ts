@@ -1,7 +1,8 @@
 /**
  * From a data directory to a raft node that can run (etcd server/etcdserver/bootstrap.go).
  *
- * - No log yet: the member of a new cluster starts from --initial-cluster; one that joins learns members and cluster ID from its peers.
+ * - No log yet: the member of a new cluster starts from --initial-cluster; one that joins learns members and cluster ID
+ *   from its peers.
  * - A log: its metadata says who we are; the survey says from where to read; the members come from the database.
  */
 
@@ -109,7 +110,10 @@ export async function bootstrapNew(
   return firstStart(await Wal.create(walOptions(environment), metadata), cluster, isNewCluster);
 }
 
-/** With a log that is still empty: raft puts the members of a new cluster into it, and those of another come with its entries. */
+/**
+ * With a log that is still empty: raft puts the members of a new cluster into it, and those of another come with its
+ * entries.
+ */
 function firstStart(
   wal: Wal,
   { members, clusterId, localId }: InitialCluster,
@@ -175,7 +179,8 @@ async function restartFromLog(
   const hasApplied = database.consistent.index > 0 && !isFirstMember;
   const hasBegun = contents.hardState !== undefined || hasApplied || start.index > 0;
   if (!hasBegun && config.initialClusterState === "new" && !config.forceNewCluster) {
-    // The first start ended before the log had its first entries and the hard state behind them: it starts again. (etcd then never elects a leader.)
+    // The first start ended before the log had its first entries and the hard state behind them: it starts again. (etcd
+    // then never elects a leader.)
     if (config.initialCluster.size === 0)
       throw new BootstrapError(
         `the first start was cut short, and the members that discovery had found are not known: remove ${environment.dirs.root} and start again`,
@@ -257,8 +262,9 @@ async function openWal(
 }
 
 /**
- * A leader takes a change of the configuration when it has applied the last one: all but the newest are committed, also where a torn write has left the entries
- * and not the state behind them. DIVERGES: in etcd such a member may lead with a majority of the old configuration, beside one of the newest.
+ * A leader takes a change of the configuration when it has applied the last one: all but the newest are committed, also
+ * where a torn write has left the entries and not the state behind them. DIVERGES: in etcd such a member may lead with
+ * a majority of the old configuration, beside one of the newest.
  */
 function knownCommitted(hardState: HardState | undefined, changes: readonly Entry[]): HardState {
   if (hardState === undefined) return NO_HARD_STATE;
@@ -272,10 +278,12 @@ function committedEntries(entries: readonly Entry[], { commit }: HardState, { co
 }
 
 /**
- * --force-new-cluster: entries that remove every other member (and add this one, should it be missing) are committed on top of the log.
+ * --force-new-cluster: entries that remove every other member (and add this one, should it be missing) are committed on
+ * top of the log.
  *
- * DIVERGES: etcd drops what the log does not say is committed, with the last writes that clients were told of: a commit index reaches the disk with the next
- * write. Here they stay, as when this member is elected; but for a change of the members, and what follows it.
+ * DIVERGES: etcd drops what the log does not say is committed, with the last writes that clients were told of: a commit
+ * index reaches the disk with the next write. Here they stay, as when this member is elected; but for a change of the
+ * members, and what follows it.
  */
 async function forceNewCluster(
   environment: MemberEnvironment,

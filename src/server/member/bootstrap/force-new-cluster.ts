@@ -28,7 +28,8 @@ export function forcedChanges(input: ForcedChangesInput): Entry[] {
     .filter((id) => id !== input.memberId)
     .map((id) => removeChange(id));
   if (!ids.has(input.memberId)) {
-    // The member that it replaced may still have its URLs, so it gets them last. DIVERGES: etcd leaves it with http://localhost:2380.
+    // The member that it replaced may still have its URLs, so it gets them last. DIVERGES: etcd leaves it with
+    // http://localhost:2380.
     const peerURLs = [`http://${idHex(input.memberId)}.invalid:2380`];
     changes.unshift(addChange(createMember({ id: input.memberId, peerURLs })));
     changes.push(updateChange(input.memberId, [...input.peerUrls]));

@@ -1,6 +1,6 @@
 /**
- * The log's word on who may do what from now on: every member tells each change of users, roles and permissions when it applies it, in etcd's
- * words (server/auth/store.go). The roles of a deleted user are gone by then and left out.
+ * The log's word on who may do what from now on: every member tells each change of users, roles and permissions when it
+ * applies it, in etcd's words (server/auth/store.go). The roles of a deleted user are gone by then and left out.
  */
 import { utf8Text } from "../../../base/bytes.ts";
 import { type RaftRequestReader, RequestField } from "../../../core/apply/raft-request.ts";

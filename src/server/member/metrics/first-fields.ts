@@ -1,6 +1,6 @@
 /**
- * The beginning of an encoded message, as a message: for summaries, which show little of it. 1.5 MB hold up to 750,000 fields, and to decode them takes some
- * tenths of a second on every member, for each line of the log.
+ * The beginning of an encoded message, as a message: for summaries, which show little of it. 1.5 MB hold up to 750,000
+ * fields, and to decode them takes some tenths of a second on every member, for each line of the log.
  */
 import { concatBytes, totalLength } from "../../../base/bytes.ts";
 import { sizeOfBytesField, writeBytesFieldHeader } from "../../../proto/field.ts";

@@ -1,6 +1,6 @@
 /**
- * Requests as one line of protobuf's text form for the log, without what is secret or large: values stand as their sizes, passwords and
- * tokens not at all (etcd api/etcdserverpb/raft_internal_stringer.go).
+ * Requests as one line of protobuf's text form for the log, without what is secret or large: values stand as their
+ * sizes, passwords and tokens not at all (etcd api/etcdserverpb/raft_internal_stringer.go).
  *
  *   header:<ID:3632562852862290438 > put:<key:"foo" value_size:3 >
  */
@@ -16,7 +16,10 @@ import { firstFields } from "./first-fields.ts";
 /** Fields that are never printed. */
 const SECRET: ReadonlySet<string> = new Set(["password", "hashedPassword", "simple_token", "token", "hashed_password"]);
 
-/** DIVERGES: etcd logs requests whole. One of 60,000 operations is a line of megabytes, which holds every member for a fifth of a second. */
+/**
+ * DIVERGES: etcd logs requests whole. One of 60,000 operations is a line of megabytes, which holds every member for a
+ * fifth of a second.
+ */
 const CHARACTERS_MAX = 64 * 1024;
 /** Enough to fill a summary, unless they are unknown or replace each other. */
 const FIELDS_MAX = 16 * 1024;
@@ -34,7 +37,10 @@ export function encodedSummary<M extends object>(codec: MessageCodec<M>, ...part
   return summary.length <= CHARACTERS_MAX && firsts.some((first) => first !== undefined) ? `${summary}...` : summary;
 }
 
-/** The summary of an entry's payload. Does not throw: the entry was applied, and its request may be too deep only with this message around it. */
+/**
+ * The summary of an entry's payload. Does not throw: the entry was applied, and its request may be too deep only with
+ * this message around it.
+ */
 export function raftRequestSummary(payload: Uint8Array): string {
   try {
     // The header, which names the user, comes behind the request.

@@ -1,8 +1,8 @@
 /**
  * The log's word on slow requests, and on entries refused when they were applied: `apply request took too long`
- * (--warning-apply-duration; etcd server/etcdserver/txn/util.go) and `request stats` (--warning-unary-request-duration; etcd
- * server/etcdserver/api/v3rpc/interceptor.go). Callers look at the time first and come here only with what was slow: nothing is
- * summarised otherwise.
+ * (--warning-apply-duration; etcd server/etcdserver/txn/util.go) and `request stats` (--warning-unary-request-duration;
+ * etcd server/etcdserver/api/v3rpc/interceptor.go). Callers look at the time first and come here only with what was
+ * slow: nothing is summarised otherwise.
  */
 
 import type { EtcdError } from "../../../base/errors/etcd-error.ts";
@@ -25,7 +25,10 @@ import type { MemberMetrics } from "./member-metrics.ts";
 import { encodedSummary, raftRequestSummary, requestSummary } from "./request-summary.ts";
 import type { SlownessLog } from "./slowness-log.ts";
 
-/** A read that did not go through the log. Bytes are the encoded response; undefined after an error or for one that was streamed. */
+/**
+ * A read that did not go through the log. Bytes are the encoded response; undefined after an error or for one that was
+ * streamed.
+ */
 export interface FinishedRead {
   readonly type: "Range" | "ReadonlyTxn";
   readonly request: RangeRequest | TxnRequest;
@@ -162,7 +165,10 @@ const RANGE_COUNT = 4;
 const DELETED = 2;
 const SUCCEEDED = 2;
 
-/** A number or truth of a response, 0 without one. The rest is passed over: to decode 150,000 old values took a tenth of a second. */
+/**
+ * A number or truth of a response, 0 without one. The rest is passed over: to decode 150,000 old values took a tenth of
+ * a second.
+ */
 function scalarOf(response: EncodedResponse | undefined, field: number): number {
   if (response === undefined) return 0;
   const head = response instanceof EncodedPieces ? (response.pieces[0] as Uint8Array) : response;

@@ -1,7 +1,8 @@
 /**
- * The bytes of entries that a member has taken and not yet applied. A follower whose disk is slower than the others' holds them all in memory: beyond a bound it
- * passes over further ones, as if the network had lost them, and its leader sends them again (Raft paper, section 5.3). A leader beyond the bound
- * lets proposals wait: its followers answer their clients without it, so nothing else would slow them down.
+ * The bytes of entries that a member has taken and not yet applied. A follower whose disk is slower than the others'
+ * holds them all in memory: beyond a bound it passes over further ones, as if the network had lost them, and its leader
+ * sends them again (Raft paper, section 5.3). A leader beyond the bound lets proposals wait: its followers answer their
+ * clients without it, so nothing else would slow them down.
  *
  * DIVERGES: etcd's follower takes what its leader sends (ADR 0045). Heartbeats and votes are never passed over.
  */
@@ -19,7 +20,10 @@ export class Backlog {
   readonly #hasWork: () => boolean;
   #bytes: number;
 
-  /** `hasWork`: whether entries are being written, committed ones are still to be applied, or a leader waits for its followers. */
+  /**
+   * `hasWork`: whether entries are being written, committed ones are still to be applied, or a leader waits for its
+   * followers.
+   */
   constructor(bytesMax: number, hasWork: () => boolean) {
     this.#bytesMax = bytesMax;
     this.#hasWork = hasWork;
@@ -42,8 +46,8 @@ export class Backlog {
   }
 
   /**
-   * Whether further entries are to be passed over. Never while the member has nothing to do: what is counted then was replaced by other entries,
-   * or is not committed, and may become so only through the next ones.
+   * Whether further entries are to be passed over. Never while the member has nothing to do: what is counted then was
+   * replaced by other entries, or is not committed, and may become so only through the next ones.
    */
   refuses(): boolean {
     if (this.#bytes <= this.#bytesMax) return false;

@@ -1,4 +1,6 @@
-/** When a lagging member gets entries from the WAL instead of a snapshot, and which segments are kept for it (ADR 0066). */
+/**
+ * When a lagging member gets entries from the WAL instead of a snapshot, and which segments are kept for it (ADR 0066).
+ */
 import type { ListedSegment } from "../../../storage/wal/wal-history.ts";
 
 /** A full disk must leave space for the next segments, and for the database to grow by their writes. */
@@ -43,7 +45,10 @@ export function isWorthSending(lag: Lag, limits: CatchUpLimits): boolean {
   return lag.entries <= limits.entries || lag.bytes <= limits.bytes;
 }
 
-/** The bytes of the segments after the one with this entry: at most those of the later entries. Undefined if none has it. */
+/**
+ * The bytes of the segments after the one with this entry: at most those of the later entries. Undefined if none has
+ * it.
+ */
 export function bytesAfterSegmentOf(segments: readonly ListedSegment[], index: number): number | undefined {
   const at = segments.findLastIndex((segment) => segment.index <= index);
   // The last segment is preallocated, and may be almost empty.

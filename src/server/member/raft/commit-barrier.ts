@@ -1,9 +1,11 @@
 /**
- * Holds back what the leader of two voters says and applies, from the commit of the other one's removal until that commit index is durable.
+ * Holds back what the leader of two voters says and applies, from the commit of the other one's removal until that
+ * commit index is durable.
  *
- * Raft lets a commit index be lost, since the next quorum finds it again. But a member that hears of its removal ends: who is left of two, and has
- * forgotten the commit in a crash, would ask for its vote for ever. Of three or more voters, those who are left are a quorum of the old configuration too.
- * A leader that is removed itself must tell at once, for the same reason.
+ * Raft lets a commit index be lost, since the next quorum finds it again. But a member that hears of its removal ends:
+ * who is left of two, and has forgotten the commit in a crash, would ask for its vote for ever. Of three or more
+ * voters, those who are left are a quorum of the old configuration too. A leader that is removed itself must tell at
+ * once, for the same reason.
  */
 import type { RawNode } from "../../../core/raft/raw-node.ts";
 import { ConfChangeType, EntryType, type Message, MessageType } from "../../../core/raft/types.ts";
@@ -38,7 +40,9 @@ export class CommitBarrier {
     return this.#isClosed;
   }
 
-  /** Raft is ready with a new hard state, which the log is given in this turn. No message of that Ready has left yet. */
+  /**
+   * Raft is ready with a new hard state, which the log is given in this turn. No message of that Ready has left yet.
+   */
   hardStateChanged(hasSteppedDown: boolean): void {
     if (this.#isClosed || !this.#isLeftAlone(hasSteppedDown)) return;
     this.#isClosed = true;
@@ -51,7 +55,10 @@ export class CommitBarrier {
     });
   }
 
-  /** By a removal that this leader has committed, and not applied yet. It may have stepped down in the turn of that commit. */
+  /**
+   * By a removal that this leader has committed, and not applied yet. It may have stepped down in the turn of that
+   * commit.
+   */
   #isLeftAlone(hasSteppedDown: boolean): boolean {
     const node = this.#node;
     if (node.voterCount !== 2 || !(hasSteppedDown || node.confChangeObstacle === "unapplied change")) return false;
@@ -64,7 +71,10 @@ export class CommitBarrier {
     });
   }
 
-  /** True for a heartbeat while it is closed. That is to leave without its commit index, so that a slow disk does not cost the leadership. */
+  /**
+   * True for a heartbeat while it is closed. That is to leave without its commit index, so that a slow disk does not
+   * cost the leadership.
+   */
   letsPass(message: Message): boolean {
     return this.#isClosed && message.type === MessageType.MsgHeartbeat;
   }

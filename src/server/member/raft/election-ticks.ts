@@ -1,7 +1,7 @@
 /**
- * A member that starts among others need not wait a whole election timeout for a leader it may not have: once it is connected to several of
- * them, its election ticks are advanced by all but two, which leave a leader time to be heard. Source of behaviour: etcd
- * server/etcdserver/server.go (adjustTicks); flag initial-election-tick-advance.
+ * A member that starts among others need not wait a whole election timeout for a leader it may not have: once it is
+ * connected to several of them, its election ticks are advanced by all but two, which leave a leader time to be heard.
+ * Source of behaviour: etcd server/etcdserver/server.go (adjustTicks); flag initial-election-tick-advance.
  */
 import { idHex } from "../../../base/bytes.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";

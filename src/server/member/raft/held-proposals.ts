@@ -1,7 +1,8 @@
 /**
- * Proposals of other members that reach this one while it hands its leadership over or knows no leader. Raft drops them, and their clients would
- * wait for their deadline; kept until there is a leader again, they go on to it. DIVERGES: etcd lets raft drop them (ADR 0033). Likewise a change
- * of the membership, while the leader has yet to apply the one before, and all while its backlog is full (`backlog.ts`).
+ * Proposals of other members that reach this one while it hands its leadership over or knows no leader. Raft drops
+ * them, and their clients would wait for their deadline; kept until there is a leader again, they go on to it.
+ * DIVERGES: etcd lets raft drop them (ADR 0033). Likewise a change of the membership, while the leader has yet to apply
+ * the one before, and all while its backlog is full (`backlog.ts`).
  *
  * Each goes on at most once: a proposal is never doubled by it.
  */

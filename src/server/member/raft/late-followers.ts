@@ -1,6 +1,6 @@
 /**
- * Which followers have lately kept their leader waiting, as it sees from tick to tick. Where all disks are slow, one of them has just ended a write
- * whenever the leader's takes long; that does not make it the better leader.
+ * Which followers have lately kept their leader waiting, as it sees from tick to tick. Where all disks are slow, one of
+ * them has just ended a write whenever the leader's takes long; that does not make it the better leader.
  */
 import type { RawNode } from "../../../core/raft/raw-node.ts";
 

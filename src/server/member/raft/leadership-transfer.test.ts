@@ -6,7 +6,9 @@ import { SILENT_LOGGER } from "../../../io/logger.ts";
 import type { MemberHost } from "../member-host.ts";
 import { handOverLeadership, transferTo } from "./leadership-transfer.ts";
 
-/** Member 1 leads the voters 2 to 5 and the learner 6. Raft gives each transfer up at once, unless `status` is changed. */
+/**
+ * Member 1 leads the voters 2 to 5 and the learner 6. Raft gives each transfer up at once, unless `status` is changed.
+ */
 function leader() {
   const members = [1n, 2n, 3n, 4n, 5n, 6n].map((id) => ({ id, match: id === 2n ? 8 : 9 }));
   const connectedSinceMs = new Map([2n, 4n, 3n, 6n].map((id, order) => [id, order]));

@@ -1,6 +1,7 @@
 /**
- * Before a graceful stop: a leader of several voters asks another one to take over, and waits until it has
- * (etcd TryTransferLeadershipOnShutdown). One that does not take over is left for the next; all together take at most the request timeout.
+ * Before a graceful stop: a leader of several voters asks another one to take over, and waits until it has (etcd
+ * TryTransferLeadershipOnShutdown). One that does not take over is left for the next; all together take at most the
+ * request timeout.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { NONE } from "../../../core/raft/types.ts";
@@ -22,7 +23,10 @@ export async function handOverLeadership(member: MemberHost): Promise<void> {
   }
 }
 
-/** The leader may be another member. Ends when it leads no more, when raft gave up, or when the transferee is gone: it may be stopping as well. */
+/**
+ * The leader may be another member. Ends when it leads no more, when raft gave up, or when the transferee is gone: it
+ * may be stopping as well.
+ */
 export async function transferTo(member: MemberHost, transferee: bigint, endMs: number): Promise<void> {
   const { clock, leader } = member;
   const logEnd = logTransfer(member, transferee);
@@ -60,7 +64,8 @@ export function logTransfer(member: MemberHost, transferee: bigint): () => void 
 }
 
 /**
- * Of the connected voters that were not left out, the one that lacks the fewest committed entries, and then the one connected longest; or NONE.
+ * Of the connected voters that were not left out, the one that lacks the fewest committed entries, and then the one
+ * connected longest; or NONE.
  * DIVERGES: etcd goes by the connection alone, though no write is taken until the transferee has caught up (ADR 0032).
  */
 export function successorOf(member: MemberHost, leftOut: ReadonlySet<bigint>): bigint {

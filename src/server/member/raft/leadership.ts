@@ -1,6 +1,7 @@
 /**
- * Who leads, as this member knows it, and how far a leader may trust that: one whose process stood still (SIGSTOP, a paused VM) may have been
- * followed by another without having heard of it (etcd server/etcdserver/v3_server.go: isActive, ensureLeadership).
+ * Who leads, as this member knows it, and how far a leader may trust that: one whose process stood still (SIGSTOP, a
+ * paused VM) may have been followed by another without having heard of it (etcd server/etcdserver/v3_server.go:
+ * isActive, ensureLeadership).
  */
 
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
@@ -20,8 +21,8 @@ export class Leadership {
   /** When this member last became leader. */
   #sinceMs: number;
   /**
-   * When this member ticked: as many times as raft lets a leader go on for without a majority. The first one may be when a majority had
-   * last confirmed it instead.
+   * When this member ticked: as many times as raft lets a leader go on for without a majority. The first one may be
+   * when a majority had last confirmed it instead.
    */
   #ticksMs: number[];
   /** It stood still for an election, and the others are being asked. */
@@ -85,8 +86,9 @@ export class Leadership {
   }
 
   /**
-   * The leader has ticked in time for as long as it may go on without a majority: nobody else leads for longer than a new leader adds to all
-   * leases. DIVERGES: else the others are to confirm the leadership; etcd trusts the first tick (ADR 0031).
+   * The leader has ticked in time for as long as it may go on without a majority: nobody else leads for longer than a
+   * new leader adds to all leases. DIVERGES: else the others are to confirm the leadership; etcd trusts the first tick
+   * (ADR 0031).
    */
   get hasTickedInTime(): boolean {
     const { clock, config } = this.#member;
@@ -94,9 +96,10 @@ export class Leadership {
   }
 
   /**
-   * A leader that stood still for as long as an election takes may have a successor, which would replace what it proposes: nobody would answer
-   * those calls. True until the others have said who leads. Likewise a leader that was removed or killed takes nothing any more: true until there is
-   * another one. DIVERGES: etcd proposes at once (ADR 0033).
+   * A leader that stood still for as long as an election takes may have a successor, which would replace what it
+   * proposes: nobody would answer those calls. True until the others have said who leads. Likewise a leader that was
+   * removed or killed takes nothing any more: true until there is another one. DIVERGES: etcd proposes at once (ADR
+   * 0033).
    */
   get isInDoubt(): boolean {
     const { isLeader, state, peers } = this.#member;
@@ -159,7 +162,10 @@ export class Leadership {
     return sinceMs !== undefined && sinceMs < atMs;
   }
 
-  /** A leader that comes late with its heartbeats risks an election; it says so (etcd server/etcdserver/raft.go, processMessages). */
+  /**
+   * A leader that comes late with its heartbeats risks an election; it says so (etcd server/etcdserver/raft.go,
+   * processMessages).
+   */
   #checkHeartbeatInTime(): void {
     const { clock, config, slowness, metrics } = this.#member;
     const { heartbeatIntervalMs } = config;

@@ -1,4 +1,6 @@
-/** Linearizable reads of a member: carries what the rounds decide (`read-index.ts`) to raft, and raft's answers back. */
+/**
+ * Linearizable reads of a member: carries what the rounds decide (`read-index.ts`) to raft, and raft's answers back.
+ */
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
 import { NONE } from "../../../core/raft/types.ts";
@@ -45,8 +47,8 @@ export class LinearizableReads {
   }
 
   /**
-   * The waiter is called once, when everything that was committed before is applied here: at once where nobody else has to be asked. Also soon after its call is
-   * cancelled.
+   * The waiter is called once, when everything that was committed before is applied here: at once where nobody else has
+   * to be asked. Also soon after its call is cancelled.
    */
   add(waiter: ReadWaiter, call?: AskingCall): void {
     if (this.#stopped !== undefined) {

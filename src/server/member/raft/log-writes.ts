@@ -1,9 +1,9 @@
 /**
- * What raft wants made durable: entries, hard states and received snapshots go to the log in order, and raft's answers (votes, append responses) leave
- * only after everything that they vouch for is durable.
+ * What raft wants made durable: entries, hard states and received snapshots go to the log in order, and raft's answers
+ * (votes, append responses) leave only after everything that they vouch for is durable.
  *
- * They do not wait for a durable snapshot to be installed: after a crash, the next start installs it. A large database takes so long that a leader which heard
- * nothing would cut its log, and send one snapshot after the other.
+ * They do not wait for a durable snapshot to be installed: after a crash, the next start installs it. A large database
+ * takes so long that a leader which heard nothing would cut its log, and send one snapshot after the other.
  */
 import {
   type Entry,
@@ -19,13 +19,14 @@ import type { Clock } from "../../../io/clock.ts";
 /** The log on disk. A rejected save is final: the member stops. */
 export interface RaftLogWriter {
   /**
-   * Resolves when durable; undefined when there is nothing to wait for. `hardState` undefined: unchanged. Without entries and with only `commit` changed
-   * nothing needs to be synced. `isAlone`: no other member waits for this one, so the loop may be held while a brief write goes on.
+   * Resolves when durable; undefined when there is nothing to wait for. `hardState` undefined: unchanged. Without
+   * entries and with only `commit` changed nothing needs to be synced. `isAlone`: no other member waits for this one,
+   * so the loop may be held while a brief write goes on.
    */
   append(hardState: HardState | undefined, entries: readonly Entry[], isAlone: boolean): Promise<void> | undefined;
   /**
-   * Makes a received snapshot durable: its file, its record in the log, and behind that the hard state, without whose commit index the record does not
-   * count at a restart.
+   * Makes a received snapshot durable: its file, its record in the log, and behind that the hard state, without whose
+   * commit index the record does not count at a restart.
    */
   saveSnapshot(snapshot: Snapshot, hardState: HardState | undefined, entries: readonly Entry[]): Promise<void>;
 }
@@ -48,7 +49,9 @@ export interface LogWritesOwner {
   failed(error: unknown): void;
 }
 
-/** What the log tells raft once a snapshot is installed. Raft must hear of that before it hears of entries behind it. */
+/**
+ * What the log tells raft once a snapshot is installed. Raft must hear of that before it hears of entries behind it.
+ */
 interface Installation {
   /** The newest one vouches for all before it. */
   newestAnswer: Message | undefined;
@@ -128,8 +131,8 @@ export class LogWrites {
       return;
     }
     if (this.#writing++ === 0) this.#progressMs = this.#clock.now();
-    // The responses vouch for everything appended so far, also by writes that are still under way. One that waited for a snapshot would else be heard of
-    // behind a later one that became durable with it.
+    // The responses vouch for everything appended so far, also by writes that are still under way. One that waited for
+    // a snapshot would else be heard of behind a later one that became durable with it.
     const saved = this.#writing === 1 && write !== undefined ? write : Promise.all([this.#lastWrite, write]);
     this.#lastWrite = saved;
     saved.then(

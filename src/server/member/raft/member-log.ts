@@ -1,6 +1,6 @@
 /**
- * Raft's log as a member keeps it: on disk first, then in memory, from where raft reads it. How far it is committed is known here as soon as
- * raft says so, before anything is applied.
+ * Raft's log as a member keeps it: on disk first, then in memory, from where raft reads it. How far it is committed is
+ * known here as soon as raft says so, before anything is applied.
  */
 import type { MemoryStorage } from "../../../core/raft/memory-storage.ts";
 import type { Entry, HardState, Snapshot } from "../../../core/raft/types.ts";

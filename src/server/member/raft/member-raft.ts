@@ -1,6 +1,6 @@
 /**
- * Raft as a member runs it: the driver over its log, who leads, and the two ways in, proposals and linearizable reads. What raft decides goes to
- * {@link RaftDecisions}.
+ * Raft as a member runs it: the driver over its log, who leads, and the two ways in, proposals and linearizable reads.
+ * What raft decides goes to {@link RaftDecisions}.
  */
 import { etcdError } from "../../../base/errors/etcd-error.ts";
 import { type Entry, type Message, MessageType, type Snapshot } from "../../../core/raft/types.ts";
@@ -138,7 +138,10 @@ export class MemberRaft {
     if (message.from === this.driver.node.leader) this.#catchUp.needed.received(message);
   }
 
-  /** Tells those who wait for raft, and those who still come, that the member stops: nothing that it proposes or asks will be confirmed. */
+  /**
+   * Tells those who wait for raft, and those who still come, that the member stops: nothing that it proposes or asks
+   * will be confirmed.
+   */
   refuseRequests(): void {
     this.reads.stop();
     this.pending.close(etcdError("Stopped"));

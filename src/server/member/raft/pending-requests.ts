@@ -19,9 +19,15 @@ export interface PendingRequest {
   settle(response: EncodedResponse | undefined, error: EtcdError | undefined, applied?: AppliedRequest): void;
   /** True once nobody wants the response any more; the request is then not proposed late. */
   readonly abandoned?: boolean;
-  /** Once it is cancelled the request is not proposed late either. One that was proposed is still answered: the caller may have to clean up. */
+  /**
+   * Once it is cancelled the request is not proposed late either. One that was proposed is still answered: the caller
+   * may have to clean up.
+   */
   readonly call?: AskingCall | undefined;
-  /** Enters the log ahead of this member's other waiting proposals: right behind what the log held when `call` was last looked at. */
+  /**
+   * Enters the log ahead of this member's other waiting proposals: right behind what the log held when `call` was last
+   * looked at.
+   */
   readonly goesFirst?: boolean;
   /** Where the request came from, for the log. */
   readonly remoteAddress?: string | undefined;
@@ -50,7 +56,10 @@ export class PendingRequests {
   readonly #seconds: OutcomeHistograms<string>;
   #closedWith: EtcdError | undefined;
 
-  /** `seconds` (etcd_server_request_duration_seconds) gets the requests that ended without a response too: a cluster without a leader has no others. */
+  /**
+   * `seconds` (etcd_server_request_duration_seconds) gets the requests that ended without a response too: a cluster
+   * without a leader has no others.
+   */
   constructor(timeoutMs: number, seconds: OutcomeHistograms<string>) {
     this.#slots = new IdTable();
     this.timeoutMs = timeoutMs;
@@ -90,7 +99,10 @@ export class PendingRequests {
     return this.#slots.delete(suffix);
   }
 
-  /** Settles what has waited longer than the timeout, the oldest first; `errorFor` gets the time each request started. Returns how many. */
+  /**
+   * Settles what has waited longer than the timeout, the oldest first; `errorFor` gets the time each request started.
+   * Returns how many.
+   */
   expire(nowMs: number, errorFor: (startMs: number) => EtcdError): number {
     if (this.#slots.size === 0) return 0;
     const expired = this.#slots.all().filter((slot) => nowMs - slot.startMs >= this.timeoutMs);

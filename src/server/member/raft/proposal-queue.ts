@@ -1,6 +1,6 @@
 /**
- * Proposals on their way into raft: those of this member's clients, and those that other members sent on to their leader. While raft would drop them
- * they wait here (ADR 0033).
+ * Proposals on their way into raft: those of this member's clients, and those that other members sent on to their
+ * leader. While raft would drop them they wait here (ADR 0033).
  */
 import { asConfChangeV2 } from "../../../core/raft/conf-change.ts";
 import { entryConfChange } from "../../../core/raft/conf-change-codec.ts";
@@ -67,9 +67,10 @@ export class ProposalQueue {
   }
 
   /**
-   * A change of the membership from a member that may have applied the last one already, while this leader's disk still writes that. Raft would pass over
-   * it, and its client wait for the timeout. Not so before the last one is committed: what --strict-reconfig-check said of it does not hold behind the
-   * other. One of our own has waited before it was checked.
+   * A change of the membership from a member that may have applied the last one already, while this leader's disk still
+   * writes that. Raft would pass over it, and its client wait for the timeout. Not so before the last one is committed:
+   * what --strict-reconfig-check said of it does not hold behind the other. One of our own has waited before it was
+   * checked.
    *
    * Likewise the removal of the leader of two voters, until the other one leads.
    */
@@ -81,8 +82,9 @@ export class ProposalQueue {
   }
 
   /**
-   * DIVERGES: etcd's leader commits its own removal, and ends. If the other one has not heard of that commit, or forgets it in a crash, it asks for the
-   * vote of the removed one for ever. A member of ours has the leader hand over before it proposes that; one of etcd does not.
+   * DIVERGES: etcd's leader commits its own removal, and ends. If the other one has not heard of that commit, or
+   * forgets it in a crash, it asks for the vote of the removed one for ever. A member of ours has the leader hand over
+   * before it proposes that; one of etcd does not.
    */
   #removesLeaderOfTwo(entries: readonly Entry[]): boolean {
     const { id, leader, voterCount } = this.#node;
@@ -102,7 +104,9 @@ export class ProposalQueue {
     if (this.#pauseTicks > 0 && this.#node.leader !== NONE && !this.#node.isTransferring) this.#pauseTicks--;
   }
 
-  /** Gives raft all that it takes. The proposals of a turn form one message, so one batch on disk and on each stream. */
+  /**
+   * Gives raft all that it takes. The proposals of a turn form one message, so one batch on disk and on each stream.
+   */
   submit(nowMs: number): void {
     let mustHandOver = false;
     this.#held.release(nowMs, (message) => {

@@ -1,6 +1,7 @@
 /**
- * Bounds the bytes that a member has proposed and not yet applied. The log and the streams between members keep their order, so whatever is in them delays
- * every later write and linearizable read. What waits here delays nobody, and costs the cluster nothing if its client gives up. Connections take turns.
+ * Bounds the bytes that a member has proposed and not yet applied. The log and the streams between members keep their
+ * order, so whatever is in them delays every later write and linearizable read. What waits here delays nobody, and
+ * costs the cluster nothing if its client gives up. Connections take turns.
  *
  * DIVERGES: etcd proposes all that comes (ADR 0052).
  *
@@ -87,7 +88,8 @@ export class ProposalWindow {
     if (this.#inFlight.length === 0) return;
     this.#forgetEnded(nowMs);
     if (this.#waiting.size === 0) return;
-    // In the order of their arrival alone, each would get its turn just before its deadline once too many come, and none would succeed.
+    // In the order of their arrival alone, each would get its turn just before its deadline once too many come, and
+    // none would succeed.
     this.#fill(firstInTime(nowMs + TIME_MARGIN * this.#tookMs), nowMs);
     this.#fill((queue) => queue.length - 1, nowMs);
   }

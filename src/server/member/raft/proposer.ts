@@ -1,5 +1,6 @@
 /**
- * Requests -> raft proposals: limits, IDs, waiting (etcd server/etcdserver/v3_server.go, processInternalRaftRequestOnce).
+ * Requests -> raft proposals: limits, IDs, waiting (etcd server/etcdserver/v3_server.go,
+ * processInternalRaftRequestOnce).
  */
 
 import { type EtcdError, etcdError, textError } from "../../../base/errors/etcd-error.ts";
@@ -81,8 +82,9 @@ export class Proposer {
   }
 
   /**
-   * Proposes the encoded request, on behalf of `identity`: undefined without authentication. `request` is copied before this returns, unless it was
-   * allocated with headroom (`base/memory/headroom.ts`): then it becomes the log entry in place, and must not be changed. `waiting` is settled once, maybe in this turn with a refusal.
+   * Proposes the encoded request, on behalf of `identity`: undefined without authentication. `request` is copied before
+   * this returns, unless it was allocated with headroom (`base/memory/headroom.ts`): then it becomes the log entry in
+   * place, and must not be changed. `waiting` is settled once, maybe in this turn with a refusal.
    */
   propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: PendingRequest): void {
     const refusal = this.#refusal(field) ?? this.#lagRefusal(field);
@@ -150,8 +152,8 @@ export class Proposer {
   }
 
   /**
-   * For a follower's copy, past all limits and refusals. The requests enter the log together and in order, or not at all.
-   * Rejects with the first error, once all have ended.
+   * For a follower's copy, past all limits and refusals. The requests enter the log together and in order, or not at
+   * all. Rejects with the first error, once all have ended.
    */
   requestAll(requests: readonly LogRequest[], identity: AuthInfo | undefined): Promise<void> {
     const nowMs = this.#clock.now();

@@ -1,7 +1,8 @@
 /**
- * Drives one raft node: gathers the proposals and messages of a turn, takes what raft is ready with, and hands it on: messages to the
- * transport, entries to the log on disk, committed entries to the applier (etcd server/etcdserver/raft.go, with raft's asynchronous
- * storage writes: followers are sent to while our own disk still writes, thesis 10.2.1).
+ * Drives one raft node: gathers the proposals and messages of a turn, takes what raft is ready with, and hands it on:
+ * messages to the transport, entries to the log on disk, committed entries to the applier (etcd
+ * server/etcdserver/raft.go, with raft's asynchronous storage writes: followers are sent to while our own disk still
+ * writes, thesis 10.2.1).
  *
  * Invariants:
  * - What raft lets us say only after a write (votes, append responses) leaves only after that write is durable.
@@ -31,7 +32,10 @@ import { type ProposalOwner, ProposalQueue } from "./proposal-queue.ts";
 import { RaftOutbox } from "./raft-outbox.ts";
 import { SplitVote } from "./split-vote.ts";
 
-/** Raft hands out about a megabyte of committed entries, and the next as soon as these are applied. A follower may be hundreds behind. */
+/**
+ * Raft hands out about a megabyte of committed entries, and the next as soon as these are applied. A follower may be
+ * hundreds behind.
+ */
 const APPLIED_BATCHES_PER_TURN = 4;
 
 export interface RaftTransport {
@@ -42,7 +46,10 @@ export interface RaftTransport {
 export interface RaftConsumer extends LogConsumer, ProposalOwner {
   /** A turn of the loop begins: the time to ask raft for read indexes. */
   turn(): void;
-  /** True while the leader that this member knows may have been followed by another, or was removed: proposals wait until it knows. */
+  /**
+   * True while the leader that this member knows may have been followed by another, or was removed: proposals wait
+   * until it knows.
+   */
   isInDoubt(): boolean;
   /** Applies in order; calls `done`, in this or a later turn, when everything is applied. */
   applyEntries(entries: readonly Entry[], done: () => void): void;
@@ -142,8 +149,9 @@ export class RaftDriver {
   }
 
   /**
-   * Queues a proposal for the end of this turn. It waits longer while there is no certain leader, while the leadership is handed over, and while this
-   * leader's backlog is full. `suffix`: the low bits of the request's ID (`request-id.ts`), by which the consumer is told if it is dropped.
+   * Queues a proposal for the end of this turn. It waits longer while there is no certain leader, while the leadership
+   * is handed over, and while this leader's backlog is full. `suffix`: the low bits of the request's ID
+   * (`request-id.ts`), by which the consumer is told if it is dropped.
    */
   propose(data: Uint8Array, suffix: number, goesFirst = false): void {
     this.#proposals.add(data, suffix, goesFirst);
@@ -169,7 +177,8 @@ export class RaftDriver {
       return;
     }
     if (message.type === MessageType.MsgApp && message.entries.length > 0 && this.isBacklogFull) return;
-    // What a peer sends can break an invariant, when this member lost its log say. Whoever called cannot stop the member.
+    // What a peer sends can break an invariant, when this member lost its log say. Whoever called cannot stop the
+    // member.
     try {
       this.#node.step(message);
     } catch (error) {
@@ -182,7 +191,8 @@ export class RaftDriver {
 
   tick(): void {
     this.#lastTickMs = this.#clock.now();
-    // The time for an election does not run while our own disk writes: on a slow one, each would be given up before its votes are durable.
+    // The time for an election does not run while our own disk writes: on a slow one, each would be given up before its
+    // votes are durable.
     if (this.#node.leader !== NONE || !this.#writes.isWriting) this.#node.tick();
     else this.#splitVote.waitedForDisk();
     this.#outbox.tick();
@@ -190,7 +200,10 @@ export class RaftDriver {
     this.schedule();
   }
 
-  /** A tick for which no time has passed (`election-ticks.ts`). It counts also while the log is written, as it often is at a start. */
+  /**
+   * A tick for which no time has passed (`election-ticks.ts`). It counts also while the log is written, as it often is
+   * at a start.
+   */
   skipTick(): void {
     this.#node.tick();
     this.schedule();
@@ -264,8 +277,9 @@ export class RaftDriver {
   };
 
   /**
-   * Raft drops proposals otherwise, or loses them to a newer leader. Raft may have lost its leader in this turn, or found one of which the consumer has
-   * yet to hear: it cannot know then whether that one is still there. A leader with too much to apply has no memory for them.
+   * Raft drops proposals otherwise, or loses them to a newer leader. Raft may have lost its leader in this turn, or
+   * found one of which the consumer has yet to hear: it cannot know then whether that one is still there. A leader with
+   * too much to apply has no memory for them.
    */
   get #takesProposals(): boolean {
     const { leader, isTransferring } = this.#node;
@@ -337,8 +351,9 @@ export class RaftDriver {
   }
 
   /**
-   * Raft hears once of each entry that is durable. While a write goes on, everything behind it vouches for the same entry again, and raft would log
-   * each repetition, ten and more a second under load. What is dropped here raft would pass over: within one term, entries of one term are not replaced.
+   * Raft hears once of each entry that is durable. While a write goes on, everything behind it vouches for the same
+   * entry again, and raft would log each repetition, ten and more a second under load. What is dropped here raft would
+   * pass over: within one term, entries of one term are not replaced.
    */
   #stepOwn(response: Message): void {
     if (response.type === MessageType.MsgStorageAppendResp) {

@@ -1,14 +1,15 @@
 /**
- * Raft's messages to other members, gathered until they leave in one write per member. What says the same as a later message, or less, is joined
- * with it: under load a leader makes three appends for a follower in one turn of the loop, and the follower as many acknowledgements.
+ * Raft's messages to other members, gathered until they leave in one write per member. What says the same as a later
+ * message, or less, is joined with it: under load a leader makes three appends for a follower in one turn of the loop,
+ * and the follower as many acknowledgements.
  *
  * A receiver cannot tell the result from the messages one by one, except that some were slow:
  * - appends that continue each other are one append with the entries of both and the newer commit index
  * - an acknowledgement vouches for everything before it, so the newest is enough
  * - of heartbeats and their answers the newest counts, as the reads that it names include the earlier ones
  *
- * An acknowledgement that repeats the one before it (the answer to an append that only moved the commit index) waits for company: it leaves with
- * the next message to that member, at the latest with the next tick.
+ * An acknowledgement that repeats the one before it (the answer to an append that only moved the commit index) waits
+ * for company: it leaves with the next message to that member, at the latest with the next tick.
  */
 import { payloadsSize } from "../../../core/raft/entry-size.ts";
 import { type Message, MessageType } from "../../../core/raft/types.ts";

@@ -1,8 +1,8 @@
 /**
- * Linearizable reads: all reads that arrive while a round is under way share the next one (etcd server/etcdserver/read).
- * A round asks raft for a read index and ends when that index is applied here. It is repeated every 500 ms, sent again at the first
- * commit of a term and to another leader, and fails with Timeout after the request timeout. DIVERGES: etcd fails it with LeaderChanged when
- * another leader appears (ADR 0033).
+ * Linearizable reads: all reads that arrive while a round is under way share the next one (etcd
+ * server/etcdserver/read). A round asks raft for a read index and ends when that index is applied here. It is repeated
+ * every 500 ms, sent again at the first commit of a term and to another leader, and fails with Timeout after the
+ * request timeout. DIVERGES: etcd fails it with LeaderChanged when another leader appears (ADR 0033).
  *
  * The class decides; its owner carries messages: `takeRequest()` gives the context to hand to raft.
  */
@@ -115,8 +115,8 @@ export class ReadIndexRounds {
   /**
    * Time passes: repeats or gives up, and says which of the two. The owner should look for a request to send then.
    *
-   * A confirmed round waits for its entries as long as somebody leads. DIVERGES: not longer. In a member that was cut off between the two, etcd's reads wait
-   * until it is connected again.
+   * A confirmed round waits for its entries as long as somebody leads. DIVERGES: not longer. In a member that was cut
+   * off between the two, etcd's reads wait until it is connected again.
    */
   tick(nowMs: number, hasLeader: boolean): "retrying" | "timed out" | undefined {
     const isConfirmed = this.#confirmedIndex >= 0;
@@ -131,7 +131,9 @@ export class ReadIndexRounds {
     return "retrying";
   }
 
-  /** Lets go the reads whose clients have gone: while the storage stands still a round does not end, and others come. */
+  /**
+   * Lets go the reads whose clients have gone: while the storage stands still a round does not end, and others come.
+   */
   dropCancelled(): void {
     const cancelled: WaitingRead[] = [];
     const isWanted = (read: WaitingRead): boolean => {
@@ -162,8 +164,9 @@ export class ReadIndexRounds {
 }
 
 /**
- * Read index requests carry their whole ID as 8 bytes, as etcd's do. The member's part matters to a leader of etcd 3.6 or older, which tells reads apart by
- * these bytes alone: of two equal ones it drops the second, or confirms it by late answers to the heartbeats for the first.
+ * Read index requests carry their whole ID as 8 bytes, as etcd's do. The member's part matters to a leader of etcd 3.6
+ * or older, which tells reads apart by these bytes alone: of two equal ones it drops the second, or confirms it by late
+ * answers to the heartbeats for the first.
  */
 export function readContext(id: bigint): Uint8Array {
   // No DataView or subarray, here and below: they move so small an array off the heap, at ten times the cost.

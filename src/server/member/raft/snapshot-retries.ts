@@ -1,7 +1,8 @@
 /**
  * When raft hears that a snapshot has failed. It sends the next one right after that.
  *
- * DIVERGES: etcd tells it at once. A follower without room for the database would be sent it ten times a second, and its disk would always be full.
+ * DIVERGES: etcd tells it at once. A follower without room for the database would be sent it ten times a second, and
+ * its disk would always be full.
  */
 
 const PAUSE_MS_MIN = 500;

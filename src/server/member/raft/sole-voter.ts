@@ -1,6 +1,6 @@
 /**
- * The only voter has nobody to wait for: it stands for election as soon as raft lets it. etcd fast-forwards its ticks instead and still waits a
- * random part of an election timeout (ADR 0003).
+ * The only voter has nobody to wait for: it stands for election as soon as raft lets it. etcd fast-forwards its ticks
+ * instead and still waits a random part of an election timeout (ADR 0003).
  */
 import { idHex } from "../../../base/bytes.ts";
 import { NONE } from "../../../core/raft/types.ts";

@@ -1,9 +1,11 @@
 /**
- * Two members that stand for election within the same few milliseconds vote for themselves and win nothing. Raft lets both wait a whole election timeout
- * and a random part of another; with three members, one of them down, that is a cluster without a leader for three timeouts. A candidate that was
- * refused a vote stands again sooner, once in a time without a leader: should the reason be another one (a newer log), the others get their turn.
+ * Two members that stand for election within the same few milliseconds vote for themselves and win nothing. Raft lets
+ * both wait a whole election timeout and a random part of another; with three members, one of them down, that is a
+ * cluster without a leader for three timeouts. A candidate that was refused a vote stands again sooner, once in a time
+ * without a leader: should the reason be another one (a newer log), the others get their turn.
  *
- * A third member may be writing the vote that decides. Its disk is taken to be like ours: it is given twice the time that we have waited for our own.
+ * A third member may be writing the vote that decides. Its disk is taken to be like ours: it is given twice the time
+ * that we have waited for our own.
  */
 import type { RawNode } from "../../../core/raft/raw-node.ts";
 import { type Message, MessageType } from "../../../core/raft/types.ts";

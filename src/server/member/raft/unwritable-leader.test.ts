@@ -6,7 +6,10 @@ import { SILENT_LOGGER } from "../../../io/logger.ts";
 import type { MemberHost } from "../member-host.ts";
 import { UnwritableLeader } from "./unwritable-leader.ts";
 
-/** Member 1, whose log stands still at entry 5, and whom it has asked to take over. The others have written all up to `written`. */
+/**
+ * Member 1, whose log stands still at entry 5, and whom it has asked to take over. The others have written all up to
+ * `written`.
+ */
 function leaderWhen(written: number) {
   const members = [1n, 2n, 3n].map((id) => ({
     id,

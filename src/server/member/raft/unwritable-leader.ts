@@ -1,17 +1,21 @@
 /**
- * A leader whose disk takes no writes hands its leadership over: it can neither make durable nor apply what it proposes, and its clients wait.
- * So does one whose disk is damaged, but not to a voter that is damaged too.
+ * A leader whose disk takes no writes hands its leadership over: it can neither make durable nor apply what it
+ * proposes, and its clients wait. So does one whose disk is damaged, but not to a voter that is damaged too.
  * DIVERGES: etcd's leader stays, as heartbeats need no disk (ADR 0032).
  *
- * The database may be on another disk than the log. It is given more time: a commit writes much more, and nobody waits for it until the backlog is full.
+ * The database may be on another disk than the log. It is given more time: a commit writes much more, and nobody waits
+ * for it until the backlog is full.
  *
- * Each voter is asked once until the disk is well again, or others have led for a minute, so that members on one full disk do not pass the leadership round.
- * A database that is too slow for the writes is well when it has kept up for a minute, not after each commit. One that then stands still asks all anew.
- * While a write of the log stands still only those are asked that have written more, either all that they were sent or something since the last
- * tick: members whose disks stand still together gain nothing by an election, which has to be written too. Nor do those whose disks are all
- * slow, and each new leader prolongs all leases: until a write has lasted for the request timeout, nobody is asked who was late within that time.
+ * Each voter is asked once until the disk is well again, or others have led for a minute, so that members on one full
+ * disk do not pass the leadership round. A database that is too slow for the writes is well when it has kept up for a
+ * minute, not after each commit. One that then stands still asks all anew. While a write of the log stands still only
+ * those are asked that have written more, either all that they were sent or something since the last tick: members
+ * whose disks stand still together gain nothing by an election, which has to be written too. Nor do those whose disks
+ * are all slow, and each new leader prolongs all leases: until a write has lasted for the request timeout, nobody is
+ * asked who was late within that time.
  *
- * A follower whose disk stands still has nothing to hand over, but says so as the leader does: its own requests fail for no other reason.
+ * A follower whose disk stands still has nothing to hand over, but says so as the leader does: its own requests fail
+ * for no other reason.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
@@ -92,7 +96,10 @@ export class UnwritableLeader {
     member.transferLeader(transferee);
   }
 
-  /** Once, when requests begin to run out of time, and all voters may be asked anew; how long the write took is logged at its end. */
+  /**
+   * Once, when requests begin to run out of time, and all voters may be asked anew; how long the write took is logged
+   * at its end.
+   */
   #noteStandstill(what: "log" | "database", stallMs: number): void {
     const { config, logger } = this.#member;
     if (stallMs < requestTimeoutMs(config)) this.#toldStalls.delete(what);

@@ -1,6 +1,7 @@
 /**
- * How many bytes a full proposal window has in flight: as many as take four times as long as the least size. Where writes wait for a slow sync or a
- * distant member, more of them take no longer, and the size grows. Where a processor, disk or link is saturated, it stays near four times the least.
+ * How many bytes a full proposal window has in flight: as many as take four times as long as the least size. Where
+ * writes wait for a slow sync or a distant member, more of them take no longer, and the size grows. Where a processor,
+ * disk or link is saturated, it stays near four times the least.
  *
  * The least size follows the delay of single writes, so that a burst needs no rounds of growth at a distance either.
  *

@@ -22,7 +22,9 @@ const RESERVE_SEGMENTS = 4;
 type Environment = Pick<MemberEnvironment, "clock" | "config" | "dirs" | "fileSystem" | "logger">;
 type State = Pick<MemberState, "backend" | "store" | "lessor" | "hasOrphans">;
 
-/** The backend was closed, and its last commit has succeeded. Resolves within {@link SAVE_MS_MAX}, and never rejects. */
+/**
+ * The backend was closed, and its last commit has succeeded. Resolves within {@link SAVE_MS_MAX}, and never rejects.
+ */
 export async function saveIndex(environment: Environment, state: State): Promise<void> {
   const { clock, config, logger } = environment;
   // Without the scrubber, only a start verifies the whole database.

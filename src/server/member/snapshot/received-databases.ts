@@ -1,8 +1,10 @@
 /**
- * Databases that leaders send with their snapshots. One needs room beside the member's own database, until it takes that one's place.
+ * Databases that leaders send with their snapshots. One needs room beside the member's own database, until it takes
+ * that one's place.
  *
- * DIVERGES: etcd takes whatever comes. Here the log goes first, and files that nothing needs make room: a follower on a tight disk comes back by itself. And
- * a database is read through before raft hears of it: else one leader's bad disk would cost its followers their good databases.
+ * DIVERGES: etcd takes whatever comes. Here the log goes first, and files that nothing needs make room: a follower on a
+ * tight disk comes back by itself. And a database is read through before raft hears of it: else one leader's bad disk
+ * would cost its followers their good databases.
  */
 import type { DatabaseTransfer } from "../../../core/catch-up/catch-up-tracker.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -46,9 +48,9 @@ export class ReceivedDatabases {
   }
 
   /**
-   * Keeps the database of the snapshot with this index, as {@link Snapshotter.saveDatabase}. Raft must be given the snapshot in the turn in which this
-   * resolves: later the file counts as one that raft did not want. `check` takes the place of the usual one, and may change the file.
-   * `totalBytes` is what the sender has announced.
+   * Keeps the database of the snapshot with this index, as {@link Snapshotter.saveDatabase}. Raft must be given the
+   * snapshot in the turn in which this resolves: later the file counts as one that raft did not want. `check` takes the
+   * place of the usual one, and may change the file. `totalBytes` is what the sender has announced.
    */
   receive(
     index: number,
@@ -112,7 +114,10 @@ export class ReceivedDatabases {
     }
   }
 
-  /** A database is installed behind what the log has yet to write. If it took the room that this waits for, both would wait for ever. */
+  /**
+   * A database is installed behind what the log has yet to write. If it took the room that this waits for, both would
+   * wait for ever.
+   */
   #yieldToLog(): void {
     if (this.#parts.wal.waitsForRoom) throw new Error("the disk is full: the log waits for room");
   }

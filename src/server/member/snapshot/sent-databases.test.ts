@@ -8,7 +8,10 @@ import type { MemberHost } from "../member-host.ts";
 import { MemberMetrics } from "../metrics/member-metrics.ts";
 import { SentDatabases } from "./sent-databases.ts";
 
-/** Member 1 of four, which stays the leader whomever it asks, and cannot read its database to the end. It sends that to member 2. */
+/**
+ * Member 1 of four, which stays the leader whomever it asks, and cannot read its database to the end. It sends that to
+ * member 2.
+ */
 function damagedLeader() {
   const asked: bigint[] = [];
   const transfer = { isDelivered: false, isExhausted: true, closings: 0 };

@@ -1,8 +1,8 @@
 /**
  * Gives followers the database that a MsgSnap stands for (etcd server/etcdserver/server.go, sendMergedSnap).
  *
- * DIVERGES: a leader whose file cannot be read back hands over, or the follower would never catch up (ADR 0032). It judges that by its own disk: a
- * refusal may be the follower's fault.
+ * DIVERGES: a leader whose file cannot be read back hands over, or the follower would never catch up (ADR 0032). It
+ * judges that by its own disk: a refusal may be the follower's fault.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { loadConsistentIndex } from "../../../core/apply/consistent-index.ts";
@@ -33,7 +33,10 @@ export class SentDatabases {
     this.#asked = [];
   }
 
-  /** Sends the database as it is now; resolves to whether the follower has it. Rejects when it cannot be committed or read. */
+  /**
+   * Sends the database as it is now; resolves to whether the follower has it. Rejects when it cannot be committed or
+   * read.
+   */
   async send(message: Message): Promise<boolean> {
     const { clock, logger, metrics, peers } = this.#member;
     const database = await this.#pin();
@@ -41,13 +44,16 @@ export class SentDatabases {
     const transfer = new CountedTransfer(clock.now(), database.sizeBytes);
     sending.set(message.to, transfer);
     try {
-      // Entries were applied while the snapshot was being made. Its index is the one inside it, or they would be applied twice.
+      // Entries were applied while the snapshot was being made. Its index is the one inside it, or they would be
+      // applied twice.
       const { index, term: storedTerm } = loadConsistentIndex(database.reader);
-      // A database of etcd 3.4 has none until an entry is applied to it. No entries would ever match behind a wrong one.
+      // A database of etcd 3.4 has none until an entry is applied to it. No entries would ever match behind a wrong
+      // one.
       const term = storedTerm > 0 ? storedTerm : this.#storage.term(index);
       if (typeof term !== "number") return false;
       const membership = loadMembership(database.reader);
-      // From the members, not from the configuration stored beside them: in a restored backup that is the old cluster's.
+      // From the members, not from the configuration stored beside them: in a restored backup that is the old
+      // cluster's.
       const confState = confStateOf(membership.members);
       const merged: Message = {
         ...message,

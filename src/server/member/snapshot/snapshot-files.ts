@@ -95,8 +95,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * A snapshot from the leader; its database was received before. A restart passes over a record that is ahead of the commit index, so the hard state
-   * has to be durable too, though only its commit index may have changed, before anything that the record replaces may go.
+   * A snapshot from the leader; its database was received before. A restart passes over a record that is ahead of the
+   * commit index, so the hard state has to be durable too, though only its commit index may have changed, before
+   * anything that the record replaces may go.
    */
   async saveReceived(snapshot: Snapshot, hardState: HardState | undefined, entries: readonly Entry[]): Promise<void> {
     // Behind another one its turn may come after the end.
@@ -126,8 +127,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Removes files beyond the limits. DIVERGES: etcd leaves as many received databases as snapshots. Here they go when more is applied than
-   * they hold: an installation that waits for a slow disk still needs its own, however many have come behind it.
+   * Removes files beyond the limits. DIVERGES: etcd leaves as many received databases as snapshots. Here they go when
+   * more is applied than they hold: an installation that waits for a slow disk still needs its own, however many have
+   * come behind it.
    */
   async purge(appliedIndex: number): Promise<void> {
     const { maxSnapshots, maxWals } = this.#limits;
@@ -148,8 +150,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Removes all segments of the log that a start would not read, unless every one is to be kept; true when there were any. They are the reserve of a full
-   * disk: for the work that gets a member out of that, not for more writes. Never rejects.
+   * Removes all segments of the log that a start would not read, unless every one is to be kept; true when there were
+   * any. They are the reserve of a full disk: for the work that gets a member out of that, not for more writes. Never
+   * rejects.
    */
   async makeRoom(): Promise<boolean> {
     try {

@@ -1,9 +1,10 @@
 /**
- * A snapshot of the leader takes the place of everything that this member had replicated (etcd server/etcdserver/server.go, applySnapshot).
- * Raft has saved it and its database was received before; nothing is applied meanwhile.
+ * A snapshot of the leader takes the place of everything that this member had replicated (etcd
+ * server/etcdserver/server.go, applySnapshot). Raft has saved it and its database was received before; nothing is
+ * applied meanwhile.
  *
- * The order matters: the old database writes no more before the new one is opened in its place, and every part that held the old state goes on
- * with the new one before anybody hears of the new index.
+ * The order matters: the old database writes no more before the new one is opened in its place, and every part that
+ * held the old state goes on with the new one before anybody hears of the new index.
  */
 
 import { assert } from "../../../base/assert.ts";
@@ -50,8 +51,9 @@ export class SnapshotInstaller {
   }
 
   /**
-   * In its turn: what was committed before may still be applied, and an earlier snapshot, of another leader perhaps, still be installed. One that a newer one
-   * has overtaken by then is skipped: raft hands out no entries to apply while the newer one is pending.
+   * In its turn: what was committed before may still be applied, and an earlier snapshot, of another leader perhaps,
+   * still be installed. One that a newer one has overtaken by then is skipped: raft hands out no entries to apply while
+   * the newer one is pending.
    */
   install(snapshot: Snapshot, done: () => void): void {
     if (this.#waiting !== undefined) this.#discard(this.#waiting);
@@ -69,7 +71,10 @@ export class SnapshotInstaller {
     await installSnapshot(this.#member, snapshot, this.#parts);
   }
 
-  /** At once, or databases would fill the disk of a member that hangs. A start takes the newer snapshot, which is durable. */
+  /**
+   * At once, or databases would fill the disk of a member that hangs. A start takes the newer snapshot, which is
+   * durable.
+   */
   #discard({ metadata }: Snapshot): void {
     const { snapshotFiles, logger } = this.#member;
     const removed = snapshotFiles.databases

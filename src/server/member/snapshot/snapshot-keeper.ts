@@ -1,8 +1,10 @@
 /**
- * When raft's log is cut: snapshots in memory every hundred entries, on disk every --snapshot-count or `snapshotBytes`, and the whole database for a follower that
- * is too far behind (etcd server/etcdserver/server.go: snapshot, compactRaftLog).
+ * When raft's log is cut: snapshots in memory every hundred entries, on disk every --snapshot-count or `snapshotBytes`,
+ * and the whole database for a follower that is too far behind (etcd server/etcdserver/server.go: snapshot,
+ * compactRaftLog).
  *
- * Invariant: the database is durable up to a snapshot's index, in both of its meta pages, before anything below it is let go.
+ * Invariant: the database is durable up to a snapshot's index, in both of its meta pages, before anything below it is
+ * let go.
  */
 import { idHex } from "../../../base/bytes.ts";
 import type { MemoryStorage } from "../../../core/raft/memory-storage.ts";
@@ -25,13 +27,19 @@ export class SnapshotKeeper {
   /** Of the entries that were applied since the last snapshot on disk; a start applies them again. */
   #bytesBehind: number;
   #memoryIndex: number;
-  /** What each applied entry takes in memory, the newest last; the sum; and the data that was applied since the last compaction. */
+  /**
+   * What each applied entry takes in memory, the newest last; the sum; and the data that was applied since the last
+   * compaction.
+   */
   #lengths: number[];
   #keptBytes: number;
   #newBytes: number;
   #force: boolean;
   #saving: Promise<void>;
-  /** The snapshot that is being saved, and the next. A newer one takes the place of that: on a slow disk they would pile up, and a stop waits for all. */
+  /**
+   * The snapshot that is being saved, and the next. A newer one takes the place of that: on a slow disk they would pile
+   * up, and a stop waits for all.
+   */
   readonly #unsaved: Snapshot[];
 
   constructor(member: MemberHost, storage: MemoryStorage) {
@@ -81,8 +89,8 @@ export class SnapshotKeeper {
   /** To be called after these entries were applied. */
   snapshotIfNeeded(entries: readonly Entry[]): void {
     const { appliedIndex: applied, config, confState, logger, memberId, state } = this.#member;
-    // DIVERGES: etcd counts entries only. A start verifies the log after the last snapshot, and only a snapshot releases its segments: ten
-    // thousand entries of a megabyte would be ten gigabytes.
+    // DIVERGES: etcd counts entries only. A start verifies the log after the last snapshot, and only a snapshot
+    // releases its segments: ten thousand entries of a megabyte would be ten gigabytes.
     // Counted here, not where the log is written: a slow database may be far behind the log.
     for (const { data } of entries) {
       this.#bytesBehind += data.length;
@@ -128,7 +136,8 @@ export class SnapshotKeeper {
       logger.info("saved snapshot to disk", { "snapshot-index": snapshot.metadata?.index });
     } catch (error) {
       if (this.#member.isStopping) return;
-      // No room, or no folder: nothing was let go, and the next one comes. Failed writes of the log end the member through its own saves.
+      // No room, or no folder: nothing was let go, and the next one comes. Failed writes of the log end the member
+      // through its own saves.
       logger.warn("failed to save snapshot", { error: String(error) });
     } finally {
       this.#unsaved.shift();
@@ -136,9 +145,9 @@ export class SnapshotKeeper {
   }
 
   /**
-   * DIVERGES: etcd keeps five thousand entries however long they are, and all of them around a snapshot. Here a follower
-   * gets older entries from the WAL (ADR 0066). Few entries also die in V8's young generation, with the buffers that
-   * their requests came in.
+   * DIVERGES: etcd keeps five thousand entries however long they are, and all of them around a snapshot. Here a
+   * follower gets older entries from the WAL (ADR 0066). Few entries also die in V8's young generation, with the
+   * buffers that their requests came in.
    */
   #compact(applied: number): void {
     const { logMemoryEntries, snapshotCatchupEntries } = this.#member.config;

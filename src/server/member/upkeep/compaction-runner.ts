@@ -2,8 +2,9 @@
  * Runs the steps of compactions one after another beside everything else: a batch, a commit, a pause (etcd
  * server/storage/mvcc/kvstore_compaction.go).
  *
- * DIVERGES: etcd commits after each batch, with two syncs, though most entries of a Kubernetes cluster stay. Here deletions go with the backend's regular
- * commits until they would fill a batch, and beside busy writers for longer: waiting for their large commits made a compaction slower than they are.
+ * DIVERGES: etcd commits after each batch, with two syncs, though most entries of a Kubernetes cluster stay. Here
+ * deletions go with the backend's regular commits until they would fill a batch, and beside busy writers for longer:
+ * waiting for their large commits made a compaction slower than they are.
  */
 
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
@@ -89,7 +90,10 @@ export class CompactionRunner {
     this.#pauses.end();
   }
 
-  /** Resolves when the job's deletions are done (not yet necessarily durable); rejects when the runner stops before, or the database is replaced. A job may be given again. */
+  /**
+   * Resolves when the job's deletions are done (not yet necessarily durable); rejects when the runner stops before, or
+   * the database is replaced. A job may be given again.
+   */
   run(job: CompactionJob, backend: CompactedBackend): Promise<void> {
     this.moveTo(backend);
     const known = this.#ends.get(job);
@@ -129,8 +133,8 @@ export class CompactionRunner {
   }
 
   /**
-   * All entries are read, those that stay too, for the hash. So they come past the cache, and are read ahead in slices: hundreds of megabytes
-   * in this way take neither what others read nor the loop.
+   * All entries are read, those that stay too, for the hash. So they come past the cache, and are read ahead in slices:
+   * hundreds of megabytes in this way take neither what others read nor the loop.
    */
   async #deleteEntries(job: CompactionJob, backend: CompactedBackend): Promise<void> {
     let next: Uint8Array | undefined = EMPTY_BYTES;

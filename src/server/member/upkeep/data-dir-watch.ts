@@ -1,7 +1,7 @@
 /**
- * Notices that the member's files were removed, moved or replaced while it runs. It could go on writing to them, but its next start would not find
- * what it has acknowledged. So it takes no writes until they are back, and leaves alone what has their names now. Reads and backups go on: what it holds
- * open may be the last copy.
+ * Notices that the member's files were removed, moved or replaced while it runs. It could go on writing to them, but
+ * its next start would not find what it has acknowledged. So it takes no writes until they are back, and leaves alone
+ * what has their names now. Reads and backups go on: what it holds open may be the last copy.
  *
  * DIVERGES: etcd exits within 30 s if a folder is missing, and notices nothing else (ADR 0047).
  */
@@ -43,7 +43,9 @@ export class DataDirWatch {
     this.#isLooking = false;
   }
 
-  /** To be called at the start, and every {@link DATA_DIR_LOOK_MS}. A disk that fails or stands still changes nothing. */
+  /**
+   * To be called at the start, and every {@link DATA_DIR_LOOK_MS}. A disk that fails or stands still changes nothing.
+   */
   async look(wal: Wal, database: Database): Promise<void> {
     if (this.#isLooking) return;
     this.#isLooking = true;

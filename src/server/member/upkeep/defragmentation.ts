@@ -49,7 +49,10 @@ export class Defragmentation {
     }
   }
 
-  /** A database that a snapshot of the leader replaces is not defragmented any more. The one that takes its place is, then. */
+  /**
+   * A database that a snapshot of the leader replaces is not defragmented any more. The one that takes its place is,
+   * then.
+   */
   async #defragmentNewest(restRatio: RestRatio): Promise<void> {
     const member = this.#member;
     for (;;) {

@@ -1,6 +1,6 @@
 /**
- * Cluster version and storage version: the leader raises or lowers the first to what all members run, every member's file follows
- * (etcd server/etcdserver/version/monitor.go).
+ * Cluster version and storage version: the leader raises or lowers the first to what all members run, every member's
+ * file follows (etcd server/etcdserver/version/monitor.go).
  */
 import { idHex } from "../../../base/bytes.ts";
 import {

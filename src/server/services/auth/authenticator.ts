@@ -1,8 +1,9 @@
 /**
  * Logins, and who makes a call.
  *
- * A login checks the password first (bcrypt, or the memory of the last check), then goes through the log so that every member learns the
- * token, and is repeated when users or roles changed in between. The password itself never reaches the log.
+ * A login checks the password first (bcrypt, or the memory of the last check), then goes through the log so that every
+ * member learns the token, and is repeated when users or roles changed in between. The password itself never reaches
+ * the log.
  * Source of behaviour: etcd server/etcdserver/v3_server.go (Authenticate, AuthInfoFromCtx), server/auth/store.go.
  */
 
@@ -29,7 +30,9 @@ import { VerifiedCredentials } from "./verified-credentials.ts";
 export interface LoginServer {
   /** Settles when this member has applied everything committed before the call; rejects with an EtcdError. */
   linearizableRead(asker: Cancellable | undefined): Promise<void>;
-  /** Proposes one request without credentials; settles when it was applied on this member, rejects with an EtcdError. */
+  /**
+   * Proposes one request without credentials; settles when it was applied on this member, rejects with an EtcdError.
+   */
   propose(field: RequestField, body: Uint8Array, span: Span | undefined): Promise<AuthOutcome>;
 }
 
@@ -113,8 +116,8 @@ export class Authenticator {
   }
 
   /**
-   * Who makes the call: by its token (metadata `token`, else `authorization`), else by its certificate. Undefined without either, and while
-   * authentication is off. Settles at once for simple tokens that are known.
+   * Who makes the call: by its token (metadata `token`, else `authorization`), else by its certificate. Undefined
+   * without either, and while authentication is off. Settles at once for simple tokens that are known.
    */
   identify(call: ServerCall, settle: (info: AuthInfo | undefined, error: EtcdError | undefined) => void): void {
     if (!this.#store.enabled) {
@@ -159,7 +162,8 @@ export class Authenticator {
   }
 
   #warnOfLogin(username: string, error: EtcdError): void {
-    // What watches logs for guessed passwords looks for the text as etcd logs it, which is not the one that clients get.
+    // What watches logs for guessed passwords looks for the text as etcd logs it, which is not the one that clients
+    // get.
     const reason = error.message.replace(/^etcdserver: /, "auth: ");
     this.#logger.warn("invalid authentication was requested", { user: shortened(username), error: reason });
   }

@@ -1,6 +1,7 @@
 /**
- * JSON Web Tokens: signed with the key of --auth-token, or only verified where the member has no private key. Claims: `username`, `revision`
- * (the auth revision at login: after any change of users or roles the token is too old) and `exp`.
+ * JSON Web Tokens: signed with the key of --auth-token, or only verified where the member has no private key. Claims:
+ * `username`, `revision` (the auth revision at login: after any change of users or roles the token is too old) and
+ * `exp`.
  *
  * Verifying is asynchronous and costs a signature check, so verified tokens are remembered until they expire.
  * Source of behaviour: etcd server/auth/jwt.go, options.go.
@@ -22,7 +23,10 @@ const KNOWN_OPTIONS: ReadonlySet<string> = new Set(["sign-method", "pub-key", "p
 const VERIFIED_TOKENS_MAX = 10_000;
 /** Signatures are checked in the thread pool, where writes of the log wait behind them, and anybody can send tokens. */
 const VERIFICATIONS_MAX = 8;
-/** RFC 7515, section 7.1. The library passes over spaces and padding in the signature: one token would have texts without end, of any length. */
+/**
+ * RFC 7515, section 7.1. The library passes over spaces and padding in the signature: one token would have texts
+ * without end, of any length.
+ */
 const COMPACT_FORM = /^[\w-]+\.[\w-]+\.[\w-]+$/;
 
 interface Verified {
@@ -137,7 +141,8 @@ export class JwtTokens implements TokenProvider {
       // Not the token itself: jose's messages name claims and codes only.
       const fingerprint = tokenFingerprint(token);
       this.#logger.warn("failed to parse a JWT token", { error: reasonOf(error), "token-fingerprint": fingerprint });
-      // What fails before the thread pool would hand its place on at once: thousands from one read, most of a millisecond each.
+      // What fails before the thread pool would hand its place on at once: thousands from one read, most of a
+      // millisecond each.
       await yieldTurn(this.#clock);
     };
     this.#verifications.run(verify, asker).then(settle, () => settle(undefined));

@@ -1,9 +1,11 @@
 /**
- * bcrypt off the event loop: the native addon on the thread pool, or its JavaScript twin in slices where the addon does not load.
- * At most `active` hashes run at once, so that logins never starve file writes of pool threads, and at most `waiting` queue up;
- * beyond that a request of the host that has most of them is refused with etcd's own "too many requests". One whose asker goes away leaves the queue.
+ * bcrypt off the event loop: the native addon on the thread pool, or its JavaScript twin in slices where the addon does
+ * not load. At most `active` hashes run at once, so that logins never starve file writes of pool threads, and at most
+ * `waiting` queue up; beyond that a request of the host that has most of them is refused with etcd's own "too many
+ * requests". One whose asker goes away leaves the queue.
  *
- * Hashes carry the prefix $2a$ as Go's do. Passwords count up to 72 bytes: longer ones cannot be set, and are cut when compared, as in Go.
+ * Hashes carry the prefix $2a$ as Go's do. Passwords count up to 72 bytes: longer ones cannot be set, and are cut when
+ * compared, as in Go.
  */
 
 import { utf8, utf8Text } from "../../../base/bytes.ts";
@@ -32,7 +34,10 @@ export interface Bcrypt {
   compare(password: string, hash: string): Promise<boolean>;
 }
 
-/** The addon, else the JavaScript twin. Loaded with the first password: most members never see one, and a start is 10 ms of CPU shorter without. */
+/**
+ * The addon, else the JavaScript twin. Loaded with the first password: most members never see one, and a start is 10 ms
+ * of CPU shorter without.
+ */
 export function lazyBcrypt(logger: Logger): Bcrypt {
   let loaded: Bcrypt | undefined;
   const load = (): Bcrypt => {

@@ -1,10 +1,11 @@
 /**
- * Simple tokens: sixteen random letters, a dot, and the raft index before the login's entry. Every member keeps them in memory, because the
- * login is an entry of the log; they end after a time without use, when their user changes, and when authentication is switched off.
+ * Simple tokens: sixteen random letters, a dot, and the raft index before the login's entry. Every member keeps them in
+ * memory, because the login is an entry of the log; they end after a time without use, when their user changes, and
+ * when authentication is switched off.
  *
- * A member that has not applied the login yet waits for it, until a read index shows that there is none: after a restore, tokens name entries
- * of the former log. Deadlines are kept in buckets of one second: using a token only moves its
- * deadline, the bucket is corrected when it comes up.
+ * A member that has not applied the login yet waits for it, until a read index shows that there is none: after a
+ * restore, tokens name entries of the former log. Deadlines are kept in buckets of one second: using a token only moves
+ * its deadline, the bucket is corrected when it comes up.
  * Source of behaviour: etcd server/auth/simple_token.go.
  */
 import { type Asker, whenCancelled } from "../../../base/cancellation.ts";
@@ -199,7 +200,10 @@ export class SimpleTokens implements TokenProvider {
     this.#end(due, nowMs);
   }
 
-  /** DIVERGES: in etcd bcrypt keeps logins few. Here a repeated one is cheap, and five minutes of them can fill the heap of every member (ADR 0045). */
+  /**
+   * DIVERGES: in etcd bcrypt keeps logins few. Here a repeated one is cheap, and five minutes of them can fill the heap
+   * of every member (ADR 0045).
+   */
   #endOldest(): void {
     let first = Number.POSITIVE_INFINITY;
     for (const second of this.#buckets.keys()) first = Math.min(first, second);

@@ -1,5 +1,6 @@
 /**
- * The text of --auth-token: `simple`, or `jwt,sign-method=RS256,pub-key=path,priv-key=path,ttl=5m`, with etcd's error texts.
+ * The text of --auth-token: `simple`, or `jwt,sign-method=RS256,pub-key=path,priv-key=path,ttl=5m`, with etcd's error
+ * texts.
  * Source of behaviour: etcd server/auth/store.go (decomposeOpts, NewTokenProvider), options.go.
  */
 import { etcdError } from "../../../base/errors/etcd-error.ts";

@@ -10,13 +10,17 @@ export interface TokenProvider {
   invalidateUser(username: string): void;
   /** A random prefix for the next login, to be proposed with it; "" where the token does not come from the log. */
   newPrefix(): string;
-  /** Every member makes `prefix.index` the user's token when the login is applied. Gives the token, or "" where `issue` makes it. */
+  /**
+   * Every member makes `prefix.index` the user's token when the login is applied. Gives the token, or "" where `issue`
+   * makes it.
+   */
   assign(username: string, prefix: string, index: number): string;
   /** The token for the client whose login was applied: what `assign` gave, or a signed one. */
   issue(assigned: string, username: string, revision: number): Promise<string>;
   /**
-   * Whose token it is, undefined when it is not valid. `revision` is the present auth revision. May settle before it returns, and waits for nothing long once
-   * the asker has gone away. `catchUp` resolves when this member has applied every login that has been acknowledged.
+   * Whose token it is, undefined when it is not valid. `revision` is the present auth revision. May settle before it
+   * returns, and waits for nothing long once the asker has gone away. `catchUp` resolves when this member has applied
+   * every login that has been acknowledged.
    */
   identify(
     token: string,

@@ -1,7 +1,8 @@
 /**
- * Passwords that were checked lately, so that the next login of the same user costs a keyed hash (microseconds) instead of bcrypt
- * (tens of milliseconds). Holds no password: one HMAC-SHA256 per user, under a secret of this process, over user, stored hash and password.
- * Everything is dropped when the auth revision changes. Wrong passwords are never remembered: guessing stays as slow as bcrypt.
+ * Passwords that were checked lately, so that the next login of the same user costs a keyed hash (microseconds) instead
+ * of bcrypt (tens of milliseconds). Holds no password: one HMAC-SHA256 per user, under a secret of this process, over
+ * user, stored hash and password. Everything is dropped when the auth revision changes. Wrong passwords are never
+ * remembered: guessing stays as slow as bcrypt.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { utf8 } from "../../../base/bytes.ts";

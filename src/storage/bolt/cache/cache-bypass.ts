@@ -1,6 +1,7 @@
 /**
- * The way of a look-up past a full cache (ADR 0042): its leaf is read into memory that the next one uses again, and only the value is kept, until the turn
- * ends. That memory stays in the processor's cache, and nothing lives long enough for the garbage collector to copy it.
+ * The way of a look-up past a full cache (ADR 0042): its leaf is read into memory that the next one uses again, and
+ * only the value is kept, until the turn ends. That memory stays in the processor's cache, and nothing lives long
+ * enough for the garbage collector to copy it.
  */
 import { wordsOf } from "../../../codec/bolt/layout.ts";
 import { NodePage } from "../../../codec/bolt/node-page.ts";
@@ -22,7 +23,10 @@ export class CacheBypass {
     this.#valuesEnd = 0;
   }
 
-  /** Memory to read a page into, good until the next call. Undefined when the page is too long, or this turn may have no room for its value. */
+  /**
+   * Memory to read a page into, good until the next call. Undefined when the page is too long, or this turn may have no
+   * room for its value.
+   */
   lend(id: number, length: number): NodePage | undefined {
     if (length > LEAF_BYTES_MAX || this.#valuesEnd + length > VALUES_BYTES) return undefined;
     return new NodePage(id, this.#leafBytes, this.#leafWords, 0, length);

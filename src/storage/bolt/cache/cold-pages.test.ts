@@ -22,7 +22,8 @@ test("of values that are deleted a commit takes none into the cache, but for tho
   for (let i = 0; i < 250; i++) if (i !== 100) backend.delete(Bucket.Key, keyOf(i));
   backend.endBatch();
   await backend.commit();
-  // At most four values are in one leaf, and three leaves lose a part: around 100, at 250, and a neighbour that one of them is joined with.
+  // At most four values are in one leaf, and three leaves lose a part: around 100, at 250, and a neighbour that one of
+  // them is joined with.
   const valuePages = Math.ceil(50_000 / pager.pageSize);
   assert.ok(pager.pagesRead - readBefore < 5 * 4 * valuePages, `${pager.pagesRead - readBefore} pages`);
   assert.equal(countOf(backend), 51);

@@ -1,6 +1,6 @@
 /**
- * Pages that a commit needs and the cache does not have: read as by a walk, into memory that is used again. Only pages that the commit
- * changes enter the cache, but not a leaf that loses all its entries, as many do after a compaction.
+ * Pages that a commit needs and the cache does not have: read as by a walk, into memory that is used again. Only pages
+ * that the commit changes enter the cache, but not a leaf that loses all its entries, as many do after a compaction.
  */
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
 import { PageWindow } from "./page-window.ts";

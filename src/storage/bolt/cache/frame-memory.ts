@@ -1,10 +1,11 @@
 /**
  * Memory for single pages, in frames of one size.
  *
- * Two array buffers, touched frame by frame, so that resident memory follows use. Fresh external memory beyond 64 MB makes V8 collect the whole heap
- * (8 to 16 ms, and 80 ms of CPU at a start). The first buffer stays far below that, also when several members start in a process, and is all that
- * a small database needs. The second is reserved at once, so that this happens once: when a frame of it is used, or before a larger database is
- * opened, while the heap is still small.
+ * Two array buffers, touched frame by frame, so that resident memory follows use. Fresh external memory beyond 64 MB
+ * makes V8 collect the whole heap (8 to 16 ms, and 80 ms of CPU at a start). The first buffer stays far below that,
+ * also when several members start in a process, and is all that a small database needs. The second is reserved at once,
+ * so that this happens once: when a frame of it is used, or before a larger database is opened, while the heap is still
+ * small.
  */
 
 const FIRST_BYTES = 8 << 20;

@@ -1,12 +1,13 @@
 /**
  * Memory of cached pages, shared by the files of one backend (two while a defragmentation runs).
  *
- * Single pages live in frames (`frame-memory.ts`). Runs with overflow pages have buffers of their own within
- * a second budget.
+ * Single pages live in frames (`frame-memory.ts`). Runs with overflow pages have buffers of their own within a second
+ * budget.
  *
- * Eviction is second chance. Never evicted: pinned pages (a commit builds or writes them) and pages touched since the last turn mark,
- * because views of them may be in the hands of code that is still running. The mark moves by `nextTurn` once the frames are nearly all in use.
- * When nothing can be evicted a page gets memory of its own, which the garbage collector takes back later.
+ * Eviction is second chance. Never evicted: pinned pages (a commit builds or writes them) and pages touched since the
+ * last turn mark, because views of them may be in the hands of code that is still running. The mark moves by `nextTurn`
+ * once the frames are nearly all in use. When nothing can be evicted a page gets memory of its own, which the garbage
+ * collector takes back later.
  */
 import { unfilledBuffer } from "../../../base/platform.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -147,7 +148,9 @@ export class PageCache {
     page.turn = this.#turn;
   }
 
-  /** A page with memory for `length` bytes, contents undefined; the caller fills it and notes `page.slot` in its table. */
+  /**
+   * A page with memory for `length` bytes, contents undefined; the caller fills it and notes `page.slot` in its table.
+   */
   allocate(owner: PageOwner, id: number, length: number): CachedPage {
     if (length === this.pageSize) {
       const page = this.tryAllocate(owner, id);
@@ -210,8 +213,8 @@ export class PageCache {
   }
 
   /**
-   * The page stays for a while, and longer once it is read. This may retire older pages that are not pinned, even if they are pinned later in this turn: so
-   * it must not be called within a slice of a merge.
+   * The page stays for a while, and longer once it is read. This may retire older pages that are not pinned, even if
+   * they are pinned later in this turn: so it must not be called within a slice of a merge.
    */
   putOnProbation(page: CachedPage): void {
     this.#probation.add(page);

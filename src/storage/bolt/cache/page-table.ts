@@ -1,4 +1,7 @@
-/** What a pager knows of each page of its file, in five bytes: where the cache has it or when it was read past the cache, and how long it was when last seen. */
+/**
+ * What a pager knows of each page of its file, in five bytes: where the cache has it or when it was read past the
+ * cache, and how long it was when last seen.
+ */
 
 const PAGES_MIN = 1024;
 const SPAN_MAX = 255;
@@ -43,7 +46,10 @@ export class PageTable {
     return noted < 0 ? (this.#time - ~noted) & TIME_MASK : Number.POSITIVE_INFINITY;
   }
 
-  /** How many pages to read for a node, its overflow pages included; undefined when it was never seen, or is very long. A hint: the node's header decides. */
+  /**
+   * How many pages to read for a node, its overflow pages included; undefined when it was never seen, or is very long.
+   * A hint: the node's header decides.
+   */
   spanOf(id: number): number | undefined {
     return this.#spans[id] || undefined;
   }

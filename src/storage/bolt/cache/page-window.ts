@@ -1,6 +1,6 @@
 /**
- * Pages that a walk sees once: read in pieces as large as their places allow, into memory that the next ones use again. They do not enter the cache: that
- * would cost a copy and an object each, and push out what others read again.
+ * Pages that a walk sees once: read in pieces as large as their places allow, into memory that the next ones use again.
+ * They do not enter the cache: that would cost a copy and an object each, and push out what others read again.
  *
  *     await window.load([17, 18, 19, 40]);      4: one read of 17..19, one of 40; cached pages are not read
  *     window.page(18);                          good until the next load
@@ -20,7 +20,10 @@ const BRIDGED_BYTES = 32768;
 const MEMORY_BYTES_MIN = 524288;
 /** Most bytes in all that are read for nothing when pages are shorter than the last ones. */
 const GUESSED_BYTES_MAX = 16 << 20;
-/** With so many bytes of runs that were longer than expected, a load takes no further one: behind small values, its 128 pages may be hundreds of megabytes. */
+/**
+ * With so many bytes of runs that were longer than expected, a load takes no further one: behind small values, its 128
+ * pages may be hundreds of megabytes.
+ */
 const LONG_BYTES = 2 << 20;
 /** A load with more reads than this is scattered. Fewer are left to the thread pool, beside which the loop can work. */
 const POOLED_READS_MAX = 2;
@@ -65,8 +68,8 @@ export class PageWindow {
   }
 
   /**
-   * Forgets what was loaded and reads those of the pages that are not cached. Resolves to how many of them are loaded, from the first on: fewer than all, but
-   * at least one, when they turn out to be long. Rejects with FileError.
+   * Forgets what was loaded and reads those of the pages that are not cached. Resolves to how many of them are loaded,
+   * from the first on: fewer than all, but at least one, when they turn out to be long. Rejects with FileError.
    */
   load(ids: readonly number[]): Promise<number> {
     const loading = this.#load(ids);

@@ -1,9 +1,9 @@
 /**
  * The pages of one bbolt file: looks them up in the cache, reads what is missing, checks what it read.
  *
- * A page that entered the cache has passed the verifier (`page-verifier.ts`), so that later reads stay inside of it whatever the file holds.
- * Cold single pages are read synchronously, with their neighbours of the same 16 kB where those are likely to be of use; whoever walks many
- * pages has them read before (`page-window.ts`).
+ * A page that entered the cache has passed the verifier (`page-verifier.ts`), so that later reads stay inside of it
+ * whatever the file holds. Cold single pages are read synchronously, with their neighbours of the same 16 kB where
+ * those are likely to be of use; whoever walks many pages has them read before (`page-window.ts`).
  */
 
 import { SpareMemory } from "../../../base/memory/spare-memory.ts";
@@ -86,8 +86,8 @@ export class Pager implements PageOwner {
   }
 
   /**
-   * As {@link page}, for look-ups of single keys: a leaf stays in a full cache only if it is read again soon. A result that is no CachedPage is a leaf
-   * that the cache's bypass has lent.
+   * As {@link page}, for look-ups of single keys: a leaf stays in a full cache only if it is read again soon. A result
+   * that is no CachedPage is a leaf that the cache's bypass has lent.
    */
   lookUp(id: number): NodePage {
     if (this.#table.slotOf(id) >= 0) return this.page(id);
@@ -104,8 +104,8 @@ export class Pager implements PageOwner {
   }
 
   /**
-   * As {@link page}, for the next leaf of look-ups in order: it stays in a full cache only if the list is repeated and not too long, or if it has overflow
-   * pages. Not within a slice of a merge, as {@link PageCache.putOnProbation}.
+   * As {@link page}, for the next leaf of look-ups in order: it stays in a full cache only if the list is repeated and
+   * not too long, or if it has overflow pages. Not within a slice of a merge, as {@link PageCache.putOnProbation}.
    */
   nextLeaf(id: number): CachedPage {
     const { cache, pageSize } = this;
@@ -212,7 +212,8 @@ export class Pager implements PageOwner {
 
   #readIntoCache(id: number, passing: PassingLeaves | undefined): CachedPage {
     const pageSize = this.pageSize;
-    // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read (ADR 0042).
+    // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read
+    // (ADR 0042).
     const wantsNeighbours =
       this.#followsLastRead(id) || ((this.spanOf(id) ?? 1) === 1 && this.cache.hasRoomFor(pageSize));
     const scratch = wantsNeighbours ? this.#scratchBytes : this.#scratchPage;

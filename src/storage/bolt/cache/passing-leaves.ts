@@ -1,6 +1,7 @@
 /**
- * Drop-behind (ADR 0042): leaves that a list in the order of the file has read into a full cache go again right behind it. So they displace nothing, and their
- * objects do not live long enough for the garbage collector to copy them. Probation would not do: the list itself reads each leaf many times.
+ * Drop-behind (ADR 0042): leaves that a list in the order of the file has read into a full cache go again right behind
+ * it. So they displace nothing, and their objects do not live long enough for the garbage collector to copy them.
+ * Probation would not do: the list itself reads each leaf many times.
  */
 import type { CachedPage } from "./cached-page.ts";
 
@@ -12,7 +13,10 @@ export class PassingLeaves {
   /** Oldest first. */
   readonly #leaves: CachedPage[] = [];
 
-  /** `leave` is called for a leaf when {@link LEAVES_MAX} were added after it, unless a commit has pinned it. It may have left the cache already. */
+  /**
+   * `leave` is called for a leaf when {@link LEAVES_MAX} were added after it, unless a commit has pinned it. It may
+   * have left the cache already.
+   */
   constructor(leave: (leaf: CachedPage) => void) {
     this.#leave = leave;
   }

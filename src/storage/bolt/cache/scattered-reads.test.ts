@@ -11,7 +11,10 @@ interface Outcome {
   longestTurnMs: number;
 }
 
-/** `count` reads, shared by `walks`. The n-th takes `msOf(n)` if the loop makes it. In the pool, each takes a turn and a millisecond. */
+/**
+ * `count` reads, shared by `walks`. The n-th takes `msOf(n)` if the loop makes it. In the pool, each takes a turn and a
+ * millisecond.
+ */
 async function readMany(count: number, msOf: (n: number) => number, { walks = 1, into = PAGE } = {}): Promise<Outcome> {
   const { clock, pass, nextTurn } = steppedClock();
   const outcome = { onLoop: 0, longestTurnMs: 0 };

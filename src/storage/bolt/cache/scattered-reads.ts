@@ -1,8 +1,9 @@
 /**
  * Reads for walks over leaves that lie all over the file, as they do after some compactions (ADR 0049).
  *
- * Handing a short read to the thread pool costs ten times as much as copying its bytes from the system's cache, and takes a turn of the event loop. So the loop
- * makes such reads itself, in slices, while they are quick. Node cannot ask what the system has cached; a token bucket of milliseconds finds out.
+ * Handing a short read to the thread pool costs ten times as much as copying its bytes from the system's cache, and
+ * takes a turn of the event loop. So the loop makes such reads itself, in slices, while they are quick. Node cannot ask
+ * what the system has cached; a token bucket of milliseconds finds out.
  */
 import type { Clock } from "../../../io/clock.ts";
 import type { File } from "../../../io/file-system.ts";
@@ -16,7 +17,10 @@ const CREDIT_MS_MAX = 20;
 /** When the credit is used up, all reads go to the pool for so long. Then the loop tries again, with little credit. */
 const BACKOFF_MS = 10_000;
 const RETRY_CREDIT_MS = 0.5;
-/** A CPU quota stops the whole process for the rest of its period of 100 ms, or of two. Reads of such a length cost no credit while they are rare. */
+/**
+ * A CPU quota stops the whole process for the rest of its period of 100 ms, or of two. Reads of such a length cost no
+ * credit while they are rare.
+ */
 const OUTLIER_MS_MIN = 10;
 const OUTLIER_MS_MAX = 200;
 const OUTLIERS_PER_READ = 1 / 1000;

@@ -1,8 +1,10 @@
 /**
- * Syncs that run while a large commit is still being built. The disk then gets its pages in parts, and writes of the log pass between them, where they would
- * wait behind all pages at the commit's end (docs/internals/tuning.md). Nothing relies on these syncs for durability.
+ * Syncs that run while a large commit is still being built. The disk then gets its pages in parts, and writes of the
+ * log pass between them, where they would wait behind all pages at the commit's end (docs/internals/tuning.md). Nothing
+ * relies on these syncs for durability.
  *
- * Invariants: one at a time, and none after a failure. That failure must end the commit: Linux reports lost pages once, so the next sync would succeed.
+ * Invariants: one at a time, and none after a failure. That failure must end the commit: Linux reports lost pages once,
+ * so the next sync would succeed.
  */
 import type { File } from "../../../io/file-system.ts";
 

@@ -1,12 +1,13 @@
 /**
- * Writes gather in a buffer and are committed together. A commit takes the whole buffer at the end of a batch and merges it into the file in
- * slices while the next buffer gathers.
+ * Writes gather in a buffer and are committed together. A commit takes the whole buffer at the end of a batch and
+ * merges it into the file in slices while the next buffer gathers.
  *
  *   write -> [ buffer ] --commit--> [ committing ] --merge, write, sync--> file
  *
- * Invariants: one commit at a time; a buffer is in the file or in one of the two, so that a reader that looks at buffer, committing and file in this order misses
- * nothing. A disk that fails is final: `onFatal` is told once and nothing is written any more. A full disk is not: the commit is undone, its
- * writes stay buffered, `onOutOfSpace` is told, and it is tried again.
+ * Invariants: one commit at a time; a buffer is in the file or in one of the two, so that a reader that looks at
+ * buffer, committing and file in this order misses nothing. A disk that fails is final: `onFatal` is told once and
+ * nothing is written any more. A full disk is not: the commit is undone, its writes stay buffered, `onOutOfSpace` is
+ * told, and it is tried again.
  */
 import { assert } from "../../../base/assert.ts";
 import type { SortedEntries } from "../../../core/mvcc/backend.ts";
@@ -259,7 +260,8 @@ export class GroupCommit {
         this.#options.logger.warn("no space left to commit the backend, keeping the writes in memory", {
           path: this.#options.path,
         });
-        // Only the second meta page found none: the file has the writes, and a copy of it must not get just some of them.
+        // Only the second meta page found none: the file has the writes, and a copy of it must not get just some of
+        // them.
         if (this.#file.state.buckets !== bucketsBefore) this.#onCommitted(buffer);
         this.#buffer.mergeUnder(buffer);
         this.#committing = undefined;

@@ -5,7 +5,10 @@ import { bytesOfKey, bytesOfValue, compareKey } from "../tree/tree-ops.ts";
 import { type TreeRoot, treeScan, type Visit } from "../tree/tree-read.ts";
 import type { BucketBuffer } from "./write-buffer.ts";
 
-/** Merges the entries of a buffer into those below it, which come in order. Of two with the same key the buffer's counts. */
+/**
+ * Merges the entries of a buffer into those below it, which come in order. Of two with the same key the buffer's
+ * counts.
+ */
 export class BufferLayer {
   readonly #buffer: BucketBuffer;
   readonly #visit: Visit;
@@ -45,7 +48,9 @@ export interface MergedSource {
   readonly buffers: readonly (BucketBuffer | undefined)[];
 }
 
-/** Visits entries with from <= key < to in order; true when it reached the end of the range. The visitor must not write. */
+/**
+ * Visits entries with from <= key < to in order; true when it reached the end of the range. The visitor must not write.
+ */
 export function mergedScan(source: MergedSource, from: Uint8Array, to: Uint8Array | undefined, visit: Visit): boolean {
   const { pager, tree, buffers } = source;
   const layers: BufferLayer[] = [];

@@ -23,7 +23,10 @@ const APPENDED_BUCKET = "key";
 const APPENDED_FILL = 0.9;
 const FILL = 0.5;
 
-/** Merges the changes into the buckets of a transaction, and names those in the root tree of the next one. Undefined when nothing changes. */
+/**
+ * Merges the changes into the buckets of a transaction, and names those in the root tree of the next one. Undefined
+ * when nothing changes.
+ */
 export function* nextTransaction(
   transaction: WriteTransaction,
   { meta, buckets: before }: TransactionState,

@@ -1,9 +1,10 @@
 /**
- * Writes the pages that a commit made, off the main thread: sorted into runs of adjacent pages, memory that is adjacent too in one part.
- * The cached page is the write buffer (nothing is copied); it stays pinned until it is written.
+ * Writes the pages that a commit made, off the main thread: sorted into runs of adjacent pages, memory that is adjacent
+ * too in one part. The cached page is the write buffer (nothing is copied); it stays pinned until it is written.
  *
- * All runs are handed to the threads at once. Each is a short copy into the system's cache, and a busy event loop notices its end 25 ms later: one
- * after the other, the 50 holes that a compaction leaves for a commit to fill took over a second.
+ * All runs are handed to the threads at once. Each is a short copy into the system's cache, and a busy event loop
+ * notices its end 25 ms later: one after the other, the 50 holes that a compaction leaves for a commit to fill took
+ * over a second.
  */
 import type { File } from "../../../io/file-system.ts";
 import type { CachedPage } from "../cache/cached-page.ts";

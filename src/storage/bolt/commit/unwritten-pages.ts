@@ -1,6 +1,6 @@
 /**
- * A database on a full disk, as it would be if its last writes had room there: they are committed to a file whose new pages are in memory, over those of the
- * last transaction on disk. For snapshots, which are a stream of pages.
+ * A database on a full disk, as it would be if its last writes had room there: they are committed to a file whose new
+ * pages are in memory, over those of the last transaction on disk. For snapshots, which are a stream of pages.
  */
 import { encodeMeta } from "../../../codec/bolt/meta.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -12,8 +12,8 @@ import type { WriteBuffer } from "./write-buffer.ts";
 const CACHE_BYTES = 8 << 20;
 
 /**
- * A reader of one transaction with all that the given one sees in the file, and `buffered`. It takes the place of the other, which is released with it.
- * Reads the whole file once. Rejects with BoltDamagedError or FileError.
+ * A reader of one transaction with all that the given one sees in the file, and `buffered`. It takes the place of the
+ * other, which is released with it. Reads the whole file once. Rejects with BoltDamagedError or FileError.
  */
 export async function committedInMemory(
   reader: BoltPinnedReader,

@@ -1,8 +1,9 @@
 /**
- * Writes that are not in the file yet: per bucket the changed keys in order, null = deleted. Reads go to the newest buffer first.
+ * Writes that are not in the file yet: per bucket the changed keys in order, null = deleted. Reads go to the newest
+ * buffer first.
  *
- * Sorted arrays: the `key` bucket is appended to (one comparison), compaction deletes in ascending order (gathered, and inserted together), the rest
- * is small. A buffer holds at most what gathers during one commit.
+ * Sorted arrays: the `key` bucket is appended to (one comparison), compaction deletes in ascending order (gathered, and
+ * inserted together), the rest is small. A buffer holds at most what gathers during one commit.
  */
 
 import { assert } from "../../../base/assert.ts";
@@ -127,7 +128,10 @@ export class BucketBuffer implements TreeOps {
     this.#values.push(...items);
   }
 
-  /** Makes single changes of a run, so that a key can go in between. A member has no such writes: it compacts only what is committed. */
+  /**
+   * Makes single changes of a run, so that a key can go in between. A member has no such writes: it compacts only what
+   * is committed.
+   */
   #dissolve(run: EntryRun): void {
     this.#insertGathered();
     const at = lowerBoundOf(this.#keys, run.firstKey, 0, this.#keys.length);
@@ -246,8 +250,8 @@ export class WriteBuffer {
   }
 
   /**
-   * After its commit. V8 may have put objects of the commit straight into the old generation. Dead as they are, each scavenge would copy all keys that they
-   * lead to: 15 ms instead of 2 during a compaction of a million keys.
+   * After its commit. V8 may have put objects of the commit straight into the old generation. Dead as they are, each
+   * scavenge would copy all keys that they lead to: 15 ms instead of 2 during a compaction of a million keys.
    */
   clear(): void {
     for (const bucket of this.buckets.values()) bucket.clear();

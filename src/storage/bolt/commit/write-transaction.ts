@@ -1,4 +1,7 @@
-/** The pages of one commit: takes free pages for new ones, notes which the new transaction does not use, undoes all of it. */
+/**
+ * The pages of one commit: takes free pages for new ones, notes which the new transaction does not use, undoes all of
+ * it.
+ */
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { Slices } from "../../../io/slices.ts";
@@ -51,7 +54,8 @@ export class WriteTransaction {
     const { freed } = this;
     const pages = page.length / this.pager.pageSize;
     const last = freed.length - 2;
-    // Old revisions lie side by side. A backup that is read slowly keeps all of its own that compactions free meanwhile, and then that is given free in one turn.
+    // Old revisions lie side by side. A backup that is read slowly keeps all of its own that compactions free
+    // meanwhile, and then that is given free in one turn.
     if (last >= 0 && freed[last]! + freed[last + 1]! === page.id) freed[last + 1]! += pages;
     else freed.push(page.id, pages);
   }

@@ -1,6 +1,7 @@
 /**
- * Entries on their way from the leaves of one file into a commit of another. Memory and objects serve one batch after the other: new ones would be alive at
- * each scavenge, which copies them while the event loop waits (docs/internals/tuning.md).
+ * Entries on their way from the leaves of one file into a commit of another. Memory and objects serve one batch after
+ * the other: new ones would be alive at each scavenge, which copies them while the event loop waits
+ * (docs/internals/tuning.md).
  */
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
 import type { NodePage } from "../../../codec/bolt/node-page.ts";

@@ -1,6 +1,6 @@
 /**
- * Whether writers have to wait for a defragmentation. All that they write is to be copied too, so the copy ends only if it is the faster one (ADR 0004).
- * Work is counted in bytes.
+ * Whether writers have to wait for a defragmentation. All that they write is to be copied too, so the copy ends only if
+ * it is the faster one (ADR 0004). Work is counted in bytes.
  */
 
 /** Handling a key takes as long as copying so many bytes. */

@@ -1,9 +1,11 @@
 /**
- * Defragmentation without a pause (etcd's holds everything for its length): a pinned transaction is copied into a new file in batches with
- * full pages while commits to the old file go on and note the keys they change. Rounds copy those keys as they are by then, until few are
- * left; the last of them are copied while commits wait, then the new file replaces the old one.
+ * Defragmentation without a pause (etcd's holds everything for its length): a pinned transaction is copied into a new
+ * file in batches with full pages while commits to the old file go on and note the keys they change. Rounds copy those
+ * keys as they are by then, until few are left; the last of them are copied while commits wait, then the new file
+ * replaces the old one.
  *
- * A crash at any moment leaves a whole database: the old file gets every commit until the switch, and the new one is durable before it.
+ * A crash at any moment leaves a whole database: the old file gets every commit until the switch, and the new one is
+ * durable before it.
  */
 import { parentOf } from "../../../base/text/parent-path.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
@@ -23,14 +25,15 @@ import { CopyPace } from "./copy-pace.ts";
 import { KeyLog } from "./key-log.ts";
 
 /**
- * etcd's batches have 10000 keys. The objects of a batch of changes live until it is written: with 10000 every scavenge meanwhile copied megabytes,
- * 10 to 40 ms each on a busy machine (bench/stalls.ts).
+ * etcd's batches have 10000 keys. The objects of a batch of changes live until it is written: with 10000 every scavenge
+ * meanwhile copied megabytes, 10 to 40 ms each on a busy machine (bench/stalls.ts).
  */
 const BATCH_KEYS = 2000;
 const BATCH_BYTES = 1 << 20;
 /**
- * Each batch rewrites the last leaf of the one before and leaves a hole in its place. With values of a megabyte, batches of one or two keys made the
- * copy larger than the original. So a batch has this many keys at least, unless it has so many bytes.
+ * Each batch rewrites the last leaf of the one before and leaves a hole in its place. With values of a megabyte,
+ * batches of one or two keys made the copy larger than the original. So a batch has this many keys at least, unless it
+ * has so many bytes.
  */
 const BATCH_KEYS_MIN = 32;
 const BATCH_BYTES_MAX = 16 << 20;
@@ -121,7 +124,9 @@ export class Defragmentation {
     }
   }
 
-  /** Copies the rest; no commit may run until the file was published. Returns the durable new file, not in place yet. */
+  /**
+   * Copies the rest; no commit may run until the file was published. Returns the durable new file, not in place yet.
+   */
   async finish(): Promise<BoltFile> {
     const target = this.#target!;
     await this.#copyKeys(this.#changed, this.#source.state);
@@ -138,7 +143,10 @@ export class Defragmentation {
     if (this.#options.sync) await fileSystem.syncDirectory(parentOf(path));
   }
 
-  /** Whether it is certain that {@link publish} changed nothing when it failed so: it was not permitted, there was no room for the name, or the folder is gone. */
+  /**
+   * Whether it is certain that {@link publish} changed nothing when it failed so: it was not permitted, there was no
+   * room for the name, or the folder is gone.
+   */
   async isUnpublished(error: unknown): Promise<boolean> {
     if (!(error instanceof FileError) || error.operation !== "rename") return false;
     if (error.code !== "ENOENT") return error.code === "EPERM" || isOutOfSpace(error);

@@ -1,4 +1,7 @@
-/** Runs the defragmentations of a backend, one at a time: has the copy made (`defragment.ts`), and lets commits go on in the new file. */
+/**
+ * Runs the defragmentations of a backend, one at a time: has the copy made (`defragment.ts`), and lets commits go on in
+ * the new file.
+ */
 import type { BackendOptions } from "../backend-options.ts";
 import type { BoltFile } from "../bolt-file.ts";
 import type { GroupCommit } from "../commit/group-commit.ts";

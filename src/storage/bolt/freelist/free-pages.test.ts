@@ -3,7 +3,10 @@ import { test } from "node:test";
 import { Prng } from "../../../../test/support/prng.ts";
 import { FreePages } from "./free-pages.ts";
 
-/** Behind the last pages when those are free, else the first place for so many, at the latest with the last free ones of the file. */
+/**
+ * Behind the last pages when those are free, else the first place for so many, at the latest with the last free ones of
+ * the file.
+ */
 function placeFor(count: number, free: ReadonlySet<number>, next: number, pageCount: number): number {
   let isNextFree = true;
   for (let id = next; id < next + count; id++) isNextFree &&= free.has(id);

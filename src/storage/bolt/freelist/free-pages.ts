@@ -1,11 +1,11 @@
 /**
  * Which pages of a file are free, and which will be.
  *
- * Pages that a transaction replaced are pending while older ones need them (`pending-pages.ts`). Nothing of this is on disk (NoFreelistSync):
- * opening a file rebuilds it from what the tree reaches.
+ * Pages that a transaction replaced are pending while older ones need them (`pending-pages.ts`). Nothing of this is on
+ * disk (NoFreelistSync): opening a file rebuilds it from what the tree reaches.
  *
- * New pages come from the front of the file. That keeps free pages together at its end, where long runs fit: a file of values of 0.1 to 20 kB is an
- * eighth smaller than when the search goes on behind the last find.
+ * New pages come from the front of the file. That keeps free pages together at its end, where long runs fit: a file of
+ * values of 0.1 to 20 kB is an eighth smaller than when the search goes on behind the last find.
  */
 import { assert } from "../../../base/assert.ts";
 import { PageBitmap } from "./page-bitmap.ts";
@@ -49,8 +49,8 @@ export class FreePages {
   }
 
   /**
-   * Takes `count` adjacent pages: those behind the last ones when they are free, for one write takes them all; else the first that are free, or the end
-   * of the file with as many new ones as it needs.
+   * Takes `count` adjacent pages: those behind the last ones when they are free, for one write takes them all; else the
+   * first that are free, or the end of the file with as many new ones as it needs.
    */
   allocate(count: number): number {
     const end = this.#pageCount;
@@ -84,7 +84,10 @@ export class FreePages {
     this.#pageCount = pageCount;
   }
 
-  /** Frees the pending pages that neither the oldest transaction of a meta page nor a reader needs; `freed` is called for each run. */
+  /**
+   * Frees the pending pages that neither the oldest transaction of a meta page nor a reader needs; `freed` is called
+   * for each run.
+   */
   release(oldestTxid: number, freed: (first: number, count: number) => void): void {
     this.pending.release(oldestTxid, (first, count) => {
       this.add(first, count);

@@ -1,8 +1,9 @@
 /**
  * One bit per page, and the first run of so many set bits in O(log n).
  *
- * A binary tree lies over the words of 32 bits. Each node knows the longest run of set bits in its span, and the runs at its start and end, so that
- * runs over the border of its two halves are found too. Node 1 is the root, those of node i are 2i and 2i + 1, the last half are the words:
+ * A binary tree lies over the words of 32 bits. Each node knows the longest run of set bits in its span, and the runs
+ * at its start and end, so that runs over the border of its two halves are found too. Node 1 is the root, those of node
+ * i are 2i and 2i + 1, the last half are the words:
  *
  *   bits      1100 0111 | 1110 0000         words of 8 here
  *   leaves    start 2, longest 3, end 3 | start 3, longest 3, end 0

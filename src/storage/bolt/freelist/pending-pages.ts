@@ -1,14 +1,16 @@
 /**
  * Pages that transactions have replaced, until nobody needs them.
  *
- * A page that transaction B wrote and transaction N replaced belongs to the transactions B to N-1. It is needed while a meta page names one below N, or a
- * reader has one of those pinned. So a reader keeps what it sees and nothing else, and a backup that stands still costs one more copy of the database at most.
+ * A page that transaction B wrote and transaction N replaced belongs to the transactions B to N-1. It is needed while a
+ * meta page names one below N, or a reader has one of those pinned. So a reader keeps what it sees and nothing else,
+ * and a backup that stands still costs one more copy of the database at most.
  *
  *   transaction   4   5   6   7   8          a reader has 5
  *   page a        B-------N                  kept for the reader
  *   page b                B-------N          free once no meta page names 7
  *
- * DIVERGES: under such a backup etcd's file grows by all that is written, up to the quota (docs/reference/compat/failures.md).
+ * DIVERGES: under such a backup etcd's file grows by all that is written, up to the quota
+ * (docs/reference/compat/failures.md).
  */
 import { assert } from "../../../base/assert.ts";
 

@@ -1,6 +1,6 @@
 /**
- * The children of a branch while it is merged, from left to right. The last one that has changed is held back: it is joined with its right neighbour when one of them is
- * too small, or with its left one when it is the last.
+ * The children of a branch while it is merged, from left to right. The last one that has changed is held back: it is
+ * joined with its right neighbour when one of them is too small, or with its left one when it is the last.
  */
 import type { CachedPage } from "../cache/cached-page.ts";
 import { NodeContent } from "./node-content.ts";

@@ -1,6 +1,7 @@
 /**
- * A node while a commit works on it: a list of where its entries are. Entries that exist already stay in the pages they came from
- * (pinned until the node is written), new ones in the sorted changes; bytes move once, into the page that is written.
+ * A node while a commit works on it: a list of where its entries are. Entries that exist already stay in the pages they
+ * came from (pinned until the node is written), new ones in the sorted changes; bytes move once, into the page that is
+ * written.
  */
 
 import { ELEMENT_BYTES, KEYS_PER_PAGE_MIN, PAGE_HEADER_BYTES } from "../../../codec/bolt/layout.ts";
@@ -168,9 +169,9 @@ class FirstKeys extends NodePage {
 }
 
 /**
- * How many of the entries from `from` on go into the next page: bbolt's split rule (node.go splitTwo, splitIndex). Up to four entries are
- * never split, nor what is smaller than a page; else a page takes at least two entries, fills up to the threshold and leaves at least two.
- * With `hasLinks` the checksums of the children count too.
+ * How many of the entries from `from` on go into the next page: bbolt's split rule (node.go splitTwo, splitIndex). Up
+ * to four entries are never split, nor what is smaller than a page; else a page takes at least two entries, fills up to
+ * the threshold and leaves at least two. With `hasLinks` the checksums of the children count too.
  */
 export function entriesOfNextPage(
   dataSize: readonly number[],

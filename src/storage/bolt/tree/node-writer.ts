@@ -1,6 +1,7 @@
 /**
- * Builds the nodes of the new tree: loads them from pages of the old one, joins them with a neighbour when they are too small, splits them by bbolt's rule, writes them.
- * A node of a lower level than its place, a *stub* (see `tree-merge.ts`), is grafted onto its neighbour's edge.
+ * Builds the nodes of the new tree: loads them from pages of the old one, joins them with a neighbour when they are too
+ * small, splits them by bbolt's rule, writes them. A node of a lower level than its place, a *stub* (see
+ * `tree-merge.ts`), is grafted onto its neighbour's edge.
  */
 import { assert } from "../../../base/assert.ts";
 import {
@@ -59,7 +60,10 @@ export class NodeWriter {
     return content;
   }
 
-  /** bbolt's rule (node.go rebalance): only nodes that lost something, below half of the fill or with hardly a key. Stubs always. */
+  /**
+   * bbolt's rule (node.go rebalance): only nodes that lost something, below half of the fill or with hardly a key.
+   * Stubs always.
+   */
   isTooSmall(content: NodeContent, level: number): boolean {
     if (content.level < level) return true;
     if (!content.shrunk) return false;

@@ -1,7 +1,7 @@
 /**
- * Point look-ups in the trees of one file. One comparison often takes the place of a way down the tree: what was written together is often read together, as
- * the keys of a folder that was filled at once are when it is listed, so after two neighbours the next entry is tried first; else the last one, which may be
- * what all clients ask for.
+ * Point look-ups in the trees of one file. One comparison often takes the place of a way down the tree: what was
+ * written together is often read together, as the keys of a folder that was filled at once are when it is listed, so
+ * after two neighbours the next entry is tried first; else the last one, which may be what all clients ask for.
  */
 import { lastAtOrBelow, shareOfChild } from "../../../codec/bolt/interpolation.ts";
 import type { NodePage } from "../../../codec/bolt/node-page.ts";

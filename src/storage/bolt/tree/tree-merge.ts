@@ -1,18 +1,20 @@
 /**
- * The write half of a tree: merges sorted changes into it copy-on-write and returns the new root. Pages of the old tree stay as they are.
+ * The write half of a tree: merges sorted changes into it copy-on-write and returns the new root. Pages of the old tree
+ * stay as they are.
  *
- * One walk from left to right touches only what changes. A node that lost entries and is too small is joined with its right neighbour,
- * or with its left one when it is the last (bbolt's rebalance, without its order by chance); then nodes are cut by bbolt's split rule.
+ * One walk from left to right touches only what changes. A node that lost entries and is too small is joined with its
+ * right neighbour, or with its left one when it is the last (bbolt's rebalance, without its order by chance); then
+ * nodes are cut by bbolt's split rule.
  *
- * A branch with one child is never written (bbolt panics on it): what would be one is handed up as a node of a lower level, a *stub*,
- * and grafted onto a neighbour there. A stub that reaches the top is the new, lower root.
+ * A branch with one child is never written (bbolt panics on it): what would be one is handed up as a node of a lower
+ * level, a *stub*, and grafted onto a neighbour there. A stub that reaches the top is the new, lower root.
  *
  *         [ a | m ]                     delete all under a, and all but x under m
  *         /        \          merge     ->  the right branch hands up leaf [x] as a stub
  *   [ a.. ]        [ m | x ]            ->  nothing to the left or right of it: [x] is the root
  *
- * Generators, so that the driver can stop between nodes: `undefined` asks for a pause when the slice is used up, pages that are not in memory are to be read
- * first (`cold-pages.ts`).
+ * Generators, so that the driver can stop between nodes: `undefined` asks for a pause when the slice is used up, pages
+ * that are not in memory are to be read first (`cold-pages.ts`).
  */
 import { ELEMENT_BYTES, KEYS_PER_PAGE_MIN } from "../../../codec/bolt/layout.ts";
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
@@ -28,7 +30,10 @@ import type { TreeRoot } from "./tree-read.ts";
 const UNCHANGED = "unchanged";
 /** Changes to one leaf between two looks at the clock. */
 const OPS_AT_ONCE = 500;
-/** Appended changes that are gathered before they are written. Lists of a million held the loop for 100 ms when they grew (bench/stalls.ts). */
+/**
+ * Appended changes that are gathered before they are written. Lists of a million held the loop for 100 ms when they
+ * grew (bench/stalls.ts).
+ */
 const APPENDED_OPS_MAX = 10_000;
 
 export class TreeMerge {
@@ -62,7 +67,10 @@ export class TreeMerge {
     return content;
   }
 
-  /** Merges changes from..to into a leaf: a million when they are new keys behind the last one. `owner` is the page to pin. */
+  /**
+   * Merges changes from..to into a leaf: a million when they are new keys behind the last one. `owner` is the page to
+   * pin.
+   */
   *#mergeLeaf(
     page: NonNullable<TreeRoot["inline"]>,
     owner: CachedPage | undefined,
@@ -182,7 +190,10 @@ export class TreeMerge {
     return ends;
   }
 
-  /** Has those children read that are to be changed and are not in memory. Returns the pages of those that lose all they have: they are gone already. */
+  /**
+   * Has those children read that are to be changed and are not in memory. Returns the pages of those that lose all they
+   * have: they are gone already.
+   */
   *#readColdChildren(page: CachedPage, from: number, ends: readonly number[]): Merge<ReadonlySet<number>> {
     const emptied = new Set<number>();
     /** By their page. */
@@ -206,8 +217,9 @@ export class TreeMerge {
   }
 
   /**
-   * Whether the changes op..to lie behind a leaf that has no room for them, or are very many. It stays as it is. bbolt copies it, and a large value, of
-   * which it puts up to four in a page, is written four times (`appended-values.test.ts`).
+   * Whether the changes op..to lie behind a leaf that has no room for them, or are very many. It stays as it is. bbolt
+   * copies it, and a large value, of which it puts up to four in a page, is written four times
+   * (`appended-values.test.ts`).
    */
   #isLeftBehind(leaf: CachedPage, op: number, to: number): boolean {
     const isCostly = leaf.length > KEPT_BYTES_MAX || to - op > APPENDED_OPS_MAX;

@@ -14,7 +14,10 @@ export interface TreeRoot {
   readonly inline: NodePage | undefined;
 }
 
-/** Visits entries with from <= key < to; true when it reached the end of the range. Views are good as long as those of `Pager.page`. */
+/**
+ * Visits entries with from <= key < to; true when it reached the end of the range. Views are good as long as those of
+ * `Pager.page`.
+ */
 export function treeScan(
   pager: Pager,
   tree: TreeRoot,

@@ -1,6 +1,7 @@
 /**
  * Walks a tree's leaves in key order without holding the loop: reads ahead (`page-window.ts`) and yields when a slice
- * is used up. For boot, hashes, big lists, defragmentation, checks. The tree must not change meanwhile: the caller has it pinned.
+ * is used up. For boot, hashes, big lists, defragmentation, checks. The tree must not change meanwhile: the caller has
+ * it pinned.
  */
 
 import type { NodePage } from "../../../codec/bolt/node-page.ts";

@@ -1,6 +1,6 @@
 /**
- * The database as the Maintenance service streams it, written to a file and checked: the last 32 bytes are the SHA-256 of all before them. The stream
- * holds back while the disk is behind, so memory stays bounded.
+ * The database as the Maintenance service streams it, written to a file and checked: the last 32 bytes are the SHA-256
+ * of all before them. The stream holds back while the disk is behind, so memory stays bounded.
  */
 import { createHash } from "node:crypto";
 import { equalBytes } from "../../../../base/bytes.ts";
@@ -22,7 +22,10 @@ import { clock } from "../../connection/session.ts";
 import { Progress } from "../../terminal/progress.ts";
 
 export const SHA256_BYTES = 32;
-/** Of what has come and is not yet written. With 8 MiB the program grew to 150-183 MB, with this to 105 MB at the same speed (bench/tools.ts). */
+/**
+ * Of what has come and is not yet written. With 8 MiB the program grew to 150-183 MB, with this to 105 MB at the same
+ * speed (bench/tools.ts).
+ */
 const QUEUE_BYTES_MAX = 2 * 1024 * 1024;
 const RETRY_MS = 100;
 const RETRY_MS_MAX = 2000;

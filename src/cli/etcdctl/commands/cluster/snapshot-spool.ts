@@ -24,7 +24,10 @@ export class SnapshotSpool implements DownloadTarget {
     this.file = file;
   }
 
-  /** Undefined if $TMPDIR is not writable, or if the snapshot would take over half of its space or a quarter of the memory. */
+  /**
+   * Undefined if $TMPDIR is not writable, or if the snapshot would take over half of its space or a quarter of the
+   * memory.
+   */
   static async open(sizeBytes: number): Promise<SnapshotSpool | undefined> {
     const path = join(tmpdir(), `etcd-ts-${randomUUID()}`);
     try {

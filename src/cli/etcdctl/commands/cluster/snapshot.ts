@@ -1,6 +1,7 @@
 /**
- * `etcdctl snapshot save`: the backend's file streamed to `<file>.part`, synced, then given its name. Source of behaviour: client/v3/snapshot. The name
- * is synced too: etcdctl says of a file that it is saved, and a power failure may take it away again.
+ * `etcdctl snapshot save`: the backend's file streamed to `<file>.part`, synced, then given its name. Source of
+ * behaviour: client/v3/snapshot. The name is synced too: etcdctl says of a file that it is saved, and a power failure
+ * may take it away again.
  */
 import { constants } from "node:fs";
 import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promises";
@@ -120,8 +121,8 @@ function renameErrorText(error: unknown): string {
 }
 
 /**
- * DIVERGES: etcdctl renames its file over whatever has the name, and `snapshot save /dev/stdout` by root leaves a machine without that device
- * (/dev/null likewise).
+ * DIVERGES: etcdctl renames its file over whatever has the name, and `snapshot save /dev/stdout` by root leaves a
+ * machine without that device (/dev/null likewise).
  */
 async function refuseDevice(path: string): Promise<void> {
   const found = await stat(systemPath(path)).catch(() => undefined);
@@ -135,8 +136,8 @@ function unsynced(error: unknown): never {
 }
 
 /**
- * DIVERGES: etcdctl syncs once, at the end, and a member on the same disk waits for all of it. On FUSE so does this one: an object store that is mounted
- * there may upload the whole file at each sync.
+ * DIVERGES: etcdctl syncs once, at the end, and a member on the same disk waits for all of it. On FUSE so does this
+ * one: an object store that is mounted there may upload the whole file at each sync.
  */
 async function syncStepBytes(path: string): Promise<number> {
   const found = await statfs(systemPath(path)).catch(() => undefined);
@@ -235,8 +236,8 @@ async function save(source: Source, path: string): Promise<string> {
 }
 
 /**
- * DIVERGES: two etcdctl that save to one name at the same time write into one file, and what gets the name is neither's snapshot. Here the file is
- * locked. What a killed one has left is written over.
+ * DIVERGES: two etcdctl that save to one name at the same time write into one file, and what gets the name is neither's
+ * snapshot. Here the file is locked. What a killed one has left is written over.
  */
 async function openPart(path: string): Promise<FileHandle> {
   const unopened = (error: unknown): never => {

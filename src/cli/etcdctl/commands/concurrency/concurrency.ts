@@ -1,6 +1,7 @@
 /**
- * A session (a lease kept alive) and what waits in line on it. Contenders put a key under a prefix with their lease; the one with the smallest
- * create revision has its turn. Source of behaviour: client/v3/concurrency (session, mutex, election, key).
+ * A session (a lease kept alive) and what waits in line on it. Contenders put a key under a prefix with their lease;
+ * the one with the smallest create revision has its turn. Source of behaviour: client/v3/concurrency (session, mutex,
+ * election, key).
  */
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
@@ -134,7 +135,10 @@ export class Contender {
     await this.leave().catch(() => undefined);
   }
 
-  /** Who leaves waits no longer for a cluster that is away: without renewals the lease ends by itself, and the place with it. The original waits for ever. */
+  /**
+   * Who leaves waits no longer for a cluster that is away: without renewals the lease ends by itself, and the place
+   * with it. The original waits for ever.
+   */
   lastMoment(): Deadline {
     return this.#connection.clock.now() + this.#ttlMs;
   }

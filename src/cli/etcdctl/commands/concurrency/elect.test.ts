@@ -14,7 +14,10 @@ import { observe } from "./elect.ts";
 
 type Open = Connection["open"];
 
-/** Observes an office whose second leader comes once the first was told of; `opened` stands in for the opening of the first watch. */
+/**
+ * Observes an office whose second leader comes once the first was told of; `opened` stands in for the opening of the
+ * first watch.
+ */
 async function leadersTold(
   opened: (open: Open, args: Parameters<Open>, reign: () => Promise<void>) => ReturnType<Open>,
 ): Promise<string[]> {

@@ -1,4 +1,7 @@
-/** `etcdctl elect`: takes part in an election, or with -l listens to it. Source of behaviour: etcdctl/ctlv3/command/elect_command.go. */
+/**
+ * `etcdctl elect`: takes part in an election, or with -l listens to it. Source of behaviour:
+ * etcdctl/ctlv3/command/elect_command.go.
+ */
 import { prefixRangeEnd } from "../../../../base/bytes.ts";
 import { GrpcCode } from "../../../../base/errors/grpc-code.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";

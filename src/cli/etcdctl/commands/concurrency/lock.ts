@@ -1,4 +1,7 @@
-/** `etcdctl lock`: holds a named lock until a signal, or while a program runs. Source of behaviour: etcdctl/ctlv3/command/lock_command.go. */
+/**
+ * `etcdctl lock`: holds a named lock until a signal, or while a program runs. Source of behaviour:
+ * etcdctl/ctlv3/command/lock_command.go.
+ */
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { printInBackground } from "../../../print/background-output.ts";

@@ -1,4 +1,7 @@
-/** The key-value commands as data. Source of behaviour: etcdctl/ctlv3/command (get, put, del, txn, compaction, watch, lease). */
+/**
+ * The key-value commands as data. Source of behaviour: etcdctl/ctlv3/command (get, put, del, txn, compaction, watch,
+ * lease).
+ */
 import type { CommandSpec } from "../../../cobra/command.ts";
 import { bool, WATCH_FLAGS } from "./flag-specs.ts";
 import { DEL, GET, KEY_VALUE_GROUP, PUT } from "./single-key-commands.ts";

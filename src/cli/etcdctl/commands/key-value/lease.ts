@@ -1,4 +1,6 @@
-/** `etcdctl lease grant|revoke|timetolive|list|keep-alive`. Source of behaviour: etcdctl/ctlv3/command/lease_command.go. */
+/**
+ * `etcdctl lease grant|revoke|timetolive|list|keep-alive`. Source of behaviour: etcdctl/ctlv3/command/lease_command.go.
+ */
 import { etcdError } from "../../../../base/errors/etcd-error.ts";
 import { settlement } from "../../../../base/settlement.ts";
 import { sleep } from "../../../../io/clock.ts";

@@ -1,5 +1,6 @@
 /**
- * What to watch and what to run, out of arguments, the environment and `--`. Keeps etcdctl's rules to the letter, odd ones included.
+ * What to watch and what to run, out of arguments, the environment and `--`. Keeps etcdctl's rules to the letter, odd
+ * ones included.
  * Source of behaviour: etcdctl/ctlv3/command/watch_command.go (parseWatchArgs).
  */
 import { Flag, FlagSet } from "../../../cobra/flag-set.ts";
@@ -87,6 +88,7 @@ function assemble(
   const separator = withSeparator.indexOf("--");
   if (separator < 0) return { ok: true, keys, command: [], flags };
   const command = withSeparator.slice(separator + 1);
-  // The words behind the separator stand among the arguments too: they are cut off from the last that equals the first of them.
+  // The words behind the separator stand among the arguments too: they are cut off from the last that equals the first
+  // of them.
   return { ok: true, keys: keys.slice(0, Math.max(0, keys.lastIndexOf(command[0]!))), command, flags };
 }

@@ -1,4 +1,7 @@
-/** `etcdctl watch`, once or interactive, with a program run for every event. Source of behaviour: etcdctl/ctlv3/command/watch_command.go. */
+/**
+ * `etcdctl watch`, once or interactive, with a program run for every event. Source of behaviour:
+ * etcdctl/ctlv3/command/watch_command.go.
+ */
 import { goQuote, goQuoteBytes } from "../../../../base/go/go-quote.ts";
 import { settlement } from "../../../../base/settlement.ts";
 import { rawBytes } from "../../../../base/text/raw-text.ts";

@@ -1,4 +1,7 @@
-/** `etcdctl check datascale`: how much memory do so many keys cost the server? Source of behaviour: etcdctl/ctlv3/command/check.go. */
+/**
+ * `etcdctl check datascale`: how much memory do so many keys cost the server? Source of behaviour:
+ * etcdctl/ctlv3/command/check.go.
+ */
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { askIfRequestRefused, type DialTls } from "../../../../net/transport/socket/second-opinion.ts";

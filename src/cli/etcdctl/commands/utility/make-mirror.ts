@@ -1,5 +1,6 @@
 /**
- * `etcdctl make-mirror`: copies a prefix to another cluster, then follows its changes, one transaction for each revision.
+ * `etcdctl make-mirror`: copies a prefix to another cluster, then follows its changes, one transaction for each
+ * revision.
  * Source of behaviour: etcdctl/ctlv3/command/make_mirror_command.go, client/v3/mirror.
  */
 
@@ -49,7 +50,8 @@ export async function runMakeMirror(invocation: Invocation): Promise<void> {
   const prefix = flags.text("prefix");
   const mirror = new Mirror(from, to, {
     prefix,
-    // DIVERGES: with --rev, etcdctl strips the prefix unasked: a mirror that is resumed overwrites and deletes other keys.
+    // DIVERGES: with --rev, etcdctl strips the prefix unasked: a mirror that is resumed overwrites and deletes other
+    // keys.
     destPrefix: noDestPrefix ? "" : flags.text("dest-prefix") || prefix,
     startRevision: Math.max(0, flags.number("rev") - 1),
     txnOpsMax: flags.number("max-txn-ops"),
