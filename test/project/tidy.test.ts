@@ -211,6 +211,19 @@ test("a file over 500 lines gives its reason in the header", () => {
   assert.deepEqual(wrong, []);
 });
 
+test("comments are wrapped at 120 columns", () => {
+  const hasComment = /^\s*(\/\/|\/?\*)|[;,{] \/[/*]+ /;
+  const wrong = ["src", "test", "bench", "scripts"]
+    .flatMap((folder) => walk(join(root, folder)))
+    .filter((path) => /\.(tsx?|mjs)$/.test(path) && !/\b(generated|golden)\b/.test(path))
+    .flatMap((path) =>
+      readFileSync(path, "utf8")
+        .split("\n")
+        .flatMap((line, i) => (line.length > 120 && hasComment.test(line) ? [`${path}:${i + 1}`] : [])),
+    );
+  assert.deepEqual(wrong, []);
+});
+
 test("every source file starts with a comment that says what it is", () => {
   const wrong = sources.filter((s) => !s.isTest && !/^(#!.*\n)?\s*\/[/*]/.test(s.text)).map((s) => s.path);
   assert.deepEqual(wrong, []);
