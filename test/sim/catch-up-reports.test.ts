@@ -6,7 +6,7 @@ import { idHex } from "../../src/base/bytes.ts";
 import { type Message, MessageType } from "../../src/core/raft/types.ts";
 import { sleep } from "../../src/io/clock.ts";
 import type { MemberConfig } from "../../src/server/config/member-config.ts";
-import { catchUpFamilies } from "../../src/server/monitoring/catch-up-families.ts";
+import { catchUpFamilies } from "../../src/server/monitoring/member-families.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { fallBehind, SNAPSHOTS } from "./lagging-follower.ts";
 import type { SimulatedNode } from "./node.ts";

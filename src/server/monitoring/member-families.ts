@@ -3,6 +3,9 @@
 import type { HealthCounters } from "../../api/http/health.ts";
 import { MetricFamilies, type Sample } from "../../api/http/metric-families.ts";
 import type { ScrapeCounters } from "../../api/http/metrics.ts";
+import { idHex } from "../../base/bytes.ts";
+import type { CatchUp } from "../../base/catch-up.ts";
+import { recentRepairs } from "../../core/repair/repair-plan.ts";
 import type { PeerMetrics } from "../../net/peer/peer-metrics.ts";
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
@@ -11,13 +14,11 @@ import type { FeatureName } from "../config/config.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { backupFamilies } from "../jobs/backup/backup-families.ts";
 import type { ContinuousBackup } from "../jobs/backup/continuous-backup.ts";
+import type { MemberHost } from "../member/member-host.ts";
+import type { CatchUpMetrics } from "../member/metrics/catch-up-metrics.ts";
 import { adviceFamilies, maintenanceFamilies } from "../member/metrics/maintenance-metrics.ts";
-import { auditFamilies } from "../services/audit/audit-families.ts";
 import type { AuditLog } from "../services/audit/audit-log.ts";
 import type { ServingMember } from "../services/member-services.ts";
-import { catchUpFamilies } from "./catch-up-families.ts";
-import { damageFamilies } from "./disk-metrics.ts";
-import { memoryFamilies } from "./memory-families.ts";
 import { grpcFamilies, peerFamilies, tlsFamilies } from "./network-families.ts";
 import { processFamilies } from "./process-metrics.ts";
 import { resourceFamilies } from "./resource-families.ts";
@@ -167,4 +168,125 @@ function healthFamilies(f: MetricFamilies, health: HealthCounters): void {
       ].filter(({ value }) => value > 0),
     ),
   );
+}
+
+/** The metrics of checksums, scrubbing and damage. etcd has none of these families. */
+function damageFamilies(families: MetricFamilies, member: MemberHost): void {
+  const { damage, metrics } = member;
+  families.gauge("etcd_ts_disk_damaged", "1 if this member has found damage in its database or its WAL.", () =>
+    (["database", "wal"] as const).map((part) => ({ labels: { part }, value: Number(damage[part] !== undefined) })),
+  );
+  families.gauge("etcd_ts_disk_full", "1 while this member refuses writes because its disk is full.", () =>
+    Number(member.outOfSpace),
+  );
+  families.gauge("etcd_ts_disk_recent_repairs", "Repairs of this member's files within the last 24 hours.", () => {
+    const methods = recentRepairs(damage.repairs, member.clock.wallNow()).map(({ method }) => method);
+    const count = (method: string): number => methods.filter((each) => each === method).length;
+    return [...new Set(["peer", ...methods])].map((method) => ({ labels: { method }, value: count(method) }));
+  });
+  families.gauge("etcd_ts_disk_database_checksummed", "1 if every page of the database has a checksum.", () =>
+    Number(member.state.backend.hasChecksums),
+  );
+  families.counter(
+    "etcd_ts_disk_scrubs_total",
+    "Passes of the scrubber over the database and the WAL.",
+    () => metrics.disk.scrubs,
+  );
+  families.counter(
+    "etcd_ts_disk_scrubbed_bytes_total",
+    "Bytes that the scrubber has read.",
+    () => metrics.disk.scrubbedBytes,
+  );
+  families.counter(
+    "etcd_ts_wal_served_bytes_total",
+    "Bytes of entries that this member, as the leader, has read from its WAL for lagging members.",
+    () => metrics.disk.walServedBytes,
+  );
+  families.gauge(
+    "etcd_ts_wal_kept_bytes",
+    "Bytes of WAL segments beyond --max-wals that are kept for lagging members.",
+    () => metrics.disk.walKeptBytes,
+  );
+}
+
+/** The figures of a member's `MemoryGauge`. etcd has none of these families. */
+function memoryFamilies(families: MetricFamilies, member: Pick<MemberHost, "clientMemory" | "config" | "state">): void {
+  families.gauge(
+    "etcd_ts_memory_limit_bytes",
+    "The memory of the container or machine, as read at the start.",
+    () => member.config.memoryBytes,
+  );
+  families.gauge(
+    "etcd_ts_memory_needed_bytes",
+    "Estimated memory for the data, a full page cache, connections and watches, and a deletion of all keys.",
+    () => member.state.memory.neededBytes,
+  );
+  families.gauge(
+    "etcd_ts_memory_data_bytes",
+    "Estimated memory of the key index and the leases.",
+    () => member.state.memory.dataBytes,
+  );
+  families.gauge(
+    "etcd_ts_memory_clients_bytes",
+    "Estimated memory of client connections, open streams and watches.",
+    () => member.clientMemory.lastingBytes,
+  );
+  families.gauge(
+    "etcd_ts_memory_clients_limit_bytes",
+    "What the data leaves for those. Near it, new ones must wait.",
+    () => member.clientMemory.lastingBytesMax,
+  );
+  families.gauge(
+    "etcd_ts_memory_response_limit_bytes",
+    "The most memory for the response of one write, or for the watch events of one revision.",
+    () => member.state.memory.responseBytesMax,
+  );
+}
+
+/** Metrics of the audit log. They have no samples while it is off. */
+function auditFamilies(families: MetricFamilies, audit: AuditLog | undefined): void {
+  families.counter(
+    "etcd_ts_audit_lines_total",
+    "Audit log lines produced, including dropped ones.",
+    () => audit?.lines ?? [],
+  );
+  families.counter(
+    "etcd_ts_audit_dropped_lines_total",
+    "Audit log lines lost because the disk was too slow or failed.",
+    () => audit?.dropped ?? [],
+  );
+}
+
+type Figure = Exclude<keyof CatchUp, "phase" | "problem">;
+
+const FIGURES: readonly (readonly [name: string, figure: Figure, help: string])[] = [
+  ["entries_behind", "entriesBehind", "Committed entries that a member which is catching up still lacks."],
+  ["entries_per_second", "entriesPerSecond", "Entries that it has taken per second, over the last 10 seconds."],
+  ["received_bytes", "receivedBytes", "Bytes of the leader's database that it has received."],
+  ["database_bytes", "totalBytes", "Size of the database that it is receiving, if the leader announces it."],
+  ["bytes_per_second", "bytesPerSecond", "Bytes of the database received per second, over the last 10 seconds."],
+  ["remaining_seconds", "secondsLeft", "Estimated time until its phase ends. Absent while it does not gain."],
+];
+
+/** Members that are catching up. These families have samples only meanwhile, and etcd has none of them. */
+export function catchUpFamilies(families: MetricFamilies, { members }: CatchUpMetrics): void {
+  families.gauge(
+    "etcd_ts_catch_up_phase",
+    "1 for a member that is catching up, as reported by itself and by the leader: database, installing or entries.",
+    () => [...members].map(([id, { phase }]) => ({ labels: { member: idHex(id), phase }, value: 1 })),
+  );
+  families.gauge(
+    "etcd_ts_catch_up_not_gaining",
+    "1 for a member that is catching up and does not gain, by cause: stalled, slow or snapshots.",
+    () =>
+      [...members].flatMap(([id, { problem }]) =>
+        problem === undefined ? [] : { labels: { member: idHex(id), cause: problem }, value: 1 },
+      ),
+  );
+  for (const [name, figure, help] of FIGURES)
+    families.gauge(`etcd_ts_catch_up_${name}`, help, () =>
+      [...members].flatMap(([id, { [figure]: value }]) =>
+        value === undefined ? [] : { labels: { member: idHex(id) }, value },
+      ),
+    );
 }

@@ -7,6 +7,7 @@ import { MapTokenKeeper } from "../../../test/support/token-keeper.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { settlement } from "../../base/settlement.ts";
 import { crc32c } from "../../codec/crc32c.ts";
+import { encodeRaftRequest, RequestField } from "../../core/apply/raft-request.ts";
 import { AuthStore } from "../../core/auth/auth-store.ts";
 import { LeaseClock } from "../../core/lease/lease-clock.ts";
 import { decodeLeaseKeys } from "../../core/lease/lease-time.ts";
@@ -14,11 +15,13 @@ import { Lessor } from "../../core/lease/lessor.ts";
 import { liveInRange } from "../../core/mvcc/live-entries.ts";
 import { StagedWrite } from "../../core/mvcc/staged-write.ts";
 import { Store } from "../../core/mvcc/store.ts";
+import { newEntry } from "../../core/raft/types.ts";
 import { NodeClock } from "../../io/node/clock.ts";
-import { AuthUserAddRequest, LeaseLeasesResponse } from "../../proto/generated/rpc.ts";
+import { AuthUserAddRequest, LeaseLeasesResponse, LeaseRevokeRequest } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member/member.ts";
+import type { MemberHost } from "../member/member-host.ts";
 import { NO_PEER_REQUESTS } from "../member/peer-transport.ts";
-import { MemberLeaseServer } from "./lease-server.ts";
+import { CommittedRevocations, MemberLeaseServer } from "./lease-server.ts";
 
 const memory = { readBytesMax: Number.POSITIVE_INFINITY };
 
@@ -237,4 +240,25 @@ test("nor are keys told if users or roles changed while those of the answer were
     },
   });
   await assert.rejects(server.leaseTimeToLive({ id: 7n, keys: true }, user("root")), { kind: "AuthOldRevision" });
+});
+
+test("a revocation counts from its commit until it is applied, whatever is committed behind it", () => {
+  const ids = [1n, 2n, 3n];
+  const log = ids.map((id) => ({
+    ...newEntry(encodeRaftRequest(RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id }), 0n)),
+    index: Number(id),
+  }));
+  const hardState = { commit: 0 };
+  const node = { basicStatus: () => ({ hardState }), entriesAfter: (index: number) => log.slice(index) };
+  const member = { node, appliedIndex: 0 };
+  const revocations = new CommittedRevocations(member as unknown as MemberHost);
+  const revokedAt = (applied: number, commit: number): bigint[] => {
+    member.appliedIndex = applied;
+    hardState.commit = commit;
+    return ids.filter((id) => revocations.has(id));
+  };
+  assert.deepEqual(revokedAt(0, 1), [1n]);
+  assert.deepEqual(revokedAt(0, 2), [1n, 2n]);
+  assert.deepEqual(revokedAt(1, 2), [2n]);
+  assert.deepEqual(revokedAt(1, 3), [2n, 3n]);
 });

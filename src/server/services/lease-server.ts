@@ -7,12 +7,13 @@ import { EtcdError, etcdError, textError, throwRefusal } from "../../base/errors
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { NOT_RENEWED } from "../../codec/lease-batch.ts";
 import { LEASE_COST_BYTES } from "../../core/apply/quota-cost.ts";
-import { RequestField } from "../../core/apply/raft-request.ts";
+import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import { type AttachedKeys, refuseLeaseRenew } from "../../core/auth/request-permission.ts";
 import type { RevocationOutcome } from "../../core/lease/lease.ts";
 import { CheckpointClearing } from "../../core/lease/lease-checkpoints.ts";
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
+import { EntryType } from "../../core/raft/types.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import {
   LeaseCheckpointRequest,
@@ -26,9 +27,9 @@ import {
 import { fits, noSpaceRefusal } from "../member/apply/no-space-alarm.ts";
 import { committedApplied } from "../member/apply/when-applied.ts";
 import type { Member } from "../member/member.ts";
+import type { MemberHost } from "../member/member-host.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
 import type { AskingCall } from "../member/raft/pending-requests.ts";
-import { CommittedRevocations } from "./committed-revocations.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
 import { ForwardedTimes } from "./forwarded-times.ts";
 import { answerOfLeader } from "./leader-answer.ts";
@@ -290,5 +291,46 @@ export class MemberLeaseServer implements LeaseServer {
 
   nextTurn(callback: () => void): void {
     this.#member.clock.nextTurn(callback);
+  }
+}
+
+/**
+ * Revocations of leases that are committed, but not applied here. The others' disks may have committed, and they
+ * applied and answered, what a leader still writes. Each entry is read once, and only if somebody asks before it is
+ * applied. A revocation that will be refused counts too.
+ */
+export class CommittedRevocations {
+  readonly #member: MemberHost;
+  readonly #reader: RaftRequestReader;
+  /** By lease, the index of its newest one. */
+  readonly #indexes: Map<bigint, number>;
+  #lastReadIndex: number;
+
+  constructor(member: MemberHost) {
+    this.#member = member;
+    this.#reader = new RaftRequestReader();
+    this.#indexes = new Map();
+    this.#lastReadIndex = 0;
+  }
+
+  has(id: bigint): boolean {
+    const { node, appliedIndex } = this.#member;
+    const { commit } = node.basicStatus().hardState;
+    if (commit <= appliedIndex) return false;
+    if (commit > this.#lastReadIndex) this.#readUpTo(commit);
+    return (this.#indexes.get(id) ?? 0) > appliedIndex;
+  }
+
+  #readUpTo(commit: number): void {
+    const { node, appliedIndex } = this.#member;
+    for (const [id, index] of this.#indexes) if (index <= appliedIndex) this.#indexes.delete(id);
+    for (const { index, type, data } of node.entriesAfter(Math.max(appliedIndex, this.#lastReadIndex))) {
+      if (index > commit) break;
+      if (type !== EntryType.EntryNormal) continue;
+      this.#reader.read(data);
+      const { field, start, end } = this.#reader;
+      if (field === RequestField.LeaseRevoke) this.#indexes.set(LeaseRevokeRequest.decode(data, start, end).id, index);
+    }
+    this.#lastReadIndex = commit;
   }
 }

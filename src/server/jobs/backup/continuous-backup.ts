@@ -26,7 +26,6 @@ import { HistoryTracker, type Tip } from "./history-tracker.ts";
 import { LineageKeeper } from "./lineage-keeper.ts";
 import { LocalLog } from "./local-log.ts";
 import { MergeKeeper } from "./merge-keeper.ts";
-import { RecipientCheck } from "./recipient-check.ts";
 import { RunningTime } from "./running-time.ts";
 import { SegmentShipper } from "./segment-shipper.ts";
 
@@ -282,5 +281,33 @@ export class ContinuousBackup implements Job {
   #hasPassed(intervals: number, sinceMs: number): boolean {
     const { member, tuning } = this.#parts;
     return member.clock.now() - sinceMs >= intervals * tuning.intervalMs;
+  }
+}
+
+/**
+ * Warns a member without --backup-recipient whose history is encrypted, also while it only stands by. It still ships:
+ * the operator may have turned encryption off, and must not be left without a backup.
+ */
+class RecipientCheck {
+  isLacking = false;
+  readonly #parts: BackupParts;
+  #checkedWriter: string | undefined;
+
+  constructor(parts: BackupParts) {
+    this.#parts = parts;
+  }
+
+  /** Reads the archive once for each other process that ships. */
+  async check(tip: Tip | undefined): Promise<void> {
+    const { member, writer, writerId } = this.#parts;
+    if (this.isLacking || member.config.backupRecipients.length > 0) return;
+    if (tip === undefined || tip.writer === writerId || tip.writer === this.#checkedWriter) return;
+    const { history } = tip;
+    this.isLacking = await writer.isEncryptedAt(history, tip);
+    this.#checkedWriter = tip.writer;
+    if (this.isLacking)
+      member.logger.warn("the backup is encrypted, but this member has no --backup-recipient and ships in plaintext", {
+        history,
+      });
   }
 }
