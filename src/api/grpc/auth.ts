@@ -1,7 +1,7 @@
 /**
- * etcdserverpb.Auth: switching authentication on and off, logins, users and roles (etcd
- * server/etcdserver/api/v3rpc/auth.go, etcdserver/v3_server.go). All of it goes through the log, reads included.
- * Passwords are replaced by their bcrypt hashes before.
+ * The etcdserverpb.Auth service: enabling and disabling authentication, logins, users and roles (etcd
+ * server/etcdserver/api/v3rpc/auth.go, etcdserver/v3_server.go). Every request goes through the Raft log, reads
+ * included. Passwords are replaced by their bcrypt hashes before they are proposed.
  */
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthResponse } from "../../core/apply/auth-requests.ts";
@@ -15,11 +15,11 @@ import type { CallGate } from "./call-gate.ts";
 import { unaryMethod } from "./unary-method.ts";
 
 export interface AuthServer {
-  /** With the present revision of the store. */
+  /** Returns a response header with the store's current revision. */
   header(): ResponseHeader;
   /**
-   * Proposes one request with the caller's credentials; settles with the response (without a header) when it was
-   * applied on this member. Rejects with an EtcdError: refusals of the state machine, timeouts.
+   * Proposes a request with the caller's credentials. Resolves with the response (without a header) once this member
+   * has applied it. Rejects with an EtcdError if the state machine rejects the request or it times out.
    */
   proposeAuth(
     field: RequestField,
@@ -27,19 +27,22 @@ export interface AuthServer {
     identity: AuthInfo | undefined,
     call: ServerCall,
   ): Promise<AuthResponse>;
-  /** Checks the password, logs in through the log, gives the token. Rejects with an EtcdError. */
+  /** Verifies the password, proposes the login through Raft and returns the token. Rejects with an EtcdError. */
   login(username: string, password: string, call: ServerCall): Promise<string>;
-  /** bcrypt hash in base64. Rejects with an EtcdError. */
+  /** Returns the password's bcrypt hash in base64. Rejects with an EtcdError. */
   hashPassword(password: string, call: ServerCall): Promise<string>;
 }
 
-/** DIVERGES: etcd puts it into the log, and every member ends there, at each start again. */
+/**
+ * Rejects a user or role name that is too long to store.
+ * DIVERGES: etcd proposes it, and every member then crashes on applying it, again at every restart.
+ */
 function refuseLongName(name: string): void {
   if (isNameTooLong(name)) throw etcdError("RequestTooLarge");
 }
 
 export function authMethods(gate: CallGate, server: AuthServer): Map<string, GrpcMethod> {
-  /** A method that proposes its request, after `prepare` where it is not proposed as it came. */
+  /** Builds a method that proposes its request. The optional `prepare` validates or rewrites the request first. */
   const proposed = <Q extends object, R extends AuthResponse>(
     field: RequestField,
     method: MethodInfo<Q, R>,
@@ -52,7 +55,7 @@ export function authMethods(gate: CallGate, server: AuthServer): Map<string, Grp
       return answer;
     });
 
-  /** With its hash in place of a password; what had none is left alone. */
+  /** Returns a copy of the request with the password replaced by its hash. */
   const hashed = async <Q extends { password: string; hashedPassword: string }>(
     request: Q,
     call: ServerCall,
@@ -66,7 +69,7 @@ export function authMethods(gate: CallGate, server: AuthServer): Map<string, Grp
     proposed(RequestField.AuthEnable, AuthService.authEnable),
     proposed(RequestField.AuthDisable, AuthService.authDisable),
     proposed(RequestField.AuthStatus, AuthService.authStatus),
-    // Clients send their old token along when they log in again.
+    // Ignore credentials here: clients still send their old token when they log in again.
     unaryMethod(
       gate,
       { ...AuthService.authenticate, isForAnybody: true },
@@ -77,7 +80,7 @@ export function authMethods(gate: CallGate, server: AuthServer): Map<string, Grp
     ),
     proposed(RequestField.AuthUserAdd, AuthService.userAdd, async (request, call) => {
       refuseLongName(request.name);
-      // A password that will not be used has no business in the log either.
+      // Keep even an unused password out of the Raft log.
       return request.options?.noPassword ? { ...request, password: "" } : hashed(request, call);
     }),
     proposed(RequestField.AuthUserGet, AuthService.userGet),

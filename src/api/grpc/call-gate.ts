@@ -1,7 +1,7 @@
 /**
- * What every call passes before its service sees it (etcd server/etcdserver/api/v3rpc/interceptor.go): learners serve
- * few calls, clients that insist on a leader (`hasleader: true`) are refused without one, the client's API version must
- * be valid, and the caller is identified.
+ * The checks that every call passes before it reaches its service (etcd server/etcdserver/api/v3rpc/interceptor.go). A
+ * learner serves only a few methods. A client that requires a leader (`hasleader: true`) is rejected while there is
+ * none. The client's API version must be valid. Finally, the caller is identified.
  */
 import { latin1Bytes, utf8TextStrict } from "../../base/bytes.ts";
 import { TransientSet } from "../../base/collections/transient-set.ts";
@@ -16,35 +16,35 @@ import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { type CallType, ClientVersions } from "./client-versions.ts";
 
 export interface CallGate {
-  /** Undefined when the call may go on. `learnerMay`: a learner serves this call too. */
+  /** Returns the error that rejects the call, or undefined to admit it. `learnerMay` is true if learners serve it. */
   admitUnary(call: ServerCall, learnerMay?: boolean): EtcdError | undefined;
   /**
-   * As admitUnary for streams; the gate also fails the stream with NoLeader when the leader stays away (if the client
-   * asked for that).
+   * Like admitUnary, for streams. If the client requires a leader, the gate also fails the stream with NoLeader when
+   * the member stays without one.
    */
   admitStream(call: ServerCall, learnerMay?: boolean): EtcdError | undefined;
   /**
-   * Finds out who calls: at once without authentication or with a simple token, later for tokens that must be verified.
-   * Undefined identity: authentication is on and no credentials were given, or it is off.
+   * Identifies the caller. `settle` runs synchronously without authentication or with a simple token, and later for a
+   * token that needs verification. The identity is undefined if authentication is off or no credentials were sent.
    */
   identify(call: ServerCall, settle: (identity: AuthInfo | undefined, error: EtcdError | undefined) => void): void;
-  /** For a call that lasts: until the returned function is called its token does not end for want of use. */
+  /** Keeps the token of a long-lived call from expiring through inactivity, until the returned function is called. */
   holdToken(call: ServerCall): () => void;
-  /** Throws EtcdError for callers without administrator rights; for nobody while authentication is off. */
+  /** Throws an EtcdError unless the caller is an administrator or authentication is off. */
   requireAdmin(identity: AuthInfo | undefined): void;
-  /** Throws EtcdError for anonymous callers while authentication is on. */
+  /** Throws an EtcdError if the caller is anonymous and authentication is on. */
   requireUser(identity: AuthInfo | undefined): void;
   readonly timing?: UnaryTiming | undefined;
 }
 
-/** Notices unary calls that took long. */
+/** Detects and reports slow unary calls. */
 export interface UnaryTiming {
-  /** Milliseconds of a monotonic clock. */
+  /** Returns monotonic time in milliseconds. */
   now(): number;
   readonly warningMs: number;
   /**
-   * Called for calls above {@link warningMs}. `request` and `response` are encoded messages; no response after an
-   * error.
+   * Reports a call that took longer than {@link warningMs}. `request` and `response` are encoded messages. `response`
+   * is undefined if the call failed.
    */
   slow(call: ServerCall, request: Uint8Array, response: Uint8Array | undefined, tookMs: number): void;
 }
@@ -53,15 +53,15 @@ export interface GateSource {
   hasLeader(): boolean;
   /** True while this member is a learner of the cluster. */
   isLearner(): boolean;
-  /** Why this member leaves calls of this method to the others. */
+  /** Returns an error if this member currently refuses the method, so that clients use another member. */
   refusal?(method: string): EtcdError | undefined;
 }
 
-/** The checks that need no identity. */
+/** The admission checks that do not depend on the caller's identity. */
 export class CallAdmission {
   readonly #source: GateSource;
   readonly clientVersions: ClientVersions;
-  /** Streams whose clients want to be told when the leader stays away. */
+  /** Streams whose clients require a leader (`hasleader: true`). */
   readonly #leaderStreams: TransientSet<ServerCall>;
   readonly #streams: TransientSet<ServerCall>;
 
@@ -77,7 +77,7 @@ export class CallAdmission {
     const refusal = this.#source.refusal?.(call.method);
     if (refusal !== undefined) return refusal;
     const version = call.metadata("client-api-version") ?? "unknown";
-    // What was counted before is valid. Headers come as one character per byte.
+    // A version that is already being counted was validated earlier. Header strings hold one character per byte.
     if (
       !this.clientVersions.has(version) &&
       !/^[ -~]*$/.test(version) &&
@@ -91,7 +91,10 @@ export class CallAdmission {
     return undefined;
   }
 
-  /** A finished stream must go at once: it holds its buffers, which no longer count against any budget (ADR 0053). */
+  /**
+   * Tracks a stream until it finishes. A finished stream is dropped immediately, because it retains buffers that no
+   * longer count against any memory budget (ADR 0053).
+   */
   #track(call: ServerCall, requiresLeader: boolean): void {
     if (call.finished) return;
     this.#streams.add(call);
@@ -104,7 +107,7 @@ export class CallAdmission {
     });
   }
 
-  /** Ends the streams that would not be admitted any more. */
+  /** Fails the open streams whose methods this member currently refuses. */
   failRefusedStreams(): void {
     for (const call of this.#streams) {
       const refusal = this.#source.refusal?.(call.method);
@@ -114,7 +117,7 @@ export class CallAdmission {
     }
   }
 
-  /** No leader for three election timeouts: ends the streams that asked for it. */
+  /** Fails the streams that require a leader. Called after three election timeouts without a leader. */
   failLeaderStreams(): void {
     for (const call of this.#leaderStreams.takeAll()) {
       if (call.finished) continue;
@@ -125,13 +128,13 @@ export class CallAdmission {
 }
 
 /**
- * The refusal that goes onto the wire for anything thrown: expected ones as they are, damage as Unavailable, the rest
- * with code Unknown and its text.
+ * Converts any thrown value into the error that the client receives. An EtcdError is unchanged, disk damage becomes
+ * Unavailable, and anything else becomes Unknown with the original message.
  */
 export function wireError(error: unknown, method: string = ""): EtcdError {
   if (error instanceof EtcdError) return error;
   const damage = damageOf(error);
-  // Maintenance calls are meant for this member: after Unavailable a client would repeat them here.
+  // Maintenance calls target this particular member, so Unavailable would only make the client retry them here.
   if (damage !== undefined && !method.startsWith("/etcdserverpb.Maintenance/")) return damageRefusal(damage);
   return textError(GrpcCode.Unknown, reasonOf(error));
 }

@@ -1,6 +1,6 @@
 /**
- * The spans inside of calls, with etcd's names and attributes (server/etcdserver/v3_server.go). Each is undefined when
- * its call is not sampled, and its attributes are then not made.
+ * Tracing spans within a call, with etcd's names and attributes (server/etcdserver/v3_server.go). If the call is not
+ * sampled, each function returns undefined without building the attributes.
  */
 import { utf8Text } from "../../base/bytes.ts";
 import { isTxnReadonly } from "../../core/kv/txn.ts";
@@ -36,7 +36,7 @@ function streamAttributes({ key, rangeEnd, revision, limit, countOnly }: RangeRe
   ];
 }
 
-/** `request`: an encoded PutRequest. */
+/** `request` is an encoded PutRequest. */
 export function putSpan(parent: Parent, request: Uint8Array): Span | undefined {
   return parent?.child("put", ["key", utf8Text(PutRequest.decode(request).key)]);
 }
@@ -78,7 +78,7 @@ export function compactSpan(parent: Parent, { physical, revision }: CompactionRe
 export function watchSpan(parent: Parent, request: WatchCreateRequest): Span | undefined {
   if (parent === undefined) return undefined;
   const { key, rangeEnd } = request;
-  // Every key from `key` on: etcd has made that end an empty one by then.
+  // A range end of "\0" means all keys from `key` on. etcd's span reports that range end as empty.
   const isFromKey = rangeEnd.length === 1 && rangeEnd[0] === 0;
   return parent.child("watch", [
     ...["key", utf8Text(key), "range_end", isFromKey ? "" : utf8Text(rangeEnd), "start_rev", request.startRevision],

@@ -1,6 +1,6 @@
 /**
- * The key space as one caller of the lock and election services uses it. In the call each access becomes a span of its
- * trace, and none begins after its end.
+ * Key-value access on behalf of one caller of the lock and election services. Each access becomes a span in the call's
+ * trace, and no access starts after the call has finished.
  */
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { Span } from "../../net/tracing/span.ts";
@@ -17,7 +17,7 @@ import {
 import { deleteRangeSpan, rangeSpan, txnSpan, watchSpan } from "./call-spans.ts";
 import type { LocalKv, LocalWatch, LocalWatchRange } from "./local-kv.ts";
 
-/** Seconds of the lease made for callers who bring none (concurrency.Session). It is not kept alive. */
+/** The TTL of the lease that is granted to a caller without one (concurrency.Session). The lease is never renewed. */
 const SESSION_TTL_SECONDS = 60;
 
 export class CallerKv {
@@ -31,12 +31,15 @@ export class CallerKv {
     this.#call = call;
   }
 
-  /** For a client that waits in line: no change of users or roles makes these credentials too old. */
+  /**
+   * Returns a view for a client that waits for a lock or election: changes to users or roles do not make its
+   * credentials stale.
+   */
   lasting(): CallerKv {
     return new CallerKv(this.#kv, this.#kv.lasting(this.#identity), this.#call);
   }
 
-  /** For cleaning up: the call may be over. */
+  /** Returns a view that is detached from the call, for cleanup after the call has finished. */
   outsideOfCall(): CallerKv {
     return new CallerKv(this.#kv, this.#identity, undefined);
   }
@@ -57,7 +60,7 @@ export class CallerKv {
     return during(span, () => this.#kv.deleteRange(request, this.#identity, span, call));
   }
 
-  /** The lease of a request, or a new one. */
+  /** Returns `lease`, or grants a new lease if `lease` is 0. */
   async sessionLease(lease: bigint): Promise<bigint> {
     return lease === 0n ? await this.#kv.leaseGrant(SESSION_TTL_SECONDS, this.#identity, this.#call) : lease;
   }

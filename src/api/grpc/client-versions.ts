@@ -1,11 +1,11 @@
 /**
- * Calls counted by the API version that their client names, as etcd_server_client_requests_total does. Clients choose
- * the text, so only so many are told apart; what comes after them counts as one.
+ * Counts calls by the API version that the client reports, for etcd_server_client_requests_total. Clients choose the
+ * version string, so the number of distinct labels is limited. Further versions are counted as "other".
  */
 
-/** Texts that are told apart. A cluster sees a handful. */
+/** The maximum number of distinct version labels. A real cluster sees a handful. */
 const VERSIONS_MAX = 100;
-/** Longer ones are no versions; metadata may have a megabyte. */
+/** A longer version string is counted as "other". A metadata value can be up to a megabyte. */
 const LENGTH_MAX = 100;
 const OTHER = "other";
 
@@ -24,7 +24,7 @@ export class ClientVersions {
     this.#counts = new Map();
   }
 
-  /** True for a text that is told apart already. */
+  /** Returns true if the version already has a counter of its own. */
   has(version: string): boolean {
     return this.#counts.has(version);
   }
@@ -41,7 +41,7 @@ export class ClientVersions {
     return count;
   }
 
-  /** What was counted, without zeros. */
+  /** Yields the non-zero counts. */
   *[Symbol.iterator](): Generator<{ version: string; type: CallType; calls: number }> {
     for (const { version, unary, stream } of this.#counts.values()) {
       if (unary > 0) yield { version, type: "unary", calls: unary };

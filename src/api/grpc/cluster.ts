@@ -1,6 +1,6 @@
 /**
- * etcdserverpb.Cluster: members (etcd server/etcdserver/api/v3rpc/member.go). Headers of its responses carry no
- * revision.
+ * The etcdserverpb.Cluster service, which manages members (etcd server/etcdserver/api/v3rpc/member.go). Its response
+ * headers carry no revision.
  */
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { createMember, type Member, memberId } from "../../core/membership/member.ts";
@@ -10,17 +10,20 @@ import * as rpc from "../../proto/generated/rpc.ts";
 import type { CallGate } from "./call-gate.ts";
 import { type UnarySignature, unaryMethod } from "./unary-method.ts";
 
-/** All settle with the members, by ID, after the change was applied on this member; all reject with an EtcdError. */
+/**
+ * A membership change resolves with the member list, sorted by ID, once this member has applied the change. It rejects
+ * with an EtcdError.
+ */
 export interface ClusterServer {
-  /** The header without a revision. */
+  /** Returns a response header without a revision. */
   clusterHeader(): rpc.ResponseHeader;
-  /** Seconds since the Unix epoch: part of a new member's ID. */
+  /** Returns seconds since the Unix epoch, which are an input to a new member's ID. */
   unixSeconds(): number;
-  /** Checks --strict-reconfig-check, then proposes. The caller is an administrator. */
+  /** Applies --strict-reconfig-check, then proposes the change. Administrator rights have already been checked. */
   addMember(member: Member, call: ServerCall): Promise<readonly Member[]>;
   removeMember(id: bigint, call: ServerCall): Promise<readonly Member[]>;
   updateMember(id: bigint, peerURLs: readonly string[], call: ServerCall): Promise<readonly Member[]>;
-  /** On the leader; followers pass the request on to it with the caller's token. */
+  /** Runs on the leader. A follower forwards the request to the leader with the caller's token. */
   promoteMember(id: bigint, call: ServerCall): Promise<readonly Member[]>;
   linearizableRead(call: ServerCall): Promise<void>;
   members(): readonly Member[];
@@ -36,7 +39,7 @@ export function clusterMethods(gate: CallGate, server: ClusterServer): Map<strin
   });
   const memberAdd: UnarySignature<rpc.MemberAddRequest, rpc.MemberAddResponse> = {
     ...rpc.ClusterService.memberAdd,
-    // etcd reads the URLs before it looks at who asks.
+    // etcd validates the URLs before it checks the credentials.
     identityError: (request, error) => (validUrls(request.peerURLs) === undefined ? etcdError("MemberBadURLs") : error),
   };
   return new Map<string, GrpcMethod>([
@@ -55,7 +58,7 @@ export function clusterMethods(gate: CallGate, server: ClusterServer): Map<strin
     }),
     unaryMethod(gate, rpc.ClusterService.memberUpdate, async (request, identity, call) => {
       gate.requireAdmin(identity);
-      // DIVERGES: etcd checks nothing. Each other member panics at a bad URL, and again at every start.
+      // DIVERGES: etcd does not validate the URLs. A bad URL makes every other member panic, again at every restart.
       const members = server.members();
       const hasPeers = members.length > 1 && members.some(({ id }) => id === request.id);
       if (hasPeers ? validUrls(request.peerURLs) === undefined : areExcessive(request.peerURLs))
@@ -75,14 +78,15 @@ export function clusterMethods(gate: CallGate, server: ClusterServer): Map<strin
 }
 
 /**
- * DIVERGES: etcd takes megabytes of them. All are parsed and dialled again every few seconds while their member is
- * away.
+ * Returns true if there are too many peer URLs, or one is too long.
+ * DIVERGES: etcd accepts megabytes of URLs. While their member is unreachable, all of them are parsed and dialled every
+ * few seconds.
  */
 function areExcessive(urls: readonly string[]): boolean {
   return urls.length > PEER_URLS_MAX || urls.some((url) => url.length > URL_LENGTH_MAX);
 }
 
-/** Sorted, and as Go prints them. */
+/** Returns the URLs sorted and formatted as Go does, or undefined if they are invalid. */
 function validUrls(urls: readonly string[]): string[] | undefined {
   if (areExcessive(urls)) return undefined;
   const parsed = parseUrls(urls);

@@ -1,4 +1,7 @@
-/** Waits until a call takes more, or is gone. A drain that comes before somebody waits counts too. */
+/**
+ * Back-pressure for a sender: waits until a call's send buffer drains or the call is cancelled. A drain that happens
+ * before `wait()` is called is not missed.
+ */
 import { whenCancelled } from "../../base/cancellation.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
@@ -22,12 +25,12 @@ export class DrainSignal {
     whenCancelled(call, wake);
   }
 
-  /** What `send`, `beginMessage` or `continueMessage` returned. */
+  /** Records the result of `send`, `beginMessage` or `continueMessage`. False means that the send buffer is full. */
   sent(takesMore: boolean): void {
     this.#isFull = !takesMore;
   }
 
-  /** Resolves at once while the call takes more. */
+  /** Resolves when the send buffer is not full, or the call is cancelled. */
   wait(): Promise<void> {
     if (!this.#isFull || this.#call.cancelled) return Promise.resolve();
     return new Promise((resolve) => {

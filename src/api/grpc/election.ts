@@ -1,7 +1,7 @@
 /**
- * v3electionpb.Election: Campaign, Proclaim, Leader, Observe, Resign (etcd server/etcdserver/api/v3election and
- * client/v3/concurrency/election.go). The leader is the oldest key `name/<lease hex>` below `name/`; its value is what
- * it proclaims.
+ * The v3electionpb.Election service: Campaign, Proclaim, Leader, Observe and Resign (etcd
+ * server/etcdserver/api/v3election and client/v3/concurrency/election.go). Each candidate has a key `name/<lease hex>`.
+ * The oldest key under `name/` is the leader, and its value is the proclaimed value.
  */
 import { equalBytes, prefixRangeEnd } from "../../base/bytes.ts";
 import { type EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -50,7 +50,7 @@ import { malformedMessage } from "./malformed-message.ts";
 import { PlacesInLine } from "./places-in-line.ts";
 import { copied, decoded } from "./received-message.ts";
 
-/** Where a leader stands in line: its key, and the revision that made it. */
+/** Identifies a candidate by its key, the key's create revision and its lease. */
 interface Place {
   readonly key: Uint8Array;
   readonly createRevision: number;
@@ -80,7 +80,8 @@ export function electionMethods(gate: CallGate, kv: LocalKv): Map<string, GrpcMe
 }
 
 /**
- * A request that names its leader. Without a lease it gets one of its own, as in etcd, where each call opens a session.
+ * Returns the candidate that a request's leader key names. If the key has no lease, a new one is granted, as in etcd,
+ * where each call opens a session.
  */
 async function placeOf(kv: CallerKv, leader: LeaderKey | undefined): Promise<Place> {
   if (leader === undefined) throw etcdError("ElectionMissingLeaderKey");
@@ -124,12 +125,13 @@ async function campaign(
     let present: KeyValue | undefined;
     try {
       await waitDeletes(waiting, prefix, createRevision - 1, scope);
-      // DIVERGES: etcd tells a candidate whose lease ended while it waited that it leads, beside the one that does. Its
-      // spans do not know this read.
+      // Check that the candidate's key still exists. This read is not traced, because etcd has no span for it.
+      // DIVERGES: if a candidate's lease expires while it waits, etcd still reports it as elected, beside the real
+      // leader.
       present = firstKv(await scope.answered(afterwards.range(RangeRequest.create({ key }))));
     } catch (error) {
-      // DIVERGES: after an error etcd leaves the key, which then leads without anybody knowing. One that was there
-      // before may be that of the leader.
+      // DIVERGES: after an error etcd leaves the key, which later wins the election without any client knowing. A key
+      // that existed before this call may be the current leader's, so an ordinary error does not delete it.
       if (entered.isNew || scope.isOver || isStopped(error)) place.giveUp = giveUp;
       throw error;
     }
@@ -167,7 +169,7 @@ async function proclaim(
   return response.header;
 }
 
-/** Leaves the line; does nothing for a candidate that is no longer in it. */
+/** Deletes the candidate's key. Does nothing if the key is gone or was recreated. */
 async function resign(kv: CallerKv, { key, createRevision }: Place): Promise<ResponseHeader | undefined> {
   const remove = RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) });
   const { header } = await kv.txn(
@@ -196,7 +198,7 @@ function openObserve(gate: CallGate, kv: LocalKv, call: ServerCall): void {
   });
 }
 
-/** Sends leaders to the client, no faster than it reads. */
+/** Sends Observe responses to the client, with back-pressure. */
 class ObserveSink {
   readonly call: ServerCall;
   readonly scope: WaitScope;
@@ -212,7 +214,7 @@ class ObserveSink {
     this.#drain.sent(this.call.send(LeaderResponse.encode({ header, kv })));
   }
 
-  /** Gives the watch for what becomes of this leader afterwards. */
+  /** Sends a new leader, and returns the watch range for later changes to that leader's key. */
   sendLeader(header: ResponseHeader, leader: KeyValue): LocalWatchRange {
     this.send(header, leader);
     return watchOfKey(leader, header.revision + 1);
@@ -224,8 +226,9 @@ class ObserveSink {
 }
 
 /**
- * Sends the leader, then each of its values, then the next leader. Not every value that a leader had before the first
- * read is seen, but always the newest. Ends with OK where etcd's does: when a watch or a read below it fails.
+ * Serves Observe: sends the leader, then each value that it proclaims, then the next leader. Values from before the
+ * first read may be skipped, but the newest is always sent. As in etcd, the stream ends with OK if the underlying watch
+ * or read fails.
  */
 async function observe(kv: CallerKv, name: Uint8Array, sink: ObserveSink): Promise<void> {
   const { call, scope } = sink;
@@ -246,13 +249,13 @@ async function observe(kv: CallerKv, name: Uint8Array, sink: ObserveSink): Promi
     }
   } catch (error) {
     if (call.cancelled) return;
-    // The client library closes the channel for whatever ends it; only what is not a refusal is worth reporting.
+    // etcd's client library just closes the channel on any error. Report only errors other than ordinary rejections.
     if (localError(error) === error) call.fail(wireError(error));
     else call.end();
   }
 }
 
-/** If there is one, at the revision of the read. */
+/** Sends the current leader, if there is one. Returns the watch range for its key and the revision of the read. */
 async function sendPresentLeader(
   kv: CallerKv,
   prefix: Uint8Array,
@@ -262,7 +265,7 @@ async function sendPresentLeader(
   return { leader: kvs[0] && sink.sendLeader(header, kvs[0]), revision: header.revision };
 }
 
-/** The first key that is put into an empty line, with a header of that revision. */
+/** Waits for the first candidate of an election that has none, and sends it with the revision of its put. */
 async function sendNextLeader(watch: LocalWatch, sink: ObserveSink): Promise<LocalWatchRange> {
   for (;;) {
     const { header, events } = await watch.next();
@@ -271,7 +274,7 @@ async function sendNextLeader(watch: LocalWatch, sink: ObserveSink): Promise<Loc
   }
 }
 
-/** False when the key was deleted. */
+/** Sends the leader's next values. Returns false once the leader's key is deleted. */
 async function sendNextValues(watch: LocalWatch, sink: ObserveSink): Promise<boolean> {
   const { header, events } = await watch.next();
   for (const event of events) {

@@ -1,7 +1,7 @@
 /**
- * grpc.health.v1.Health: Check, List and Watch of the whole server (service "") (grpc doc/health-checking.md; etcd
- * server/etcdserver/api/v3rpc/health.go). They pass the gate like all calls: a load balancer must not take a learner
- * for a member that serves.
+ * The grpc.health.v1.Health service: Check, List and Watch for the whole server, whose service name is "" (grpc
+ * doc/health-checking.md; etcd server/etcdserver/api/v3rpc/health.go). These calls pass the same admission checks as
+ * all others, so that a load balancer does not mistake a learner for a serving member.
  */
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -17,9 +17,9 @@ import { decoded } from "./received-message.ts";
 export class HealthService {
   readonly #logger: Logger;
   #status: ServingStatus;
-  /** Each Watch, also of services that are unknown here. */
+  /** All open Watch streams, including those for unknown service names. */
   readonly #streams: OpenStreams<ServerCall>;
-  /** Those that are told the status. */
+  /** The Watch streams for the service "", which receive status changes. */
   readonly #watchers: Set<ServerCall>;
 
   constructor(logger: Logger) {
@@ -29,7 +29,7 @@ export class HealthService {
     this.#watchers = new Set();
   }
 
-  /** Tells the log, and everybody who watches when it is news. */
+  /** Logs the status and, if it has changed, sends it to all watchers. */
   setStatus(status: typeof ServingStatus.SERVING | typeof ServingStatus.NOT_SERVING, reason?: string): void {
     const message = "grpc service status changed";
     if (status === ServingStatus.SERVING) this.#logger.info(message, { service: "", status: "SERVING" });
@@ -39,7 +39,7 @@ export class HealthService {
     for (const call of this.#watchers) call.send(HealthCheckResponse.encode({ status }));
   }
 
-  /** Ends every Watch, and those that are opened later: the member stops. */
+  /** Fails all current and future Watch streams. Called when the member stops. */
   close(error: EtcdError): void {
     this.#watchers.clear();
     this.#streams.close(error);
@@ -65,7 +65,7 @@ export class HealthService {
   #list(gate: CallGate, call: ServerCall): void {
     const refusal = gate.admitUnary(call);
     if (refusal !== undefined) call.fail(refusal);
-    // HealthListResponse with one entry of its map, whose key "" protobuf writes all the same.
+    // An encoded HealthListResponse with one map entry. Protobuf writes the map key "" even though it is empty.
     else call.reply(Uint8Array.of(10, 6, 10, 0, 18, 2, 8, this.#status));
   }
 

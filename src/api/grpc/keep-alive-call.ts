@@ -1,7 +1,8 @@
 /**
- * One stream of LeaseKeepAlive. Its requests are answered in order: one for an expired lease holds up the answers
- * behind it until the lease is revoked, as in etcd. DIVERGES: different leases are renewed side by side, or a follower
- * would renew one for each round trip to the leader (ADR 0051).
+ * One LeaseKeepAlive stream. Responses are sent in request order. As in etcd, a request for an expired lease blocks
+ * later responses until that lease is revoked.
+ * DIVERGES: different leases are renewed concurrently. Otherwise a follower could renew only one lease per round trip
+ * to the leader (ADR 0051).
  */
 
 import { Fifo } from "../../base/collections/fifo.ts";
@@ -15,24 +16,30 @@ import { malformedMessage } from "./malformed-message.ts";
 import type { OpenStreams } from "./open-streams.ts";
 import { decoded } from "./received-message.ts";
 
-/** Requests that wait before the stream stops receiving. */
+/** The stream pauses receiving when this many requests are queued. */
 const WAITING_MAX = 256;
-/** Of each. The window of a stream that has stopped lets in 400,000 more. */
+/** The memory charged for each queued request. A paused stream's flow-control window still admits 400,000 requests. */
 const WAITING_BYTES = 32;
-/** A request takes two. A client that did not read for a while has left tens of thousands of requests. */
+/**
+ * The maximum number of steps per event-loop iteration. A request takes two: starting the renewal and responding. A
+ * client that stopped reading for a while can have tens of thousands of requests queued.
+ */
 const STEPS_PER_TURN = 512;
-/** Renewals that have begun and are not answered. */
+/** The maximum number of renewals that have started but whose responses are not sent yet. */
 const BEGUN_MAX = 128;
-/** Clients count a TTL from its arrival. A lease whose answer has waited longer for its turn is renewed again. */
+/**
+ * Clients count a TTL from the arrival of the response. If a response has been held back longer than this, the lease is
+ * renewed again.
+ */
 const HELD_MS_MAX = 250;
 
 interface Renewal {
   readonly id: bigint;
-  /** Made before the renewal: its revision must not be later than a revocation that the renewal did not see. */
+  /** Created before the renewal, so that its revision is not later than a revocation that the renewal did not see. */
   readonly header: ResponseHeader;
-  /** The TTL in seconds, 0 of a lease that is gone, or what ends the stream. Undefined while it is under way. */
+  /** The TTL in seconds, 0 if the lease is gone, or the error that fails the stream. Undefined while in progress. */
   outcome: number | EtcdError | undefined;
-  /** Clock time of a TTL that could not be sent at once. */
+  /** The time at which the renewal completed, if its response could not be sent immediately. */
   heldSinceMs: number | undefined;
   attempts: number;
 }
@@ -43,20 +50,20 @@ export class KeepAliveCall {
   readonly #call: ServerCall;
   readonly #streams: OpenStreams;
   readonly #waiting: Fifo<bigint>;
-  /** In the order of their requests, each of another lease. */
+  /** The renewals in progress, in request order. Each is for a different lease. */
   readonly #begun: Renewal[];
-  /** Steps are being taken, or will be in the next turn. */
+  /** True while `#next()` is running, or is scheduled for the next event-loop iteration. */
   #busy: boolean;
   /**
-   * Renewals whose caller is being identified, or was refused. No other begins meanwhile: a bad token is verified and
-   * logged once.
+   * The number of renewals whose caller is still being identified or was rejected. No other renewal starts while it is
+   * non-zero, so a bad token is verified and logged only once.
    */
   #unidentified: number;
   #halfClosed: boolean;
   #ended: boolean;
   #blocked: boolean;
   #receivingPaused: boolean;
-  /** Requests that wait have been charged. Most are answered at once. */
+  /** True if memory is charged for queued requests. Most requests complete immediately and are never charged. */
   #isCounted: boolean;
 
   constructor(gate: CallGate, server: LeaseServer, call: ServerCall, streams: OpenStreams) {
@@ -110,7 +117,10 @@ export class KeepAliveCall {
     this.#call.charge.set("request", this.#waiting.length * WAITING_BYTES);
   }
 
-  /** Answers and begins renewals until all have to wait. A loop, not a recursion: most are settled at once. */
+  /**
+   * Sends responses and starts renewals until neither can proceed. It loops instead of recursing, because most renewals
+   * complete synchronously.
+   */
   #next(): void {
     if (this.#busy) return;
     this.#busy = true;
@@ -138,14 +148,15 @@ export class KeepAliveCall {
     }
   }
 
-  /** False if there is no outcome yet. */
+  /** Handles the result of the oldest renewal. Returns false if there is no result yet. */
   #answerFirst(): boolean {
     const first = this.#begun[0];
     if (first?.outcome === undefined) return false;
     const { header, id, outcome } = first;
     if (typeof outcome !== "number") this.fail(outcome);
     else if (this.#isStale(first)) {
-      // The others go along once: with every slow one they would multiply the load of a leader that is slow already.
+      // Repeat the other stale renewals too, but only once each. Repeating them after every slow renewal would multiply
+      // the load on a leader that is already slow.
       for (const each of this.#begun)
         if (each === first || (each.attempts === 1 && this.#isStale(each))) this.#renew(each);
     } else {
@@ -159,7 +170,7 @@ export class KeepAliveCall {
     return heldSinceMs !== undefined && this.#server.now() - heldSinceMs > HELD_MS_MAX;
   }
 
-  /** False if it has to wait. */
+  /** Starts the renewal for the next queued request. Returns false if there is none, or it must wait. */
   #beginNext(): boolean {
     const id = this.#waiting.peek();
     if (id === undefined || (this.#begun.length > 0 && !this.#mayBeginBeside(id))) return false;
@@ -178,7 +189,7 @@ export class KeepAliveCall {
 
   #mayBeginBeside(id: bigint): boolean {
     if (this.#begun.length >= BEGUN_MAX || this.#unidentified > 0 || !this.#server.hasRoomForRenewals()) return false;
-    // Clients repeat a request until it is answered: nothing is gained by sending the copies on.
+    // Clients repeat a request until they get a response. Forwarding the duplicates concurrently would gain nothing.
     return this.#begun.every((each) => each.id !== id);
   }
 

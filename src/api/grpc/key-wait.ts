@@ -1,9 +1,9 @@
 /**
- * Waiting in line for a key of one's own to be the oldest below a prefix: what locks and elections are made of (etcd
- * client/v3/concurrency/key.go). Each waiter watches only the key just before its own.
+ * The wait that locks and elections are built on: a client waits until its key is the oldest under a prefix (etcd
+ * client/v3/concurrency/key.go). Each waiter watches only the key created just before its own.
  *
- * An async function keeps all that it has seen while it waits, and a value may have a megabyte. So responses and events
- * are looked at in functions that end before the wait (`test/memory/counted-memory.test.ts`).
+ * A suspended async function retains its local variables, and a value can be a megabyte. Responses and events are
+ * therefore inspected in separate functions that return before the wait (`test/memory/counted-memory.test.ts`).
  */
 import { concatBytes, EMPTY_BYTES, prefixRangeEnd, utf8 } from "../../base/bytes.ts";
 import { etcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -24,19 +24,19 @@ import type { CallerKv } from "./caller-kv.ts";
 import type { LocalWatch, LocalWatchRange } from "./local-kv.ts";
 
 /**
- * What a waiting call holds: its watch and promises, and its name in prefixes, keys and the ends of ranges
- * (`test/memory/client-memory.test.ts`).
+ * The memory charged for a waiting call: a fixed amount for its watch and promises, plus the copies of the lock name in
+ * prefixes, keys and range ends (`test/memory/client-memory.test.ts`).
  */
 const WAIT_BYTES = 6144;
 const NAME_COPIES = 4;
 
-/** Ends the waiting of a call whose client went away, or that was failed for want of a leader. */
+/** Aborts a call's wait when its client disconnects, or when the call is failed because there is no leader. */
 export class WaitScope {
   readonly #call: ServerCall;
   readonly #nameBytes: number;
   #watch: LocalWatch | undefined;
 
-  /** `name`: of the lock or election. Throws when there is no memory for another wait. */
+  /** `name` is the name of the lock or election. Throws if the client memory budget cannot admit another waiter. */
   constructor(call: ServerCall, name: Uint8Array) {
     if (!call.charge.admits()) throw textError(NO_MEMORY.code, NO_MEMORY.message);
     this.#call = call;
@@ -46,7 +46,7 @@ export class WaitScope {
     setCallbacks(call, { onCancel: () => this.#watch?.close() });
   }
 
-  /** The key that is watched begins with the name, and may be far longer. */
+  /** Charges the wait's memory. The watched key starts with the lock name, but can be much longer. */
   #count(keyBytes: number): void {
     this.#call.charge.set("watches", WAIT_BYTES + NAME_COPIES * Math.max(this.#nameBytes, keyBytes));
   }
@@ -56,22 +56,22 @@ export class WaitScope {
   }
 
   /**
-   * To be called once the key of a call is written: who went away meanwhile keeps the place in line, as in etcd. The
-   * client may be asking for it again already, and would be told that it has what is free as soon as the key is
-   * deleted.
+   * Throws Canceled if the call has finished. Call this right after writing the waiter's key, so that a client that
+   * disconnected during the write keeps its key, as in etcd. The client may already be retrying with that key, and
+   * deleting it would let the retry report a lock that the client does not hold.
    */
   throwIfOver(): void {
     if (this.isOver) throw etcdError("Canceled");
   }
 
-  /** The answer, unless the call was over before it came: a client that has gone must not get the lock. */
+  /** Awaits a result, but throws if the call finished meanwhile: a disconnected client must not acquire the lock. */
   async answered<T>(answer: Promise<T>): Promise<T> {
     const value = await answer;
     this.throwIfOver();
     return value;
   }
 
-  /** Runs `use` over a watch of the range, which is closed afterwards and when the call is over. */
+  /** Runs `use` with a watch on the range. The watch is closed when `use` returns or the call is cancelled. */
   async watching<T>(kv: CallerKv, range: LocalWatchRange, use: (watch: LocalWatch) => Promise<T>): Promise<T> {
     const watch = kv.watch(range);
     this.#watch = watch;
@@ -86,17 +86,17 @@ export class WaitScope {
   }
 }
 
-/** `name/`: the prefix of the keys of a lock or election. */
+/** Returns `name/`, the prefix of all keys of a lock or election. */
 export function linePrefix(name: Uint8Array): Uint8Array {
   return concatBytes([name, utf8("/")]);
 }
 
-/** `name/<lease in hexadecimal>`; negative leases print as "-1f", as in Go. */
+/** Returns a waiter's key, `name/<lease in hexadecimal>`. A negative lease ID prints as "-1f", as in Go. */
 export function lineKey(prefix: Uint8Array, lease: bigint): Uint8Array {
   return concatBytes([prefix, utf8(BigInt.asIntN(64, lease).toString(16))]);
 }
 
-/** Reads the oldest key below the prefix. */
+/** Returns a range request for the oldest key under the prefix. */
 export function oldestBelow(prefix: Uint8Array): RangeRequest {
   return RangeRequest.create({
     key: prefix,
@@ -115,14 +115,14 @@ export function putOp(key: Uint8Array, value: Uint8Array, lease: bigint): Reques
   return RequestOpCodec.create({ requestPut: PutRequest.create({ key, value, lease }) });
 }
 
-/** The first key of a range inside of a transaction's response. */
+/** Returns the first key-value pair of a range response within a transaction. */
 export function firstKv(response: RangeResponse | undefined): KeyValue | undefined {
   return response?.kvs[0];
 }
 
 /**
- * Returns when no key below the prefix was created at or before the revision. That may take long: `kv` is a lasting
- * one.
+ * Waits until every key under the prefix that was created at or before `createRevisionMax` is deleted. The wait can be
+ * long, so `kv` must come from `CallerKv.lasting()`.
  */
 export async function waitDeletes(
   kv: CallerKv,
@@ -157,7 +157,7 @@ async function newestBelow(
   return kvs[0] && watchOfKey(kvs[0], header!.revision);
 }
 
-/** With a copy of the key: a view would keep the value too. */
+/** Returns the watch range for one key. The key is copied, because a view would also retain the value. */
 export function watchOfKey({ key }: KeyValue, startRevision: number): LocalWatchRange {
   return { key: new Uint8Array(key), rangeEnd: EMPTY_BYTES, startRevision };
 }

@@ -1,6 +1,6 @@
 /**
- * Range, RangeStream and transactions that only read: they wait for the read index unless they are serializable, and
- * are answered with stored bytes.
+ * Serves Range, RangeStream and read-only transactions. A read waits for the read index unless it is serializable. Its
+ * response is built from the stored bytes without decoding them.
  * Source of behaviour: etcd server/etcdserver/v3_server.go.
  */
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
@@ -21,7 +21,7 @@ import type { KvServer, TimedRead } from "./kv-server.ts";
 import { malformedMessage } from "./malformed-message.ts";
 import { copied, decoded } from "./received-message.ts";
 
-/** So many are part of what each open call counts for. */
+/** The fixed memory charge of an open call covers a transaction of this many operations. Larger ones are charged. */
 const UNCOUNTED_OPERATIONS_MAX = 4;
 
 export class KvReads {
@@ -61,8 +61,8 @@ export class KvReads {
   }
 
   /**
-   * What follows the wait of a read. The caller is identified only then: users and roles may have changed during the
-   * wait, and older credentials would be refused.
+   * Returns the callback that runs once a read may be served. The callback identifies the caller only at that point:
+   * users and roles may change during the wait, and credentials obtained before the change would be rejected as stale.
    */
   #whenReady(
     call: ServerCall,
@@ -138,7 +138,7 @@ export class KvReads {
         request ??= decoded(call, RangeRequest.decode, copied(message), malformedMessage);
       },
       onHalfClose: () => {
-        // The transport refuses a call without a message.
+        // The transport has already rejected a call that sent no request.
         if (request !== undefined) this.#stream(call, request);
       },
     });
@@ -169,7 +169,7 @@ export class KvReads {
     else this.#server.waitRead(serve, call, request);
   }
 
-  /** An admitted and checked transaction of ranges alone. */
+  /** Serves a read-only transaction that has already been admitted and validated. */
   txn(call: ServerCall, request: TxnRequest, startMs: number): void {
     const operations = request.compare.length + request.success.length + request.failure.length;
     if (operations > UNCOUNTED_OPERATIONS_MAX) call.charge.set("request", decodedTxnBytes(request));

@@ -1,4 +1,4 @@
-/** What the KV service needs of the member behind it. */
+/** The interface through which the KV service uses its member. */
 
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { RequestField } from "../../core/apply/raft-request.ts";
@@ -12,13 +12,13 @@ import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { CompactionRequest, RangeRequest, TxnRequest } from "../../proto/generated/rpc.ts";
 
 export interface KvServer {
-  /** The store that serves now; another one after a snapshot was installed. */
+  /** The current store. Installing a snapshot replaces it. */
   readonly store: Store;
   readonly header: ResponseHeaderEncoder;
   readonly txnOpsMax: number;
   /**
-   * Proposes the request's encoded bytes, which this copies or keeps (see `Proposer`); `waiting` is settled once.
-   * Throws what admission refuses. With `mayBeLong`, the response is estimated first.
+   * Proposes an encoded request, which is copied or retained (see `Proposer`). `waiting` is settled exactly once.
+   * Throws if write admission rejects the request. If `mayBeLong` is set, the response size is estimated first.
    */
   propose(
     field: RequestField,
@@ -28,49 +28,52 @@ export interface KvServer {
     mayBeLong?: boolean,
   ): void;
   /**
-   * Calls back when a linearizable read may be served and has waited as in {@link waitTurn}, or when its call is
-   * cancelled.
+   * Calls `waiter` once a linearizable read may be served (after the read index and then the wait of {@link waitTurn}),
+   * or when the call is cancelled.
    */
   waitRead(waiter: (error: EtcdError | undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void;
   /**
-   * Calls back at once, or in a later turn when reads have taken enough of this one. Reads of a few keys overtake
-   * lists. Large ones also wait while their connection is congested.
+   * Calls `waiter` immediately, or in a later event-loop iteration if reads have used up this iteration's time budget.
+   * Reads of a few keys go before large ranges. Large reads also wait while their connection is congested.
    */
   waitTurn(waiter: (error: undefined) => void, call: ServerCall, request: RangeRequest | TxnRequest): void;
-  /** True while the quota and the disk leave room for what the request costs, or {@link propose} will refuse it. */
+  /**
+   * Returns true if the request fits within the quota and the free disk space, or if {@link propose} will reject it
+   * anyway.
+   */
   hasRoomForPut(request: Uint8Array): boolean;
   hasRoomForTxn(request: TxnRequest): boolean;
-  /** The answer to a write without room, once the alarm is raised. */
+  /** Resolves with the error for a write that does not fit, once the NOSPACE alarm is raised. */
   noSpaceRefusal(): Promise<EtcdError>;
-  /** May this caller read that? Throws the refusal. Identities are undefined while authentication is off. */
+  /** Throws if the caller lacks permission to read the range. `identity` is undefined while authentication is off. */
   checkRange(identity: AuthInfo | undefined, request: RangeRequest): void;
   checkTxn(identity: AuthInfo | undefined, request: TxnRequest): void;
-  /** Throws AuthOldRevision when users or roles changed since the caller was identified. */
+  /** Throws AuthOldRevision if users or roles have changed since the caller was identified. */
   checkIdentityFresh(identity: AuthInfo | undefined): void;
-  /** Settled when the compaction was applied; with `physical` when its deletions are done and durable. */
+  /** Resolves when the compaction is applied or, if the request sets `physical`, when its deletions are durable. */
   compact(
     request: CompactionRequest,
     identity: AuthInfo | undefined,
     span: Span | undefined,
     call: ServerCall,
   ): Promise<Uint8Array>;
-  /** Sends an answer too big for one go: in pieces, over a pinned state, with backpressure. */
+  /** Streams a large response in chunks, with back-pressure, from a fixed view of the database. */
   streamLarge(answer: LargeAnswer, call: ServerCall): Promise<void>;
-  /** RangeStream: chunks of bounded size over one revision. */
+  /** Serves RangeStream: sends the range at one revision as messages of bounded size. */
   rangeStream(request: RangeRequest, call: ServerCall): Promise<void>;
-  /** Read-only requests take part in etcd_server_request_duration_seconds too. */
+  /** Records a finished read in etcd_server_request_duration_seconds, and logs it if it was slow. */
   observe(read: TimedRead, response: Uint8Array | undefined, error: EtcdError | undefined): void;
   now(): number;
 }
 
-/** A read on its way: what is counted and, when it was slow, said about it. Times are those of {@link KvServer.now}. */
+/** A read in progress, with the data for its metrics and the slow-request log. Times come from {@link KvServer.now}. */
 export interface TimedRead {
   readonly type: "Range" | "ReadonlyTxn";
   readonly call: ServerCall;
   readonly request: RangeRequest | TxnRequest;
   readonly startMs: number;
   readonly span: Span | undefined;
-  /** When the store was asked; -1 before. */
+  /** The time at which the read started executing against the store, or -1 until then. */
   executedMs: number;
 }
 
@@ -78,9 +81,9 @@ export interface TimedRead {
 export interface WaitingCall {
   settle(response: EncodedResponse | undefined, error: EtcdError | undefined): void;
   readonly abandoned: boolean;
-  /** Its deadline and connection decide when a large write has its turn. */
+  /** The gRPC call. Its deadline and connection determine when a queued large write is proposed. */
   readonly call?: ServerCall | undefined;
-  /** Where the call came from, for the log. */
+  /** The client's address, for log messages. */
   readonly remoteAddress?: string | undefined;
   readonly span?: Span | undefined;
 }

@@ -1,9 +1,10 @@
 /**
- * etcdserverpb.KV: Range, RangeStream, Put, DeleteRange, Txn, Compact (etcd server/etcdserver/api/v3rpc/key.go and
- * v3_server.go).
+ * The etcdserverpb.KV service: Range, RangeStream, Put, DeleteRange, Txn and Compact (etcd
+ * server/etcdserver/api/v3rpc/key.go and v3_server.go).
  *
- * The hot path: a put is checked on its bytes and proposed as they are; a range is answered with stored bytes
- * (kv-reads.ts). One small object per call waits for the outcome; nothing is awaited.
+ * This is the hot path. A put is validated in its encoded form and proposed without re-encoding. A range response is
+ * built from the stored bytes (kv-reads.ts). Each write allocates one small object that waits for the result, and no
+ * promise is awaited.
  */
 
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
@@ -57,7 +58,7 @@ class ProposedCall implements WaitingCall {
   }
 
   get abandoned(): boolean {
-    // An observer wants the outcome even if the client has left.
+    // A call observer (the audit log) needs the result even if the client has disconnected.
     return this.call.cancelled && this.call.observation === undefined;
   }
 
@@ -79,8 +80,8 @@ export function kvMethods(gate: CallGate, server: KvServer): Map<string, GrpcMet
 }
 
 /**
- * Admission, then what is to be said of the request whoever calls: etcd refuses in this order. False when the call has
- * failed.
+ * Runs the gate's admission checks and then `check`, which validates the request. etcd reports errors in this order.
+ * Returns false if the call was rejected, in which case it has already been failed.
  */
 function isAdmitted(gate: CallGate, call: ServerCall, check?: () => void): boolean {
   const refusal = gate.admitUnary(call);
@@ -97,7 +98,10 @@ function isAdmitted(gate: CallGate, call: ServerCall, check?: () => void): boole
   return true;
 }
 
-/** For admitted calls. `proceed` runs in this turn unless a token has to be verified; what it throws fails the call. */
+/**
+ * Identifies the caller of an admitted call, then runs `proceed`: synchronously, unless a token must be verified first.
+ * An exception from `proceed` fails the call.
+ */
 function identified(gate: CallGate, call: ServerCall, proceed: (identity: AuthInfo | undefined) => void): void {
   gate.identify(call, (identity, error) => {
     if (error !== undefined) {
@@ -152,7 +156,8 @@ function putMethod(gate: CallGate, server: KvServer): UnaryMethod {
           call.fail(wireError(thrown));
         }
       });
-      // The receive buffer will be used again before a token is verified.
+      // Token verification is still pending, and the receive buffer will be reused before it completes. Copy the
+      // request.
       if (!isIdentified) bytes = copied(message);
     },
   };
@@ -180,7 +185,7 @@ function deleteRangeMethod(gate: CallGate, server: KvServer): UnaryMethod {
   };
 }
 
-/** Longer transactions are counted before they are decoded. */
+/** The operations of a transaction larger than this are counted before decoding, to reject an oversized one early. */
 const UNCOUNTED_BYTES_MAX = 64 * 1024;
 
 function txnMethod(gate: CallGate, server: KvServer, reads: KvReads): UnaryMethod {
@@ -191,7 +196,7 @@ function txnMethod(gate: CallGate, server: KvServer, reads: KvReads): UnaryMetho
         if (isAdmitted(gate, call)) call.fail(etcdError("TooManyOps"));
         return;
       }
-      // Not from a copy: a write seldom needs one, and that of a few kilobytes takes microseconds.
+      // Decode from the receive buffer. A write seldom needs a copy, and copying a few kilobytes takes microseconds.
       const request = decoded(call, TxnRequest.decode, message);
       if (request === undefined) return;
       const startMs = server.now();
@@ -206,7 +211,10 @@ function txnMethod(gate: CallGate, server: KvServer, reads: KvReads): UnaryMetho
   };
 }
 
-/** Keeps only the bytes while a token is waited for: decoded, they may take forty times as much. */
+/**
+ * Proposes a transaction. While the token is being verified, only the encoded request is retained: the decoded form can
+ * be forty times as large.
+ */
 function proposeTxn(gate: CallGate, server: KvServer, call: ServerCall, message: Uint8Array, mayBeLong: boolean): void {
   let bytes = message;
   let isIdentified = false;
@@ -215,7 +223,7 @@ function proposeTxn(gate: CallGate, server: KvServer, call: ServerCall, message:
     const span = call.span && txnSpan(call.span, TxnRequest.decode(bytes));
     server.propose(RequestField.Txn, bytes, identity, new ProposedCall(server, call, span), mayBeLong);
   });
-  // The receive buffer will be used again before a token is verified.
+  // Token verification is still pending, and the receive buffer will be reused before it completes. Copy the request.
   if (!isIdentified) bytes = copied(message);
 }
 

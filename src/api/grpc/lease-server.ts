@@ -1,4 +1,4 @@
-/** What the Lease service needs of the server that it stands in. */
+/** The interface through which the Lease service uses its server. */
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
@@ -14,34 +14,39 @@ import type {
 
 export interface LeaseServer {
   header(): ResponseHeader;
-  /** Through raft; picks an id when it is 0. */
+  /** Grants a lease through Raft. Chooses an ID if the request's ID is 0. */
   leaseGrant(request: LeaseGrantRequest, identity: AuthInfo | undefined, call: ServerCall): Promise<LeaseGrantResponse>;
-  /** Through raft. Rejects with LeaseNotFound. */
+  /** Revokes a lease through Raft. Rejects with LeaseNotFound if it does not exist. */
   leaseRevoke(
     request: LeaseRevokeRequest,
     identity: AuthInfo | undefined,
     call: ServerCall,
   ): Promise<LeaseRevokeResponse>;
   /**
-   * On the leader: makes sure of the leadership, waits until applied when the lease is unknown, checks that the caller
-   * may write the lease's keys, renews (an expired one is LeaseNotFound once it is revoked). Elsewhere: asks the
-   * leader. Calls `settle` once, at once where nothing is to be waited for.
+   * Renews a lease. A follower forwards the renewal to the leader. The leader confirms its leadership, waits for
+   * committed entries to be applied if the lease is unknown, and checks that the caller may write the lease's keys. An
+   * expired lease fails with LeaseNotFound once it is revoked. Calls `settle` exactly once, possibly synchronously.
    */
   leaseRenew(id: bigint, identity: AuthInfo | undefined, call: ServerCall, settle: RenewSettle): void;
-  /** False while so many wait that a stream is to begin only one at a time. */
+  /** Returns false while so many renewals are pending that each stream should run only one at a time. */
   hasRoomForRenewals(): boolean;
-  /** On the leader or from it; with `keys` the caller must be allowed to read them. Rejects with LeaseNotFound. */
+  /**
+   * Returns the lease's TTL as the leader sees it. If the request sets `keys`, the caller needs permission to read
+   * them. Rejects with LeaseNotFound.
+   */
   leaseTimeToLive(
     request: LeaseTimeToLiveRequest,
     identity: AuthInfo | undefined,
     call: ServerCall,
   ): Promise<LeaseTime>;
-  /** All but the header of a LeaseLeasesResponse. The caller must be allowed to read all attached keys. */
+  /**
+   * Returns an encoded LeaseLeasesResponse without its header. The caller needs permission to read all attached keys.
+   */
   leaseLeases(identity: AuthInfo | undefined, call: ServerCall): Promise<Uint8Array>;
-  /** Milliseconds of a monotonic clock. */
+  /** Returns monotonic time in milliseconds. */
   now(): number;
   nextTurn(callback: () => void): void;
 }
 
-/** The time to live granted, or what went wrong. */
+/** Receives the result of a renewal: the granted TTL, or an error. */
 export type RenewSettle = (ttlSeconds: number, error: EtcdError | undefined) => void;

@@ -1,4 +1,7 @@
-/** etcdserverpb.Lease: grant, revoke, keep alive, time to live, list (etcd server/etcdserver/api/v3rpc/lease.go). */
+/**
+ * The etcdserverpb.Lease service: grant, revoke, keep alive, time to live and list (etcd
+ * server/etcdserver/api/v3rpc/lease.go).
+ */
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { encodeLeaseTime, type LeaseTime } from "../../core/lease/lease-time.ts";
@@ -10,9 +13,9 @@ import type { LeaseServer } from "./lease-server.ts";
 import type { OpenStreams } from "./open-streams.ts";
 import { unaryMethod } from "./unary-method.ts";
 
-/** `keepAlives` holds the streams of LeaseKeepAlive. */
+/** Returns the Lease methods. Open LeaseKeepAlive streams are registered in `keepAlives`. */
 export function leaseMethods(gate: CallGate, server: LeaseServer, keepAlives: OpenStreams): Map<string, GrpcMethod> {
-  // Of both the server gives the bytes of what may be a long list.
+  // These two responses can contain long lists, which the server returns already encoded.
   const timeToLive = {
     ...LeaseService.leaseTimeToLive,
     response: { encode: (time: LeaseTime) => encodeLeaseTime(time, server.header()) },

@@ -1,8 +1,7 @@
 /**
- * The key space as the lock and election services use it: inside the member, without a connection, with the rights of
- * the caller whom they serve. etcd builds these services on its client library over the same calls
- * (server/etcdserver/api/v3client), so what they fail with reaches the wire with code Unknown and the text of the
- * error.
+ * In-process key-value access for the lock and election services, with the permissions of the calling client. etcd
+ * builds these services on an in-process client (server/etcdserver/api/v3client), so their errors reach the remote
+ * client with code Unknown and the original message.
  */
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { Span } from "../../net/tracing/span.ts";
@@ -19,13 +18,13 @@ import type {
 } from "../../proto/generated/rpc.ts";
 
 /**
- * All reject with EtcdError. `span` hears of proposals. What waits for a leader is given up once `call` is cancelled;
- * without one it does not depend on a call: cleaning up goes on after a client went away.
+ * All methods reject with an EtcdError. Proposal events are recorded in `span`. An operation that waits for a leader is
+ * abandoned when `call` is cancelled. Without `call` it continues, so cleanup can outlive a disconnected client.
  */
 export interface LocalKv {
-  /** Linearizable. */
+  /** Performs a linearizable read. */
   range(request: RangeRequest, identity: AuthInfo | undefined, call?: ServerCall): Promise<RangeResponse>;
-  /** Through the log, whatever it holds. */
+  /** Proposes the transaction through Raft, even if it is read-only. */
   txn(request: TxnRequest, identity: AuthInfo | undefined, span?: Span, call?: ServerCall): Promise<TxnResponse>;
   deleteRange(
     request: DeleteRangeRequest,
@@ -33,14 +32,14 @@ export interface LocalKv {
     span?: Span,
     call?: ServerCall,
   ): Promise<DeleteRangeResponse>;
-  /** A new lease with an id of the server's choice. */
+  /** Grants a lease with an ID that the server chooses. */
   leaseGrant(ttlSeconds: number, identity: AuthInfo | undefined, call?: ServerCall): Promise<bigint>;
   /**
-   * The credentials of a caller who was let in, but such that no later change of users or roles makes them too old: a
-   * client may wait in line for long. etcd identifies the caller anew for each access.
+   * Returns credentials for an already authenticated caller that do not become stale when users or roles change,
+   * because a client may wait a long time for a lock. etcd instead identifies the caller again for each access.
    */
   lasting(identity: AuthInfo | undefined): AuthInfo | undefined;
-  /** `rangeEnd` empty: the single key. Throws when the caller may not read the range. */
+  /** Watches a range, or a single key if `rangeEnd` is empty. Throws if the caller may not read the range. */
   watch(range: LocalWatchRange, identity: AuthInfo | undefined): LocalWatch;
 }
 
@@ -63,8 +62,8 @@ export interface LocalEvents {
 
 export interface LocalWatch {
   /**
-   * The next events; one call at a time. Rejects when the watch ended: Compacted, Canceled after close(), Stopped with
-   * the member.
+   * Resolves with the next events. Only one call may be pending. Rejects once the watch has ended: with Compacted, with
+   * Canceled after close(), or with Stopped when the member stops.
    */
   next(): Promise<LocalEvents>;
   close(): void;

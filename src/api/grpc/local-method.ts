@@ -1,5 +1,6 @@
 /**
- * Methods of the lock and election services, which etcd builds on its client library: it has a say in how they fail.
+ * Builds the methods of the lock and election services. etcd implements them with its client library, which determines
+ * the error codes that clients see.
  */
 import { EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -12,15 +13,16 @@ import type { LocalKv } from "./local-kv.ts";
 import { unaryMethod } from "./unary-method.ts";
 
 /**
- * The error as the client library inside etcd passes it on. That the member stops keeps its code: etcd cuts the
- * connection of such a call, which clients see as Unavailable too, and ask another member.
+ * Converts an error as etcd's in-process client library does, to code Unknown with the same message. Out-of-memory
+ * errors and Stopped keep their codes. A stopping etcd closes the connection, which clients also see as Unavailable, so
+ * they try another member.
  */
 export function localError<E>(error: E): E | EtcdError {
   if (!(error instanceof EtcdError) || isStopped(error) || error.message === NO_MEMORY.message) return error;
   return textError(GrpcCode.Unknown, error.message);
 }
 
-/** A method over the keys of its caller: whatever it fails with is passed on as {@link localError} says. */
+/** Builds a unary method that accesses keys as its caller. Its errors are converted by {@link localError}. */
 export function localMethod<Q extends object, R extends object>(
   services: { readonly gate: CallGate; readonly kv: LocalKv },
   method: MethodInfo<Q, R>,

@@ -1,4 +1,4 @@
-/** A watch of one range without a connection: a stream of the hub that is read when asked. */
+/** An in-process watch on one range. It owns a `WatchHub` stream, which is read only when `next()` is called. */
 
 import { concatBytes, endOfRange, latin1 } from "../../base/bytes.ts";
 import { type EtcdError, etcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -23,7 +23,10 @@ export class HubWatch implements LocalWatch, OpenStream, WatchSignals {
   #scheduled: boolean;
   #ended: EtcdError | undefined;
 
-  /** `check`: may the caller read the range? It was allowed before, and is asked again when users or roles change. */
+  /**
+   * `check` returns an error if the caller may not read the range. It has passed once already, and runs again whenever
+   * users or roles change.
+   */
   constructor(
     service: WatchService,
     { key, rangeEnd, startRevision }: LocalWatchRange,
@@ -81,7 +84,7 @@ export class HubWatch implements LocalWatch, OpenStream, WatchSignals {
     this.#service.localEnded(this);
   }
 
-  /** Settles who waits, if there is anything to tell. */
+  /** Settles the pending `next()` call, if there are events or the watch has ended. */
   #read(): void {
     while (this.#waiting !== undefined) {
       const { resolve, reject } = this.#waiting;

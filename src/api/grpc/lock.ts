@@ -1,6 +1,7 @@
 /**
- * v3lockpb.Lock: Lock and Unlock (etcd server/etcdserver/api/v3lock and client/v3/concurrency/mutex.go). A lock is the
- * oldest key `name/<lease hex>` below `name/`; it ends with its lease or by Unlock.
+ * The v3lockpb.Lock service: Lock and Unlock (etcd server/etcdserver/api/v3lock and client/v3/concurrency/mutex.go).
+ * Each waiter has a key `name/<lease hex>`, and the oldest key under `name/` holds the lock. The lock is released by
+ * Unlock or when its lease ends.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { etcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -47,15 +48,15 @@ async function lock(request: LockRequest, kv: CallerKv, call: ServerCall, places
 
     let own = entered.createRevision;
     const waiting = kv.lasting();
-    // Who stops waiting leaves the line, outside of the call, which may be over.
+    // A client that stops waiting loses its key. The deletion is detached from the call, which may have finished.
     place.giveUp = () => waiting.outsideOfCall().deleteRange(DeleteRangeRequest.create({ key }));
     for (;;) {
       await waitDeletes(waiting, prefix, own - 1, scope);
       const { createRevision, header } = await scope.answered(creationOf(waiting, key));
       if (createRevision === undefined) break;
       if (createRevision === own) return LockResponse.create({ header, key });
-      // DIVERGES: the key was deleted and written again, maybe behind others. etcd gives the lock to this call, and to
-      // the first of those.
+      // DIVERGES: the key was deleted and recreated, possibly after other waiters' keys, so wait again. etcd grants the
+      // lock both to this call and to the first of those waiters.
       own = createRevision;
     }
     place.giveUp = undefined;
@@ -72,7 +73,7 @@ async function enterLine(
     TxnRequest.create({
       compare: [Compare.create({ key, result: CompareResult.EQUAL, target: CompareTarget.CREATE, createRevision: 0 })],
       success: [putOp(key, EMPTY_BYTES, lease), owner],
-      // The session has the key already: it stands in line where it stood.
+      // The session already has a key, and keeps its position among the waiters.
       failure: [rangeOp(RangeRequest.create({ key })), owner],
     }),
   );

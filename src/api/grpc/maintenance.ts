@@ -1,6 +1,6 @@
 /**
- * etcdserverpb.Maintenance: status, alarms, defragmentation, hashes, snapshots, leader transfer, downgrade
- * (etcd server/etcdserver/api/v3rpc/maintenance.go).
+ * The etcdserverpb.Maintenance service: status, alarms, defragmentation, hashes, snapshots, leader transfer and
+ * downgrade (etcd server/etcdserver/api/v3rpc/maintenance.go).
  */
 
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
@@ -24,22 +24,25 @@ export interface MaintenanceServer extends SnapshotSource {
   header(revision?: number): ResponseHeader;
   status(): Omit<StatusResponse, "header">;
   alarm(request: AlarmRequest, identity: AuthInfo | undefined, call: ServerCall): Promise<AlarmResponse>;
-  /** One at a time; a call that is cancelled while it waits never begins. */
+  /** Defragmentations run one at a time. A call that is cancelled while it is queued never starts one. */
   defragment(call: ServerCall): Promise<void>;
-  /** CRC32C over the whole database. */
+  /** Computes a CRC32C over the whole database. */
   hash(): Promise<{ hash: number; revision: number }>;
   hashKv(revision: number): Promise<{ hash: number; compactRevision: number; hashRevision: number; revision: number }>;
-  /** Only called on the leader. */
+  /** Transfers leadership to `target`. Only the leader can do this. */
   moveLeader(target: bigint, call: ServerCall): Promise<void>;
   downgrade(action: number, version: string, call: ServerCall): Promise<string>;
 }
 
 /**
- * Each takes a slice of the event loop's turns. A monitor that gives up after seconds and asks again would add one
- * after the other.
+ * The maximum number of concurrent hash computations. Each takes a share of the event loop's time, and a monitor that
+ * times out and retries would otherwise pile them up.
  */
 const HASHES_MAX = 2;
-/** Pieces of all snapshots that are read and hashed at once. A client that does not read has no place among them. */
+/**
+ * The maximum number of snapshot chunks that are read and hashed concurrently, across all calls. A stalled client does
+ * not occupy a slot.
+ */
 const SNAPSHOT_PIECES_MAX = 4;
 
 export function maintenanceMethods(gate: CallGate, server: MaintenanceServer): Map<string, GrpcMethod> {
@@ -56,8 +59,8 @@ export function maintenanceMethods(gate: CallGate, server: MaintenanceServer): M
       gate.requireUser(identity);
       return { header: server.header(), ...server.status() };
     }),
-    // DIVERGES: a learner can be defragmented too. Its file may be the one that reaches the quota, which stops the
-    // writes of the whole cluster.
+    // DIVERGES: a learner can be defragmented too. Its database may be the one that reaches the quota, which blocks
+    // writes in the whole cluster.
     unaryMethod(gate, { ...MaintenanceService.defragment, learnerMay: true }, async (_request, identity, call) => {
       gate.requireAdmin(identity);
       await server.defragment(call);

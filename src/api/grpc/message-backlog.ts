@@ -1,6 +1,6 @@
 /**
- * Encoded messages that wait, in order. They take about their own bytes: decoded, or each as an array, they could take
- * twenty times as much of the heap.
+ * A FIFO queue of encoded messages in one buffer. It needs little more memory than the messages' bytes. Decoded
+ * messages, or one array per message, could need twenty times as much heap.
  */
 import { GrowingBytes } from "../../base/memory/growing-bytes.ts";
 import { writeUint32 } from "../../proto/field.ts";
@@ -8,7 +8,7 @@ import { Reader } from "../../proto/reader.ts";
 import { sizeOfDelimited } from "../../proto/writer.ts";
 
 export class MessageBacklog {
-  /** Each behind its length. */
+  /** The queued messages, each prefixed with its length. */
   readonly #messages: GrowingBytes = new GrowingBytes();
 
   get isEmpty(): boolean {
@@ -19,14 +19,14 @@ export class MessageBacklog {
     return this.#messages.heldBytes;
   }
 
-  /** Keeps a copy. */
+  /** Appends a copy of the message. */
   push(message: Uint8Array): void {
     const delimited = new Uint8Array(sizeOfDelimited(message.length));
     delimited.set(message, writeUint32(message.length, delimited, 0));
     this.#messages.append(delimited);
   }
 
-  /** Takes the oldest one, which there must be. */
+  /** Removes and returns the oldest message. The queue must not be empty. */
   shift(): Uint8Array {
     const { bytes } = this.#messages;
     const reader = new Reader(bytes, 0, bytes.length);

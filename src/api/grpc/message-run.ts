@@ -1,13 +1,13 @@
 /**
- * Small watch responses gathered into one piece for {@link ServerCall.sendRun}. One serves all calls, one after the
- * other.
+ * Batches small watch responses into one buffer, called a run, for {@link ServerCall.sendRun}. All watch calls share
+ * one instance and use it one at a time.
  */
 import { ENVELOPE_BYTES, writeEnvelope } from "../../codec/grpc/envelope.ts";
 import { writeResponse } from "../../core/watch/response-bytes.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";
 import { RUN_BYTES_MAX, type ServerCall } from "../../net/transport/grpc/server-call.ts";
 
-/** Largest message for a run. */
+/** The size of the largest message that fits in a run. */
 export const RUN_MESSAGE_BYTES_MAX: number = RUN_BYTES_MAX - ENVELOPE_BYTES;
 
 export class MessageRun {
@@ -25,7 +25,7 @@ export class MessageRun {
     this.#bytesMax = 0;
   }
 
-  /** Starts a run as long as the call has room for; the first message goes in however little that is. */
+  /** Starts a run, limited to the free space in the call's send buffer. The first message is accepted regardless. */
   begin(call: ServerCall): void {
     this.#at = 0;
     this.#messages = 0;
@@ -33,12 +33,12 @@ export class MessageRun {
     this.#bytesMax = Math.min(RUN_BYTES_MAX, call.roomBytes);
   }
 
-  /** Whether a message of so many bytes, at most {@link RUN_MESSAGE_BYTES_MAX}, goes in. */
+  /** Returns true if a message of this size fits in the run. The size is at most {@link RUN_MESSAGE_BYTES_MAX}. */
   fits(messageBytes: number): boolean {
     return this.#messages === 0 || this.#at + ENVELOPE_BYTES + messageBytes <= this.#bytesMax;
   }
 
-  /** Appends a message that fits. `messageBytes` is its responseSize. */
+  /** Appends a response that fits. `messageBytes` is the result of `responseSize()` for it. */
   append(response: WatchResponse, headerField: Uint8Array, messageBytes: number): void {
     const at = writeEnvelope(this.#buffer, this.#at, messageBytes);
     writeResponse(this.#buffer, at, response, headerField, messageBytes);
@@ -47,7 +47,7 @@ export class MessageRun {
     if (response.given > 1) this.#repeatedEvents += response.eventCount;
   }
 
-  /** Sends what is there and starts anew. Returns false when the call asks to wait. */
+  /** Sends the run and starts a new one. Returns false if the call's send buffer is full. */
   send(call: ServerCall): boolean {
     const hasRoom =
       this.#messages === 0 || call.sendRun(this.#buffer.subarray(0, this.#at), this.#messages, this.#repeatedEvents);

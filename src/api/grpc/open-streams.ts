@@ -1,6 +1,6 @@
 /**
- * Streams that only their clients end: watches, leases kept alive. A member that stops ends them itself: it would wait
- * for them until its grace period is over.
+ * Tracks streams that normally only the client closes, such as watches and lease keep-alives. A stopping member fails
+ * them. Otherwise it would wait for them until its grace period expires.
  */
 
 import { TransientSet } from "../../base/collections/transient-set.ts";
@@ -19,13 +19,13 @@ export class OpenStreams<Stream extends OpenStream = OpenStream> implements Iter
     this.#stopped = undefined;
   }
 
-  /** After {@link close} the stream fails at once. */
+  /** Registers a stream. After {@link close}, the stream is failed immediately instead. */
   add(stream: Stream): void {
     if (this.#stopped === undefined) this.#streams.add(stream);
     else stream.fail(this.#stopped);
   }
 
-  /** The stream has ended. */
+  /** Unregisters a stream that has finished. */
   delete(stream: Stream): void {
     this.#streams.delete(stream);
   }
@@ -34,7 +34,7 @@ export class OpenStreams<Stream extends OpenStream = OpenStream> implements Iter
     return this.#streams[Symbol.iterator]();
   }
 
-  /** Ends every stream, and those that are opened later. */
+  /** Fails all current and future streams. */
   close(error: EtcdError): void {
     this.#stopped = error;
     for (const stream of this.#streams.takeAll()) stream.fail(error);

@@ -1,22 +1,25 @@
 /**
- * Who stands at which key of a lock or an election, of the calls that this member serves. A client whose call ran out
- * of time asks again with the same lease, and finds the key of its first call: that stays for as long as the second
- * stands there. Calls that went to two members do not know of each other.
+ * Counts this member's calls that wait on each lock or election key. A client whose call times out retries with the
+ * same lease, and so reuses the key of its first call. That key must not be deleted while the retry still waits on it.
+ * Calls served by different members are not coordinated.
  */
 import { latin1 } from "../../base/bytes.ts";
 
 interface Place {
   calls: number;
-  /** One of the calls got what it waited for. */
+  /** True once one of the calls has acquired the lock or won the election. */
   isTaken: boolean;
-  /** Deletes the key when the last call goes away in vain. Undefined: it stays for as long as its lease. */
+  /** Deletes the key when the last call leaves without success. If undefined, the key stays until its lease ends. */
   giveUp: (() => Promise<unknown>) | undefined;
 }
 
 export class PlacesInLine {
   readonly #places = new Map<string, Place>();
 
-  /** `stand` writes or finds the key and waits for its turn. */
+  /**
+   * Registers a call for `key` while the callback runs. The callback writes or finds the key, and waits until it is the
+   * oldest.
+   */
   async at<T>(key: Uint8Array, stand: (place: Pick<Place, "giveUp">) => Promise<T>): Promise<T> {
     const name = latin1(key);
     const place = this.#places.get(name) ?? { calls: 0, isTaken: false, giveUp: undefined };

@@ -1,11 +1,15 @@
-/** Messages are views of a receive buffer, valid until their handler returns: what has to last is copied. */
+/**
+ * Copying and decoding of received messages. A message is a view of the receive buffer and is valid only until its
+ * handler returns, so it must be copied to be used later.
+ */
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import { isGathered } from "../../codec/grpc/envelope.ts";
 import { allocateForRequest } from "../../proto/slab.ts";
 import { malformedRequest } from "./malformed-message.ts";
 
 /**
- * A copy from a slab: most messages are small, and an ArrayBuffer of its own for each would cost more than the copy.
+ * Returns the message in memory that outlives the handler. Copies come from a slab: most messages are small, and
+ * allocating an ArrayBuffer for each would cost more than the copying.
  */
 export function copied(message: Uint8Array): Uint8Array {
   if (isGathered(message)) return message;
@@ -14,7 +18,7 @@ export function copied(message: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** What is decoded has views of the message. Undefined when the call, or the stream that serves it, has been failed. */
+/** Decodes a message. The result holds views of `message`. If decoding fails, fails `call` and returns undefined. */
 export function decoded<M>(
   call: { fail(error: EtcdError): void },
   decode: (bytes: Uint8Array) => M,

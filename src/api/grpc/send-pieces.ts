@@ -1,13 +1,13 @@
 /**
- * One message from any number of pieces, which are not joined. `send` takes them as arguments, of which a call can have
- * some ten thousands.
+ * Sends one message from any number of chunks without concatenating them. `send` takes chunks as arguments, and a
+ * JavaScript function call can have only some tens of thousands of arguments.
  */
 import { totalLength } from "../../base/bytes.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 
 export const PIECES_AT_ONCE = 1000;
 
-/** Returns as `send` does. */
+/** Returns false if the call's send buffer is full, like `send`. */
 export function sendPieces(call: ServerCall, pieces: readonly Uint8Array[]): boolean {
   let takesMore = call.beginMessage(totalLength(pieces));
   for (let at = 0; at < pieces.length; at += PIECES_AT_ONCE)

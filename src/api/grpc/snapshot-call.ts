@@ -1,6 +1,6 @@
 /**
- * The Snapshot call of etcdserverpb.Maintenance: the database file in blobs, then its SHA-256. What `etcdctl snapshot
- * save` writes down.
+ * The Snapshot call of etcdserverpb.Maintenance: streams the database file in blobs, followed by its SHA-256. `etcdctl
+ * snapshot save` writes this stream to a file.
  */
 import { utf8 } from "../../base/bytes.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
@@ -21,27 +21,28 @@ import { decoded } from "./received-message.ts";
 
 export interface SnapshotSource {
   /**
-   * `allocate` gives the memory of its pieces: each is used up when the next one is asked for. Fresh memory without it.
+   * Opens a snapshot. `allocate` supplies the buffer for each chunk, and the consumer must be done with a chunk before
+   * it requests the next. Without `allocate`, every chunk gets a new buffer.
    */
   snapshot(allocate?: (bytes: number) => Uint8Array): Promise<DatabaseSnapshot>;
 }
 
-/** A consistent copy of the database file in pieces. */
+/** A consistent copy of the database file, read in chunks. */
 export interface DatabaseSnapshot {
   readonly totalBytes: number;
-  /** "3.7.0"; empty for files of releases that kept none. */
+  /** The storage version, such as "3.7.0". Empty for files from releases that did not record one. */
   readonly storageVersion: string;
   readonly pieces: AsyncIterable<Uint8Array>;
-  /** SHA-256 of everything that `pieces` gave; call once, at the end. */
+  /** Returns the SHA-256 of all chunks. Call it once, after the last chunk. */
   digest(): Uint8Array;
-  /** Releases what keeps the copy consistent; also stops `pieces`. */
+  /** Releases the database view that keeps the copy consistent, and stops the iteration of chunks. */
   close(): void;
 }
 
 /** etcd sends the file in blobs of this size. */
 const BLOB_BYTES = 32 * 1024;
 
-/** Sends nothing before the client has asked and half-closed. */
+/** Handles a Snapshot call. Nothing is sent until the client has sent its request and half-closed the stream. */
 export function openSnapshot(gate: CallGate, source: SnapshotSource, pieceReads: Semaphore, call: ServerCall): void {
   const refusal = gate.admitStream(call, true);
   if (refusal !== undefined) {
@@ -100,7 +101,7 @@ async function streamSnapshot(
   }
 }
 
-/** SnapshotResponse{remaining_bytes=2, blob=3, version=4} around the blob's own bytes. */
+/** Encodes the bytes that go before and after the blob in SnapshotResponse{remaining_bytes=2, blob=3, version=4}. */
 function snapshotResponseHead(
   remaining: number,
   blobBytes: number,

@@ -1,5 +1,6 @@
 /**
- * Unary methods that are not on the hot path: decode, identify the caller, await the answer, encode.
+ * Builds the unary methods that are not on the hot path. Each decodes the request, identifies the caller, awaits the
+ * handler and encodes the response.
  */
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
@@ -8,23 +9,23 @@ import type { MessageCodec } from "../../proto/message-codec.ts";
 import { type CallGate, wireError } from "./call-gate.ts";
 import { decoded } from "./received-message.ts";
 
-/** A method as generated code has it, and what is special about it. */
+/** A method's generated descriptor, plus options for admission and authentication. */
 export interface UnarySignature<Q extends object, R extends object> {
   readonly path: string;
   readonly request: MessageCodec<Q>;
   readonly response: Pick<MessageCodec<R>, "encode">;
-  /** Served by learners too. */
+  /** True if learners serve this method too. */
   readonly learnerMay?: boolean;
-  /** Credentials are not looked at. */
+  /** True if the method ignores the caller's credentials. */
   readonly isForAnybody?: boolean;
-  /** What a caller with bad credentials is told, where that is not the error itself. */
+  /** Maps an authentication error to the error that the caller receives. By default it is unchanged. */
   readonly identityError?: (request: Q, error: EtcdError) => EtcdError;
 }
 
-/** `request` may keep its slices: it was decoded from a copy. */
+/** The handler of a unary method. It may retain views into `request`, which was decoded from a copy. */
 export type UnaryAnswer<Q, R> = (request: Q, identity: AuthInfo | undefined, call: ServerCall) => Promise<R> | R;
 
-/** The method with its path. */
+/** Returns a router entry: the method's path and its implementation. */
 export function unaryMethod<Q extends object, R extends object>(
   gate: CallGate,
   signature: UnarySignature<Q, R>,
@@ -35,7 +36,7 @@ export function unaryMethod<Q extends object, R extends object>(
     handle(call, message) {
       const { timing } = gate;
       const startMs = timing === undefined ? 0 : timing.now();
-      // Answers may come after the receive buffer was reused.
+      // Copy the request, because the handler may still run after the receive buffer is reused.
       const bytes = message.slice();
       const request = decoded(call, signature.request.decode, bytes);
       if (request === undefined) return;
@@ -44,7 +45,7 @@ export function unaryMethod<Q extends object, R extends object>(
         call.fail(refusal);
         return;
       }
-      // The copy, and its texts.
+      // Charge twice the size: once for the copy and once for the strings decoded from it.
       if (bytes.length > SMALL_REQUEST_BYTES_MAX) call.charge.set("request", 2 * bytes.length);
       const serve = (identity: AuthInfo | undefined, error?: EtcdError): void => {
         if (error !== undefined) {
@@ -66,7 +67,7 @@ export function unaryMethod<Q extends object, R extends object>(
   return [signature.path, method];
 }
 
-/** Gives what was replied; undefined when the call failed. */
+/** Runs the handler and replies. Returns the encoded response, or undefined if the call failed. */
 async function reply(call: ServerCall, answer: () => Promise<Uint8Array>): Promise<Uint8Array | undefined> {
   try {
     const response = await answer();

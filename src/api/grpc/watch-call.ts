@@ -1,4 +1,4 @@
-/** One client's stream of watches: its requests in, its responses out as fast as it reads. */
+/** One client's Watch stream: handles its requests, and sends responses as fast as the client reads them. */
 import { endOfRange, latin1 } from "../../base/bytes.ts";
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -24,25 +24,25 @@ import { refusalText, WatchCaller } from "./watch-caller.ts";
 import { SentCounts, type WatchSendSeconds } from "./watch-send-seconds.ts";
 import type { WatchServer } from "./watch-server.ts";
 
-/** Bytes that count like one more message. */
+/** In the send budget, this many bytes cost as much as one more message. */
 const COST_BYTES = 2048;
-/** Of those that have waited. */
+/** The maximum number of backlogged requests that are handled per event-loop iteration. */
 const REQUESTS_PER_TURN = 256;
-/** Between two attempts to create a watch for which there was no memory. */
+/** The delay before retrying to create a watch that did not fit in the client memory budget. */
 const MEMORY_RETRY_MS = 250;
 const KNOWN_FILTERS: readonly FilterType[] = [FilterType.NOPUT, FilterType.NODELETE];
 /** Sent as Unavailable, after which clients open a new stream, log in if they can, and resume their watches. */
 const AUTH_ENABLED = "etcdserver: authentication was enabled; log in and resume the watch";
 
-/** All calls of a server: what they share, and who gives them their turns. */
+/** The state that all Watch calls of a server share, and the scheduler that lets each of them send. */
 export interface WatchCalls {
   readonly server: WatchServer;
   readonly gate: CallGate;
   readonly run: MessageRun;
   readonly sendSeconds: WatchSendSeconds;
-  /** Field 1 of a response. */
+  /** Returns the encoded header field (field 1) of a watch response. */
   headerField(revision: number): Uint8Array;
-  /** The call has something to send and is able to. `isBacklogged`: it has just used up its budget. */
+  /** Schedules a call that has responses and can send them. `isBacklogged` is true if it just used up its budget. */
   callReady(call: WatchCall, isBacklogged: boolean): void;
   callEnded(call: WatchCall): void;
   scheduleCatchUp(): void;
@@ -55,28 +55,28 @@ export class WatchCall implements WatchSignals {
   readonly #hub: WatchHub;
   readonly #stream: WatchStream;
   readonly #caller: WatchCaller;
-  /** Messages of a response for which the turn was too short. */
+  /** The remaining messages of a large response. They are sent one by one, as the send budget allows. */
   #unsent: Uint8Array[][];
-  /** Taken from the queue when the call asked to wait. */
+  /** A response that was dequeued but not sent, because the call's send buffer was full. */
   #held: WatchResponse | undefined;
-  /** The place in the queue at which authentication was enabled. Nothing from there on is sent. */
+  /** A marker in the response queue at the point where authentication was enabled. Nothing after it is sent. */
   #interruption: WatchResponse | undefined;
-  /** In the service's list of ready calls. */
+  /** True while this call is in the service's queue of ready calls. */
   #listed: boolean;
   #receivingPaused: boolean;
   #ended: boolean;
   #progressTimer: Timer | undefined;
   /**
-   * Requests that came while the one before them waits for its caller's verification or for memory; undefined when none
-   * waits.
+   * Requests that arrived while an earlier request waits for token verification or for memory. Undefined if there are
+   * none.
    */
   #backlog: MessageBacklog | undefined;
   #isVerifying: boolean;
-  /** Runs while a request for a watch waits for memory. Later ones wait in the backlog. */
+  /** The retry timer of a create request that waits for memory. Later requests wait in the backlog. */
   #memoryWait: Timer | undefined;
-  /** The memory that the last request lies in: it is kept while its caller is being verified. */
+  /** The size of the buffer that holds the latest request. The buffer is retained while the caller is verified. */
   #requestBytes: number;
-  /** Of watches that run, when the call is traced. */
+  /** The spans of active watches by watch ID, if the call is traced. */
   #spans: Map<number, Span> | undefined;
 
   constructor(service: WatchCalls, call: ServerCall) {
@@ -117,8 +117,9 @@ export class WatchCall implements WatchSignals {
   }
 
   /**
-   * Not within a response: that has left the bounded queue, may be a whole revision, and counts only once the call has
-   * it (ADR 0053).
+   * True if sending must wait for the send buffer to drain. Sending never pauses in the middle of a response: the
+   * response has left the bounded queue, can be a whole revision, and is charged only once the call buffers it (ADR
+   * 0053).
    */
   get #awaitsDrain(): boolean {
     return this.#stream.blocked && this.#unsent.length === 0;
@@ -131,8 +132,8 @@ export class WatchCall implements WatchSignals {
   }
 
   /**
-   * Sends until the queue is empty, the client is slow or the budget is used up. Returns what it cost: the number of
-   * messages, and one more for every {@link COST_BYTES} of them.
+   * Sends responses until the queue is empty, the send buffer is full or the budget is used up. Returns the cost: the
+   * number of messages, plus one for every {@link COST_BYTES} bytes.
    */
   pump(budget: number): number {
     this.#listed = false;
@@ -180,7 +181,7 @@ export class WatchCall implements WatchSignals {
       sent.cost += 1 + bytes / COST_BYTES;
     }
     this.#sendRun(run);
-    // Sending may have found the client gone.
+    // Sending may have revealed that the client has disconnected.
     if (this.#ended) {
       this.#forget();
       return sent.cost;
@@ -202,8 +203,8 @@ export class WatchCall implements WatchSignals {
   }
 
   /**
-   * Replies to requests are queued too: a client that sends requests and reads no replies is not read from. What its
-   * requests hold counts as its memory.
+   * Updates the call's memory charges, and pauses or resumes receiving. Responses to requests are queued too, so the
+   * server stops reading from a client that sends requests but reads no responses.
    */
   #regulateReceiving(): void {
     this.#charge.set("watches", this.#stream.watcherBytes);
@@ -224,12 +225,15 @@ export class WatchCall implements WatchSignals {
     if (this.#ended) return;
     if (this.#memoryWait !== undefined && this.#overtakes(message)) this.#handle(message.slice());
     else if (this.#isVerifying || this.#backlog !== undefined) (this.#backlog ??= new MessageBacklog()).push(message);
-    // A copy: the request may wait until its caller is known.
+    // Copy the message, because the request may have to wait until its caller is identified.
     else this.#handle(message.slice());
     this.#regulateReceiving();
   }
 
-  /** The watches that run are served on: their cancellation, which frees memory, and their progress do not wait. */
+  /**
+   * Returns true if a request may skip the backlog while a create request waits for memory. Progress requests may, and
+   * so may cancellations of active watches, which free memory.
+   */
   #overtakes(message: Uint8Array): boolean {
     const request = decoded(this, WatchRequest.decode, message, malformedMessage);
     if (request === undefined || request.createRequest !== undefined) return false;
@@ -254,7 +258,7 @@ export class WatchCall implements WatchSignals {
     const request = decoded(this, WatchRequest.decode, message, malformedMessage);
     if (request === undefined) return;
     if (!this.#isVerifying) this.#requestBytes = message.buffer.byteLength;
-    // A message with none of them is passed over, as etcd does: newer clients may know more.
+    // A request of an unknown type is ignored, as in etcd: newer clients may have more types.
     if (request.createRequest !== undefined) this.#create(request.createRequest);
     else if (request.cancelRequest !== undefined) {
       const { watchId } = request.cancelRequest;
@@ -269,7 +273,7 @@ export class WatchCall implements WatchSignals {
       this.#start(request);
       return;
     }
-    // There may be millions.
+    // Drop duplicate and unknown filters. A request can contain millions.
     request.filters = KNOWN_FILTERS.filter((filter) => request.filters.includes(filter));
     this.#isVerifying = true;
     if (this.#charge.admits()) this.#verify(request);
@@ -277,7 +281,10 @@ export class WatchCall implements WatchSignals {
     else this.#awaitMemory(request);
   }
 
-  /** Clients take a refused watch as final, and ending the stream would interrupt its other watches (ADR 0053). */
+  /**
+   * Retries the create request later. Clients treat a rejected watch as final, and failing the stream would interrupt
+   * its other watches (ADR 0053).
+   */
   #awaitMemory(request: WatchCreateRequest): void {
     this.#memoryWait = this.#service.server.clock.setTimer(MEMORY_RETRY_MS, () => {
       this.#memoryWait = undefined;
@@ -290,7 +297,7 @@ export class WatchCall implements WatchSignals {
     let isLater = false;
     this.#service.gate.identify(this.#call, (identity, error) => {
       if (this.#ended) return;
-      // An empty key stands for the smallest one.
+      // An empty key means the smallest key, "\0".
       if (request.key.length === 0) request.key = new Uint8Array(1);
       const refusal = error ?? this.#service.server.checkWatch(identity, request.key, request.rangeEnd);
       this.#call.observation?.watchRequested(request, refusal);

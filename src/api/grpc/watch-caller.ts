@@ -1,4 +1,7 @@
-/** Who watches on a stream, and whether its watches may go on when users, roles or permissions change (ADR 0020). */
+/**
+ * Tracks the user of a Watch stream, and decides whether its watches may continue when users, roles or permissions
+ * change (ADR 0020).
+ */
 import { END_OF_KEYS, latin1Bytes } from "../../base/bytes.ts";
 import { type EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
 import { GRPC_CODE_NAMES } from "../../base/errors/grpc-code.ts";
@@ -9,7 +12,7 @@ import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import type { CallGate } from "./call-gate.ts";
 import type { WatchServer } from "./watch-server.ts";
 
-/** Refusals whose text clients see as they are; everything else is PermissionDenied. */
+/** The errors that clients receive unchanged. Any other rejection is reported as PermissionDenied. */
 const NAMED_REFUSALS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
 
 interface Authorities {
@@ -21,7 +24,7 @@ export class WatchCaller {
   readonly #service: Authorities;
   readonly #call: ServerCall;
   readonly #stream: WatchStream;
-  /** Who was allowed to watch; undefined while authentication was off. */
+  /** The user whose watches were permitted. Undefined if they were created while authentication was off. */
   #identity: AuthInfo | undefined;
   #releaseToken: (() => void) | undefined;
 
@@ -36,19 +39,21 @@ export class WatchCaller {
   remember(identity: AuthInfo | undefined): void {
     if (identity === undefined || this.#identity !== undefined) return;
     this.#identity = identity;
-    // DIVERGES: clientv3 puts all its watches on one stream, with the token of the first. Once that has ended, etcd
-    // refuses every further watch.
+    // DIVERGES: keep the token alive. clientv3 puts all its watches on one stream, with the token of the first watch.
+    // Once that token expires, etcd rejects every further watch.
     this.#releaseToken = this.#service.gate.holdToken(this.#call);
   }
 
   /**
-   * Cancels the watches that are no longer allowed. Returns false if authentication was enabled and the stream does not
-   * identify its caller at once. It must then be interrupted: a client can only present a token on a new stream.
+   * Cancels the watches that are no longer permitted. Returns false if authentication was enabled and the stream's
+   * caller cannot be identified synchronously. The stream must then be interrupted, because a client can only present a
+   * token on a new stream.
    */
   recheck(authRevision: number): boolean {
     const watchers = [...this.#stream.watchers.values()];
     if (watchers.length === 0) return true;
-    // The token has done its part: it may have ended since, and a signed one names the revision of its login.
+    // Use the remembered user instead of the token. The token may have expired, and a JWT carries the auth revision of
+    // its login, which is stale by this point.
     const caller =
       this.#identity === undefined
         ? this.#identifyAtOnce()
@@ -56,7 +61,9 @@ export class WatchCaller {
     return caller !== undefined && watchers.every((watcher) => this.#check(watcher, caller.identity));
   }
 
-  /** Undefined for a token that is invalid, or takes time to verify. */
+  /**
+   * Identifies the caller synchronously. Returns undefined if the token is invalid or needs asynchronous verification.
+   */
   #identifyAtOnce(): { identity: AuthInfo | undefined } | undefined {
     let caller: { identity: AuthInfo | undefined } | undefined;
     this.#service.gate.identify(this.#call, (identity, error) => {
@@ -65,7 +72,7 @@ export class WatchCaller {
     return caller;
   }
 
-  /** False if the watcher is refused for want of a login. */
+  /** Cancels the watcher if it is no longer permitted. Returns false if the client must log in first. */
   #check(watcher: Watcher, identity: AuthInfo | undefined): boolean {
     const { server } = this.#service;
     const { id, key, end } = watcher;
@@ -73,12 +80,12 @@ export class WatchCaller {
     const refusal = server.checkWatch(identity, latin1Bytes(key), latin1Bytes(rangeEnd));
     if (refusal === undefined) this.remember(identity);
     else if (needsLogin(refusal)) return false;
-    // A compacted watcher keeps its ID, but its client was told that it has ended.
+    // A compacted watcher keeps its ID, but its client has already received a cancellation.
     else if (watcher.state !== WatcherState.Compacted) server.hub.cancel(this.#stream, id, refusalText(refusal));
     return true;
   }
 
-  /** The stream has ended. */
+  /** Lets the token expire again. Called when the stream finishes. */
   release(): void {
     this.#releaseToken?.();
   }
@@ -88,7 +95,7 @@ function needsLogin({ kind }: EtcdError): boolean {
   return kind !== undefined && NAMED_REFUSALS.includes(kind);
 }
 
-/** The refusal as Go prints a gRPC status: that is what etcd puts into cancel_reason. */
+/** Formats an error as Go prints a gRPC status, which is what etcd puts into cancel_reason. */
 export function refusalText(refusal: EtcdError): string {
   const { code, message } = needsLogin(refusal) ? refusal : etcdError("PermissionDenied");
   return `rpc error: code = ${GRPC_CODE_NAMES[code]!} desc = ${message}`;

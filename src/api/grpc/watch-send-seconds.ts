@@ -1,11 +1,12 @@
-/** How long sending to watchers took, and what was sent meanwhile. */
+/** Metrics for the time spent sending watch responses. */
 import { exponentialBounds, Histogram } from "../../base/histogram.ts";
 import type { WatchResponse } from "../../core/watch/watch-response.ts";
 
 const SEND_SECONDS = exponentialBounds(0.001, 2, 14);
 
 /**
- * Seconds that sending took: etcd_debugging_server_watch_send_loop_*. Measured per round of sending, shared out evenly.
+ * The histograms etcd_debugging_server_watch_send_loop_*. Time is measured per batch of responses, and divided evenly
+ * among them.
  */
 export class WatchSendSeconds {
   readonly events: Histogram = new Histogram(SEND_SECONDS);
@@ -14,7 +15,7 @@ export class WatchSendSeconds {
   readonly progress: Histogram = new Histogram(SEND_SECONDS);
 }
 
-/** What one pump sent. */
+/** Counts the responses that one `WatchCall.pump()` sent. */
 export class SentCounts {
   cost = 0;
   #eventResponses = 0;
@@ -34,7 +35,7 @@ export class SentCounts {
     else this.#progresses++;
   }
 
-  /** Shares the time that all took out evenly. */
+  /** Records the batch's duration, divided evenly among its responses. */
   observe(sendSeconds: WatchSendSeconds, allSeconds: number): void {
     const seconds = allSeconds / this.responses;
     if (this.#eventResponses > 0) {

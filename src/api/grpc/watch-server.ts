@@ -1,4 +1,4 @@
-/** What the Watch service needs of the server that it stands in. */
+/** The interface through which the Watch service uses its server. */
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
 import type { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
@@ -11,13 +11,13 @@ export interface WatchServer {
   readonly header: ResponseHeaderEncoder;
   readonly clock: Clock;
   readonly random: Random;
-  /** From this size on a response is split for watches that asked for fragments: max-request-bytes + 512 KiB. */
+  /** The size from which a response is split, for watches that set `fragment`: --max-request-bytes + 512 KiB. */
   readonly fragmentBytesMax: number;
-  /** Flag watch-progress-notify-interval. Each stream adds up to a tenth of it. */
+  /** The value of --watch-progress-notify-interval. Each stream adds up to 10% of jitter. */
   readonly progressIntervalMs: number;
   /**
-   * Undefined when the caller may read the range (always, while authentication is off). Bytes are as the client sent
-   * them.
+   * Returns an error if the caller may not read the range. Always undefined while authentication is off. `key` and
+   * `rangeEnd` are in the form that the client sent.
    */
   checkWatch(identity: AuthInfo | undefined, key: Uint8Array, rangeEnd: Uint8Array): EtcdError | undefined;
 }

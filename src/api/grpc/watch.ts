@@ -1,11 +1,13 @@
 /**
- * etcdserverpb.Watch: one bidirectional stream with many watches (etcd server/etcdserver/api/v3rpc/watch.go).
+ * The etcdserverpb.Watch service: each bidirectional stream carries many watches (etcd
+ * server/etcdserver/api/v3rpc/watch.go).
  *
- * The hub fills the queues of streams while entries are applied; {@link WatchService} empties them into the calls in
- * the next turn of the loop, as fast as each client reads, and drives catching up in slices of about a millisecond.
- * Both are bounded per turn. A few events leave in the turn that applied them.
+ * `WatchHub` queues events for each stream while entries are applied. {@link WatchService} sends them in the next
+ * event-loop iteration, as fast as each client reads. It also catches up unsynced watchers, in slices of about a
+ * millisecond. Both kinds of work are bounded per iteration. If only a few events are queued, they are sent in the
+ * iteration that applied them.
  *
- * A client that half-closes keeps its watches: the stream ends when the client cancels it.
+ * A client that half-closes the stream keeps its watches until it cancels the stream.
  */
 
 import { Fifo } from "../../base/collections/fifo.ts";
@@ -19,33 +21,40 @@ import { WatchCall, type WatchCalls } from "./watch-call.ts";
 import { WatchSendSeconds } from "./watch-send-seconds.ts";
 import type { WatchServer } from "./watch-server.ts";
 
-/** A stream of the hub that somebody inside of the member reads. */
+/** A `WatchHub` stream that is read in-process, by the lock and election services. */
 export interface LocalStream extends OpenStream {
-  /** Fails when its caller may no longer read the range. */
+  /** Fails the stream if its caller may no longer read the range. */
   recheckPermissions(): void;
 }
 
-/** Messages sent per turn of the loop; long ones count as several (see WatchCall.pump). About a millisecond. */
+/**
+ * The send budget per event-loop iteration, about a millisecond of work. A large message counts as several (see
+ * WatchCall.pump).
+ */
 const MESSAGES_PER_TURN_MAX = 1000;
-/** So many a call may send before it counts as backlogged, however many others are ready. */
+/** The minimum budget that a call gets before it counts as backlogged, however many other calls are ready. */
 const SHARE_MESSAGES_MIN = 100;
-/** More would noticeably delay the replies of their turn. */
+/** The most events that are sent right after applying. More would noticeably delay the responses to the writes. */
 const FEW_EVENTS_MAX = 16;
 /**
- * Of the slices of one turn, while watchers that are behind are outpaced. Their writers have had as long, or longer.
+ * The time limit for catch-up per event-loop iteration, while writes outpace the unsynced watchers. The writes have
+ * then taken at least as much time.
  */
 const CATCH_UP_MS_MAX = 6;
 
 export class WatchService implements WatchCalls {
   readonly sendSeconds: WatchSendSeconds = new WatchSendSeconds();
-  /** Filled and emptied within one pump of a call. */
+  /** The batch buffer that all calls share. It is filled and sent within one `WatchCall.pump()`. */
   readonly run: MessageRun = new MessageRun();
   readonly gate: CallGate;
   readonly server: WatchServer;
   readonly #calls: OpenStreams<WatchCall>;
   readonly #local: OpenStreams<LocalStream>;
   readonly #ready: Fifo<WatchCall>;
-  /** Calls that had more to send than their share. Together they get half of a turn, and what the others leave. */
+  /**
+   * Calls that had more to send than their budget allowed. Together they get half of each iteration's budget, plus
+   * whatever the other calls leave unused.
+   */
   readonly #backlogged: Fifo<WatchCall>;
   #flushScheduled: boolean;
   #catchUpScheduled: boolean;
@@ -81,13 +90,13 @@ export class WatchService implements WatchCalls {
     else call.fail(refusal);
   }
 
-  /** Ends every stream, and those that are opened later: the member stops. */
+  /** Fails all current and future streams. Called when the member stops. */
   close(error: EtcdError = etcdError("WatchCanceled")): void {
     this.#calls.close(error);
     this.#local.close(error);
   }
 
-  /** A stream without a call is open, until {@link localEnded}. */
+  /** Registers an in-process stream, until {@link localEnded} is called. */
   localOpened(stream: LocalStream): void {
     this.#local.add(stream);
   }
@@ -97,15 +106,18 @@ export class WatchService implements WatchCalls {
   }
 
   /**
-   * For a server that takes rights away from running watches (etcd does not): asks {@link WatchServer.checkWatch} again
-   * for each and cancels those that are refused. `authRevision` is that of now.
+   * Runs {@link WatchServer.checkWatch} again for every active watch, and cancels those that are no longer permitted.
+   * etcd does not do this. `authRevision` is the current auth revision.
    */
   recheckPermissions(authRevision: number): void {
     for (const call of this.#calls) call.recheckPermissions(authRevision);
     for (const stream of this.#local) stream.recheckPermissions();
   }
 
-  /** Sends what is queued. Runs by itself in the next turn; a server may call it right after a round of applying. */
+  /**
+   * Sends queued responses. It is scheduled automatically for the next event-loop iteration, but a server may also call
+   * it right after applying entries.
+   */
   flush(): void {
     let budget = MESSAGES_PER_TURN_MAX;
     const reserved = this.#backlogged.length > 0 ? budget / 2 : 0;
@@ -118,7 +130,8 @@ export class WatchService implements WatchCalls {
   }
 
   /**
-   * After a round of applying: a few events leave in this turn, in the same write as the replies to their connection.
+   * Called after applying entries. If only a few events are queued, sends them immediately, so that they share a socket
+   * write with the other responses on their connection.
    */
   flushFew(): void {
     const { pendingEvents } = this.server.hub;
@@ -146,7 +159,7 @@ export class WatchService implements WatchCalls {
     });
   }
 
-  /** Field 1 of a response, made once per revision and term. */
+  /** Returns the encoded header field (field 1) of a watch response, cached per revision and term. */
   headerField(revision: number): Uint8Array {
     const { header } = this.server;
     if (revision !== this.#headerRevision || header.raftTerm !== this.#headerTerm) {

@@ -1,4 +1,7 @@
-/** Tells clients of an API that is not served why they fail. DIVERGES: etcd responds with a bare 404. */
+/**
+ * Responds to requests for removed or disabled APIs with a 404 that explains the cause.
+ * DIVERGES: etcd responds with a bare 404.
+ */
 import type { Logger } from "../../io/logger.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
 import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
@@ -44,7 +47,7 @@ export function refuseGateway(router: HttpRouter, logger: Logger): void {
   refuse(router, GATEWAY, logger);
 }
 
-/** Logs only the first request, since such clients retry without end. */
+/** Installs the 404 handler. It logs only the first request, because such clients retry forever. */
 function refuse(router: HttpRouter, { paths, warning, cause, step }: AbsentApi, logger: Logger | undefined): void {
   let hasLogged = false;
   const handler: HttpHandler = (exchange) => {

@@ -1,11 +1,10 @@
 /**
- * What every HTTP request to a client listener passes first (etcd server/embed/serve.go, accessController): old paths
- * are rewritten, hosts that are not listed are refused on plaintext (DNS rebinding, CVE-2018-5702), answers get CORS
- * headers, and OPTIONS is answered.
+ * The checks that every HTTP request to a client listener passes first (etcd server/embed/serve.go, accessController).
+ * Legacy paths are rewritten. On plaintext connections, hosts outside the whitelist are rejected (DNS rebinding,
+ * CVE-2018-5702). Responses get CORS headers, and OPTIONS requests are handled here.
  *
- * DIVERGES: while authentication is on, etcd refuses certificates with a common name at the gateway. Here they are
- * treated like those without: the name never counts there (`gateway-call.ts`), so the client is anonymous until it logs
- * in.
+ * DIVERGES: while authentication is on, etcd's gateway rejects client certificates that have a common name. This
+ * gateway ignores the common name (`gateway-call.ts`), so the client is anonymous until it logs in.
  */
 import { splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -15,13 +14,13 @@ import type { HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { ConnectionInfo } from "../../net/transport/socket/connection-info.ts";
 
 export interface AccessRules {
-  /** Origins; none or "*" allows all. */
+  /** The allowed CORS origins. An empty list or "*" allows all. */
   readonly cors: readonly string[];
-  /** Host names without ports; none or "*" allows all. */
+  /** The allowed host names, without ports. An empty list or "*" allows all. */
   readonly hostWhitelist: readonly string[];
 }
 
-/** What a decision needs of a request. */
+/** The parts of a request that the access checks read. */
 export interface AccessRequest {
   readonly path: string;
   readonly connection: ConnectionInfo;
@@ -44,7 +43,7 @@ export class AccessControl {
     this.#origins = setOf(rules.cors);
   }
 
-  /** The handler behind these rules. */
+  /** Wraps `next` in a handler that applies the access rules first. */
   guard(next: HttpHandler): HttpHandler {
     return (exchange) => {
       exchange.path = rewritten(exchange.path);
@@ -59,7 +58,7 @@ export class AccessControl {
     };
   }
 
-  /** Undefined when the request may go on. `path` is the rewritten one. */
+  /** Returns why the request is rejected, or undefined to admit it. `request.path` must already be rewritten. */
   refusal(request: AccessRequest): AccessRefusal | undefined {
     if (request.connection.tls !== undefined) return undefined;
     const host = hostName(request.header("host") ?? "");
@@ -68,7 +67,7 @@ export class AccessControl {
     return { status: 421, text: unknownHostText(host) };
   }
 
-  /** CORS: which pages may read the answer. */
+  /** Returns the CORS headers for a request from this origin, or none if the origin is not allowed. */
   readonly originHeaders = (origin: string): Readonly<Record<string, string>> => {
     if (this.#origins !== undefined && !this.#origins.has(origin)) return {};
     return {
@@ -79,12 +78,12 @@ export class AccessControl {
   };
 }
 
-/** Undefined: everything is allowed. */
+/** Returns the allowed names as a set, or undefined if all names are allowed. */
 function setOf(names: readonly string[]): ReadonlySet<string> | undefined {
   return names.length === 0 || names.includes("*") ? undefined : new Set(names);
 }
 
-/** The gateway's path of etcd 3.3. */
+/** Rewrites etcd 3.3's gateway prefix /v3beta/ to /v3/. */
 export function rewritten(path: string): string {
   return path.startsWith("/v3beta/") ? `/v3/${path.slice("/v3beta/".length)}` : path;
 }
@@ -94,7 +93,7 @@ function hostName(host: string): string {
   return split.ok ? split.host : host;
 }
 
-/** The advice of etcd, whose wording operators search for. */
+/** Returns etcd's exact message for an unknown host, because operators search for its wording. */
 function unknownHostText(host: string): string {
   return `
 etcd received your request, but the Host header was unrecognized.

@@ -1,31 +1,34 @@
 /**
- * A message that is read while its pieces still arrive. They may be cut anywhere. What was read is not kept.
+ * A message that can be read while its chunks are still arriving. Chunk boundaries are arbitrary. Consumed bytes are
+ * not retained.
  *
- *     const bytes = await message.peek(20);       at least 20 bytes, and whatever else is at hand
+ *     const bytes = await message.peek(20);       at least 20 bytes, and any more that are buffered
  *     message.skip(7);
  */
 import { assert } from "../../base/assert.ts";
 import { contiguous, EMPTY_BYTES, totalLength } from "../../base/bytes.ts";
 import { Fifo } from "../../base/collections/fifo.ts";
 
-/** The rest of a message will not come. */
+/** Thrown when a message is aborted before all of its bytes have arrived. */
 export class BrokenOffError extends Error {
   override readonly name = "BrokenOffError";
 }
 
 export class ArrivingMessage {
-  /** Bytes of the whole message. */
+  /** The total length of the message in bytes. */
   readonly length: number;
-  /** Bytes that were skipped. */
+  /** The read offset: the number of bytes consumed with `skip()`. */
   position: number;
   readonly #onTaken: ((bytes: number) => void) | undefined;
-  /** From the position on. */
+  /** The contiguous buffered bytes that start at `position`. */
   #atHand: Uint8Array;
   readonly #waiting: Fifo<Uint8Array>;
   #brokenOffFor: string | undefined;
   #wake: (() => void) | undefined;
 
-  /** `onTaken` hears of each piece when the reader gets to it: that is the backpressure. */
+  /**
+   * `onTaken` is called with a chunk's length when the reader reaches that chunk. Producers use it for back-pressure.
+   */
   constructor(length: number, onTaken?: (bytes: number) => void) {
     this.length = length;
     this.position = 0;
@@ -36,26 +39,29 @@ export class ArrivingMessage {
     this.#wake = undefined;
   }
 
-  /** One that has arrived already. */
+  /** Wraps a message whose chunks have all arrived. */
   static of(pieces: readonly Uint8Array[]): ArrivingMessage {
     const message = new ArrivingMessage(totalLength(pieces));
     for (const piece of pieces) message.add(piece);
     return message;
   }
 
-  /** The piece must not change afterwards. */
+  /** Appends a chunk. The caller must not modify it afterwards. */
   add(piece: Uint8Array): void {
     this.#waiting.push(piece);
     this.#wake?.();
   }
 
-  /** No further piece comes. Those that came can still be read. */
+  /** Signals that no more chunks will arrive. Those already added can still be read. */
   breakOff(reason: string): void {
     this.#brokenOffFor = reason;
     this.#wake?.();
   }
 
-  /** At least so many bytes from the position on. One call at a time. Rejects with {@link BrokenOffError}. */
+  /**
+   * Resolves with at least `bytesMin` bytes from `position` on, without consuming them. Only one call may be pending.
+   * Rejects with {@link BrokenOffError}.
+   */
   async peek(bytesMin: number): Promise<Uint8Array> {
     assert(this.position + bytesMin <= this.length, "nothing is read behind the message's end");
     let bytes = this.#atHand.length;
@@ -70,7 +76,7 @@ export class ArrivingMessage {
     return this.#atHand;
   }
 
-  /** Passes over bytes that {@link peek} has shown. */
+  /** Consumes bytes that {@link peek} has returned. */
   skip(bytes: number): void {
     this.#atHand = this.#atHand.subarray(bytes);
     this.position += bytes;

@@ -1,12 +1,12 @@
 /**
- * /debug/vars in the form of Go's expvar: raft's status, the limit of descriptors, the command line, memory as Node
- * counts it, and what is held for clients.
+ * Serves /debug/vars in the format of Go's expvar: the Raft status, the file descriptor limit, the command line, Node's
+ * memory statistics and the memory held for clients.
  */
 import { type JsonValue, stringifyBigJson } from "../../base/text/big-json.ts";
 import { isMethod } from "../../net/transport/http/http-answer.ts";
 import type { HttpRouter } from "./router.ts";
 
-/** Name -> value at the time of the request. Names print sorted. */
+/** Maps each variable's name to a function that returns its current value. The output is sorted by name. */
 export type DebugVariables = Readonly<Record<string, () => JsonValue>>;
 
 export function installDebugVars(router: HttpRouter, variables: DebugVariables): void {

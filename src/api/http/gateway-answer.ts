@@ -1,4 +1,4 @@
-/** Writes what a call through the JSON gateway answers into its HTTP response, as fast as the client reads. */
+/** Writes the result of a JSON gateway call to its HTTP response, as fast as the client reads. */
 import { totalLength, utf8 } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
@@ -11,17 +11,20 @@ import { failureJson, httpStatusOf, resultLinePieces, streamLine } from "./gatew
 import { jsonPieces, wholeJson } from "./json-pieces.ts";
 
 const JSON_TYPE = "application/json";
-/** A client that reads as fast as it is written to would never make the writer wait. */
+/** The writer yields to the event loop after this many bytes. A fast client would otherwise never make it yield. */
 const WRITTEN_BYTES_PER_TURN = 512 * 1024;
-/** A piece of JSON holds a whole value, however large: as it came, as text, and as bytes. */
+/**
+ * A JSON chunk always contains whole values, however large, and is in memory three times: as protobuf, as a string and
+ * as UTF-8 bytes.
+ */
 const PIECE_COPIES = 3;
-/** What the metadata of an answered call becomes. */
+/** The HTTP headers of a successful response, as grpc-gateway derives them from the gRPC metadata. */
 const ANSWERED: Readonly<Record<string, string>> = {
   "content-type": JSON_TYPE,
   "grpc-metadata-content-type": "application/grpc",
 };
 
-/** The failure as a whole response. */
+/** Sends the error as a complete HTTP response. */
 export function refuse(exchange: HttpExchange, failure: GatewayFailure): void {
   const headers: Record<string, string> = { "content-type": JSON_TYPE };
   if (failure.code === GrpcCode.Unauthenticated) headers["www-authenticate"] = failure.message;
@@ -34,13 +37,13 @@ export class GatewayAnswer implements GatewayReceiver {
   readonly #route: MethodInfo;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** The head is out. */
+  /** True once the HTTP status and headers have been sent. */
   #started: boolean;
-  /** The answer of a unary call. */
+  /** The encoded response of a unary call. */
   #answer: readonly Uint8Array[];
   /**
-   * Streams: results that are still being written, with the one that is or was too large to be written at once before
-   * them.
+   * The number of stream messages that are queued or being written asynchronously. These are large messages, and any
+   * messages that arrived after one.
    */
   #unwritten: number;
   #lastWritten: Promise<void>;
@@ -80,7 +83,10 @@ export class GatewayAnswer implements GatewayReceiver {
     return line.length;
   }
 
-  /** Made and written in slices, but as one chunk: there are clients that take each chunk for one message (etcd3gw). */
+  /**
+   * Converts and writes a large stream message over several event-loop iterations, but as one HTTP chunk: some clients
+   * (etcd3gw) treat each HTTP chunk as one message.
+   */
   async #writeLarge(codec: MessageCodec<object>, message: ArrivingMessage): Promise<void> {
     try {
       const pieces: Uint8Array[] = [];
@@ -108,14 +114,18 @@ export class GatewayAnswer implements GatewayReceiver {
     }
   }
 
-  /** HTTP/1.0 has no chunks: its client could not tell a response that was cut short from a complete one. */
+  /**
+   * True if a unary response may be streamed. HTTP/1.0 has no chunked encoding, so its clients could not tell a
+   * truncated response from a complete one.
+   */
   get takesLongAnswer(): boolean {
     return !this.#route.serverStreaming && this.#exchange.httpVersion !== "1.0";
   }
 
   /**
-   * DIVERGES: etcd has the whole answer before it sends the head. Here a call that fails later cuts its response short
-   * (ADR 0005).
+   * Streams a large unary response.
+   * DIVERGES: etcd builds the whole response before it sends the headers. Here a call that fails later truncates its
+   * response (ADR 0005).
    */
   longAnswer(message: ArrivingMessage): void {
     this.#respondInPieces(message).catch((error: unknown) => this.#lost(error));
@@ -161,8 +171,8 @@ export class GatewayAnswer implements GatewayReceiver {
 
   async #respond(parts: readonly Uint8Array[]): Promise<void> {
     const json = wholeJson(this.#route.response as MessageCodec<object>, parts);
-    // The other requests at hand are read first, and all answers leave in a row: 1.1 to 1.6 times the gets
-    // (bench/beside-floods.ts).
+    // Yield, so that other pending requests are read first and the responses are written together. This gives 1.1 to
+    // 1.6 times the read throughput (bench/beside-floods.ts).
     await yieldTurn(this.#clock);
     if (json === undefined) await this.#respondInPieces(ArrivingMessage.of(parts));
     else this.#exchange.respond(200, ANSWERED, json);
@@ -178,7 +188,7 @@ export class GatewayAnswer implements GatewayReceiver {
     this.#exchange.end();
   }
 
-  /** A client that left in the middle of its answer needs no word. */
+  /** Cancels the call after a failed write. The error is logged unless the client simply disconnected. */
   #lost(error: unknown): void {
     this.#call.cancel();
     if (error instanceof ClientGoneError || this.#exchange.cancelled) return;

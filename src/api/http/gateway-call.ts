@@ -1,6 +1,6 @@
 /**
- * A gRPC call without a connection: feeds a method of the server with messages and hands what it answers to a receiver,
- * in the same turn.
+ * An in-process gRPC call for the JSON gateway. It passes messages to a server method, and synchronously hands the
+ * method's responses to a receiver.
  */
 import { totalLength } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -21,24 +21,24 @@ export interface GatewayFailure {
   readonly message: string;
 }
 
-/** Who gets the answers. */
+/** Receives the responses of a {@link GatewayCall}. */
 export interface GatewayReceiver {
   /**
-   * One message, in parts. Returns bytes that the receiver keeps until its client takes them; unless the call is unary,
-   * it calls {@link GatewayCall.taken} with them later.
+   * Receives one response message, in parts. Returns the number of bytes that the receiver buffers until its client
+   * reads them. Unless the call is unary, the receiver later passes that number to {@link GatewayCall.taken}.
    */
   message(parts: readonly Uint8Array[]): number;
   readonly takesLongAnswer: boolean;
   /**
-   * In place of `message`: the answer of a unary call, made as fast as it is read. It is broken off if the call ends
-   * before.
+   * Called instead of `message` for a large unary response, which is produced as fast as it is read. The message is
+   * aborted if the call finishes before it is complete.
    */
   longAnswer(message: ArrivingMessage): void;
-  /** The call is over; undefined means OK. Called once. */
+  /** Called once, when the call finishes. `failure` is undefined on success. */
   end(failure: GatewayFailure | undefined): void;
 }
 
-/** Bytes of answers that may wait for the client before the method is asked to pause. */
+/** When this many response bytes are buffered for the client, the method is asked to pause. */
 const HIGH_WATER_BYTES = 1024 * 1024;
 
 export const CANCELED: GatewayFailure = { code: GrpcCode.Canceled, message: "context canceled" };
@@ -49,7 +49,7 @@ export class GatewayCall implements ServerCall {
   readonly connection: ConnectionInfo;
   readonly gatewayConnection: ConnectionInfo;
   readonly charge: Charge;
-  /** HTTP/1.1 has one answer at a time, and over HTTP/2 they do not wait for each other. */
+  /** Always false: HTTP/1.1 has one response at a time, and HTTP/2 responses do not block each other. */
   readonly isCongested: boolean = false;
   deadlineMs: number | undefined;
   cancelled: boolean;
@@ -66,11 +66,14 @@ export class GatewayCall implements ServerCall {
   readonly #clock: Clock;
   readonly #startedMs: number;
   #timer: Timer | undefined;
-  /** A message that comes in pieces. A short one is gathered, so that a failure can still take its place. */
+  /**
+   * The chunks so far of a message that is sent incrementally. A short message is buffered until it is complete, so
+   * that an error response can still replace it.
+   */
   readonly #gathered: Uint8Array[];
   #missingBytes: number;
   #long: ArrivingMessage | undefined;
-  /** Of the buffered bytes, those that count by their parts. */
+  /** The portion of `bufferedBytes` that is charged through `share()` instead of to this call alone. */
   #sharedBytes: number;
   #wantsDrain: boolean;
   #finished: boolean;
@@ -91,7 +94,7 @@ export class GatewayCall implements ServerCall {
   }) {
     const { clock, deadlineMs } = options;
     this.method = options.method;
-    // Not the client's TLS: its certificate's name counts for gRPC only.
+    // Hide the client's TLS state: a certificate's common name authenticates gRPC clients only.
     this.connection = { ...options.connection, tls: undefined };
     this.gatewayConnection = options.connection;
     this.charge = options.charge;
@@ -134,14 +137,14 @@ export class GatewayCall implements ServerCall {
 
   // ---- driven by the gateway ----------------------------------------------------------------------------------------
 
-  /** Hands the one request of a unary method to it. */
+  /** Passes the request to a unary method. */
   handle(method: GrpcMethod & { kind: "unary" }, message: Uint8Array): void {
     this.#isUnary = true;
     this.#countReceived(message);
     method.handle(this, message);
   }
 
-  /** One message of the client's stream. */
+  /** Passes one message of the client's stream to the method. */
   deliver(message: Uint8Array): void {
     if (this.#finished) return;
     this.#countReceived(message);
@@ -152,12 +155,12 @@ export class GatewayCall implements ServerCall {
     if (!this.#finished) this.onHalfClose?.();
   }
 
-  /** The client went away. */
+  /** Cancels the call because the client has disconnected. */
   cancel(): void {
     if (!this.#finished) this.#cancel(CANCELED.code, CANCELED.message);
   }
 
-  /** Fails the call over the head of its method, which is told so that it lets go of what it holds. */
+  /** Fails the call from outside its method. The method sees a cancellation, so that it releases its resources. */
   refuse({ code, message }: GatewayFailure): void {
     if (this.#finished) return;
     this.#cancel(code, message);
@@ -171,7 +174,7 @@ export class GatewayCall implements ServerCall {
     this.resumeReceiving();
   }
 
-  /** The client took bytes that {@link GatewayReceiver.message} had kept. */
+  /** Reports that the client has read bytes that {@link GatewayReceiver.message} buffered. */
   taken(bytes: number): void {
     this.bufferedBytes -= bytes;
     this.#countUnsent();
@@ -181,8 +184,8 @@ export class GatewayCall implements ServerCall {
   }
 
   /**
-   * The message that the receiver is being given has to wait as it is, until the result is called. Meanwhile its parts
-   * count once for all calls: each watcher of a large revision has the same ones in its fragments.
+   * Charges a message that the receiver must queue unconverted, until the returned function is called. Its parts are
+   * charged once across all calls, because all watchers of a large revision share the same buffers.
    */
   share(parts: readonly Uint8Array[]): () => void {
     const bytes = totalLength(parts);
@@ -199,7 +202,7 @@ export class GatewayCall implements ServerCall {
     this.charge.set("unsent", this.bufferedBytes - this.#sharedBytes + comingBytes);
   }
 
-  /** Resolves when the method takes messages. */
+  /** Resolves when the method is ready to receive more messages. */
   async receiving(): Promise<void> {
     if (!this.#paused) return;
     await new Promise<void>((resolve) => {
@@ -236,11 +239,11 @@ export class GatewayCall implements ServerCall {
     return this.#buffer(this.#receiver.message(parts));
   }
 
-  /** False when the method is to wait for onDrain. */
+  /** Counts bytes as buffered. Returns false if the method should wait for onDrain. */
   #buffer(bytes: number): boolean {
     this.bufferedBytes += bytes;
     this.#countUnsent();
-    // A whole answer is not written before its call ends, so nothing would drain.
+    // A buffered unary response is not written until the call finishes, so waiting for a drain would hang.
     if (this.bufferedBytes < HIGH_WATER_BYTES || (this.#isUnary && this.#long === undefined)) return true;
     this.#wantsDrain = true;
     return false;
@@ -271,7 +274,7 @@ export class GatewayCall implements ServerCall {
       return true;
     }
     this.#missingBytes = messageBytes;
-    // Before it is made: HTTP/1.0 has every answer gathered.
+    // Charge the message before it is built. With HTTP/1.0, even a very large response is buffered whole.
     this.#countUnsent(messageBytes);
     return messageBytes > 0 || this.#handOver([]);
   }
@@ -292,7 +295,7 @@ export class GatewayCall implements ServerCall {
     return this.#missingBytes > 0 || this.#handOver(this.#gathered.splice(0));
   }
 
-  /** What the receiver keeps is not known: fresh memory. */
+  /** Always allocates a new buffer, because the receiver may retain it. */
   lend(bytes: number): Uint8Array {
     return new Uint8Array(unfilledBuffer(bytes));
   }

@@ -1,10 +1,10 @@
 /**
- * The metadata and the timeout of a call, from the headers of its HTTP request, by the rules of grpc-gateway
+ * Derives a call's metadata and timeout from its HTTP request headers, by the rules of grpc-gateway
  * (runtime/context.go).
  */
 import { TIMEOUT_UNIT_MS } from "../../codec/grpc/timeout.ts";
 
-/** Headers that pass with the prefix `grpcgateway-`. */
+/** The HTTP headers that become metadata with the prefix `grpcgateway-`. */
 const PERMANENT_HEADERS: ReadonlySet<string> = new Set(
   (
     "accept accept-charset accept-language accept-ranges authorization cache-control content-type cookie date expect from host " +
@@ -14,8 +14,8 @@ const PERMANENT_HEADERS: ReadonlySet<string> = new Set(
 );
 
 /**
- * The value of a metadata key: `authorization`, `grpcgateway-<header>` for IANA's permanent headers, else header
- * `grpc-metadata-<key>`.
+ * Returns the value of a metadata key. `authorization` comes from the header of that name, and `grpcgateway-<header>`
+ * from one of IANA's permanent headers. Any key can also come from the header `grpc-metadata-<key>`.
  */
 export function gatewayMetadata(header: (name: string) => string | undefined, key: string): string | undefined {
   let value: string | undefined;
@@ -33,7 +33,7 @@ function isPrintable(value: string): boolean {
   return /^[\x20-\x7e]*$/.test(value);
 }
 
-/** Milliseconds of a `Grpc-Timeout` header; undefined when it is malformed. */
+/** Parses a `Grpc-Timeout` header into milliseconds. Returns undefined if it is malformed. */
 export function gatewayTimeoutMs(text: string): number | undefined {
   const match = /^([+-]?\d+)([HMSmun])$/.exec(text);
   return match === null ? undefined : Number(match[1]) * TIMEOUT_UNIT_MS[match[2]!]!;

@@ -1,9 +1,11 @@
 /**
- * Answers of the gateway as JSON text.
+ * Formats the gateway's responses as JSON. A stream has one line per message, and a last line if it fails.
  *
  * ```
  *   unary    {"header":{...},"kvs":[...]}
- *   stream   {"result":{...}}\n{"result":{...}}\n ... {"error":{"code":5,"message":"..."}}\n
+ *   stream   {"result":{...}}
+ *            {"result":{...}}
+ *            {"error":{"code":5,"message":"..."}}
  * ```
  */
 import { utf8 } from "../../base/bytes.ts";
@@ -14,7 +16,7 @@ import type { ArrivingMessage } from "./arriving-message.ts";
 import type { GatewayFailure } from "./gateway-call.ts";
 import { jsonPieces } from "./json-pieces.ts";
 
-/** What grpc-gateway answers for a gRPC code. */
+/** The HTTP status that grpc-gateway uses for each gRPC code. */
 const HTTP_STATUS: Readonly<Record<GrpcCode, number>> = {
   [GrpcCode.OK]: 200,
   [GrpcCode.Canceled]: 499,
@@ -39,7 +41,9 @@ export function httpStatusOf(code: GrpcCode): number {
   return HTTP_STATUS[code] ?? 500;
 }
 
-/** google.rpc.Status; `details` is always empty and left out, as are zero codes and empty messages. */
+/**
+ * Formats an error as a google.rpc.Status. The always empty `details`, a zero code and an empty message are omitted.
+ */
 export function failureJson(failure: GatewayFailure): string {
   const json: JsonObject = {};
   if (failure.code !== GrpcCode.OK) json["code"] = failure.code;
@@ -47,12 +51,12 @@ export function failureJson(failure: GatewayFailure): string {
   return JSON.stringify(json);
 }
 
-/** One line of a stream. */
+/** Formats one line of a streaming response. */
 export function streamLine(name: "result" | "error", json: string): Uint8Array {
   return utf8(`{"${name}":${escaped(json)}}\n`);
 }
 
-/** A line with a large result, as {@link jsonPieces}. */
+/** Yields the line for a large stream result in chunks, like {@link jsonPieces}. */
 export async function* resultLinePieces(
   codec: MessageCodec<object>,
   message: ArrivingMessage,
@@ -63,7 +67,7 @@ export async function* resultLinePieces(
   yield utf8("}\n");
 }
 
-/** Go escapes on streams what could end a script element. */
+/** Escapes `<`, `>`, `&`, U+2028 and U+2029, as Go's HTML-safe JSON encoder does for streaming responses. */
 function escaped(json: string): string {
   return json.replace(/[<>&\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

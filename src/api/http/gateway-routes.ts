@@ -1,7 +1,4 @@
-/**
- * The paths of the JSON gateway and the gRPC methods behind them (etcd api/etcdserverpb/rpc.proto, google.api.http
- * options).
- */
+/** Maps the JSON gateway's paths to gRPC methods (etcd api/etcdserverpb/rpc.proto, google.api.http options). */
 import { ElectionService } from "../../proto/generated/election.ts";
 import { LockService } from "../../proto/generated/lock.ts";
 import {
@@ -68,7 +65,7 @@ const PATHS: readonly (readonly [path: string, method: unknown])[] = [
   ["/v3/election/resign", ElectionService.resign],
 ];
 
-/** Path -> method. All are called with POST. */
+/** The gRPC method for each path. All paths use POST. */
 export const GATEWAY_ROUTES: ReadonlyMap<string, MethodInfo> = new Map(
   PATHS.map(([path, method]) => [path, method as MethodInfo]),
 );

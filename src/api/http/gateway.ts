@@ -1,11 +1,11 @@
 /**
- * The JSON gateway: POST /v3/... calls the gRPC method of the same server, in process (grpc-gateway v2 as etcd sets it
- * up in server/embed/serve.go). Every answer that etcd gives in JSON has its shape here: proto names, 64-bit integers
- * as text, unpopulated fields left out, errors as google.rpc.Status.
+ * The JSON gateway: POST /v3/... calls the same server's gRPC method in-process (grpc-gateway v2, as etcd sets it up in
+ * server/embed/serve.go). Responses have the same JSON shape as etcd's: proto field names, 64-bit integers as strings,
+ * unpopulated fields omitted, and errors as google.rpc.Status.
  *
- * A unary request is the first JSON value of the body, or an empty message without one; the rest is read and dropped. A
- * bidirectional stream takes one message per value while the body lasts; what is no JSON ends the client's half without
- * a word, as in etcd.
+ * A unary request is the first JSON value in the body, or an empty message if there is none. The rest of the body is
+ * read and discarded. A bidirectional stream receives one message per JSON value until the body ends. As in etcd,
+ * invalid JSON silently half-closes the stream.
  */
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../base/set-callbacks.ts";
@@ -32,28 +32,31 @@ export interface GatewayOptions {
   readonly tracer?: Tracer | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Of one request as protobuf: max-request-bytes + 512 KiB. */
+  /** The maximum size of a request once it is encoded as protobuf: --max-request-bytes + 512 KiB. */
   readonly messageBytesMax: number;
 }
 
-/** For the body of a call that is no stream from the client: a slower client is cut off. */
+/** The time limit for receiving a request body, except for client streams. A slower client is disconnected. */
 const BODY_TIMEOUT_MS = 300_000;
-/** JSON may be longer than the message: base64, escapes, white space. */
+/** JSON may be this many times as large as its protobuf message, because of base64, escapes and white space. */
 const JSON_FACTOR = 4;
-/** Of large requests, at a time. */
+/** The maximum number of large requests that are converted from JSON concurrently. */
 const CONVERSIONS_MAX = 2;
-/** Longer paths are compared with no route. */
+/** A longer unknown path gets no "Did you mean" suggestion. */
 const PATH_LENGTH_MAX = 64;
 
-/** DIVERGES: etcd says only "Not Found". */
+/**
+ * Returns the 404 message, which suggests a similar route.
+ * DIVERGES: etcd says only "Not Found".
+ */
 function notFoundText(path: string): string {
-  // One edit at most: two lead from /v3/kv/get to /v3/kv/put.
+  // Allow at most one edit. With two, /v3/kv/get would suggest /v3/kv/put.
   const isClose = (route: string): boolean => route !== path && editDistance(path.toLowerCase(), route) <= 1;
   const closest = path.length > PATH_LENGTH_MAX ? undefined : [...GATEWAY_ROUTES.keys()].find(isClose);
   return closest === undefined ? "Not Found" : `Not Found. Did you mean ${closest}?`;
 }
 
-/** The handler of everything below /v3/. */
+/** Returns the handler for all paths under /v3/. */
 export function gatewayHandler(options: GatewayOptions): HttpHandler {
   const { clock } = options;
   const inputs = {
@@ -89,7 +92,7 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
   };
 }
 
-/** Forms may name another method in a header. */
+/** Returns the HTTP method. A form POST may override it with the X-HTTP-Method-Override header. */
 function methodOf(exchange: HttpExchange): string {
   const override = exchange.header("x-http-method-override") ?? "";
   const isForm = exchange.header("content-type") === "application/x-www-form-urlencoded";
@@ -101,7 +104,7 @@ class GatewayRequest {
   readonly #route: MethodInfo;
   readonly #options: GatewayOptions;
   readonly #input: JsonInput;
-  /** The time that the body takes counts. */
+  /** The call's deadline. The time spent receiving the body counts towards it. */
   readonly #deadlineMs: number | undefined;
   #call: GatewayCall | undefined;
 
@@ -127,13 +130,13 @@ class GatewayRequest {
       method.open(call);
       while (await this.#feed(call));
     } else await this.#serveFirst(method);
-    // Also of a body that was refused: the next request of the connection comes behind it.
+    // Drain the body even if it was rejected, because the connection's next request comes after it.
     await this.#input.discard();
   }
 
   /**
-   * The rest of the body may take long. Neither the message nor the call and its answer are kept for that: they count
-   * no more.
+   * Serves the first JSON value of the body as the request. Draining the rest of the body may take long, so the
+   * message, the call and its response are not retained afterwards: they are no longer charged to the client.
    */
   async #serveFirst(method: GrpcMethod): Promise<void> {
     const timer = this.#options.clock.setTimer(BODY_TIMEOUT_MS, () => this.#exchange.abort());
@@ -160,7 +163,9 @@ class GatewayRequest {
     }
   }
 
-  /** Undefined for a request whose time is over, or whose client has gone: it was refused. */
+  /**
+   * Creates the call. If the deadline has passed or the client has disconnected, sends an error and returns undefined.
+   */
   #begin(): GatewayCall | undefined {
     const { metrics, clock, tracer } = this.#options;
     const exchange = this.#exchange;
@@ -183,19 +188,19 @@ class GatewayRequest {
     const onCancel = (): void => {
       if (call.finished) return;
       call.cancel();
-      // For a client that has closed only its half of the connection.
+      // A client that has only half-closed its connection can still receive this error.
       refuse(exchange, CANCELED);
     };
     setCallbacks(exchange, { onCancel });
     if (!exchange.cancelled) return call;
-    // The body of a WebSocket that is closed ends as an empty one does, and that would be a request.
+    // Cancel the call. A closed WebSocket looks like an empty body, which would otherwise run as an empty request.
     onCancel();
     return undefined;
   }
 
   /**
-   * Passes on the next value; false when the body ends or cannot be read. A loop in here would keep each message until
-   * the next one comes.
+   * Passes the body's next JSON value to the call. Returns false once the body ends or is invalid. The loop is in the
+   * caller, because a loop here would retain each message until the next one arrives.
    */
   async #feed(call: GatewayCall): Promise<boolean> {
     const input = await this.#input.next();
@@ -211,7 +216,7 @@ class GatewayRequest {
     return false;
   }
 
-  /** Undefined for a body that was refused. */
+  /** Returns the encoded request. If the body is invalid or too large, sends an error and returns undefined. */
   #messageOf(input: InputResult): Uint8Array | undefined {
     if (input.kind === "end") return new Uint8Array(0);
     if (input.kind === "message" && input.bytes.length <= this.#options.messageBytesMax) return input.bytes;
@@ -229,7 +234,7 @@ class GatewayRequest {
     };
   }
 
-  /** A handler threw, or the body could not be read. */
+  /** Handles an exception from a method, or from reading the body. */
   broke(error: unknown): void {
     if (error instanceof ClientGoneError) {
       this.#call?.cancel();

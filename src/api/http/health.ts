@@ -8,23 +8,23 @@ import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import { AlarmType, AlarmTypeInfo } from "../../proto/generated/rpc.ts";
 import type { HttpRouter } from "./router.ts";
 
-/** What the checks ask of the member. */
+/** The member state that the health checks read. */
 export interface HealthSource {
   hasLeader(): boolean;
   isLearner(): boolean;
   alarms(): readonly { readonly alarm: number }[];
-  /** What is damaged on the member's disk, and where. */
+  /** Describes the damage found on the member's disk and its location, or returns undefined if there is none. */
   damage?(): string | undefined;
-  /** Absent on a client port. */
+  /** Returns whether the client port is serving yet. Omitted if the checks are served on the client port itself. */
   servesClients?(): boolean;
-  /** A read of one key through the whole path; resolves to the error's text, or undefined when it was served. */
+  /** Reads one key through the full read path. Resolves with the error message, or undefined on success. */
   probeRead(serializable: boolean): Promise<string | undefined>;
 }
 
 export interface HealthCounters {
   success: number;
   failures: number;
-  /** "livez/name" -> outcomes and the last one. */
+  /** The success and error counts and the last result of each check, keyed by "livez/name" or "readyz/name". */
   readonly checks: Map<string, { type: string; name: string; success: number; error: number; last: 0 | 1 }>;
 }
 
@@ -32,14 +32,14 @@ const NOT_SERVING = "the client port does not serve yet";
 
 type Check = () => Promise<string | undefined>;
 
-/** What the query of a request to /health says. */
+/** The query parameters of a /health request. */
 export interface HealthQuery {
-  /** Names of alarms that do not count. */
+  /** The names of alarms to ignore. */
   readonly excluded: ReadonlySet<string>;
   readonly serializable: boolean;
 }
 
-/** The pages that say whether something is well. They share their counters. */
+/** The health endpoints and their shared counters. */
 export class HealthPages {
   readonly counters: HealthCounters;
   readonly #logger: Logger;
@@ -49,7 +49,7 @@ export class HealthPages {
     this.#logger = logger;
   }
 
-  /** Those of a member. */
+  /** Installs a member's /health, /livez and /readyz. */
   install(router: HttpRouter, source: HealthSource): void {
     this.installPage(router, "/health", (asked) => healthReason(source, this.#logger, asked));
     const reads: Readonly<Record<"serializable" | "linearizable", Check>> = {
@@ -73,12 +73,13 @@ export class HealthPages {
         ["linearizable_read", reads.linearizable],
         ["non_learner", async () => (source.isLearner() ? "not supported for learner" : undefined)],
       ]),
-      // DIVERGES: etcd may be ready before its client port serves. Not a check of its own, so the list stays etcd's.
+      // DIVERGES: etcd can report ready before its client port serves. This is not a named check, so that the list of
+      // checks stays the same as etcd's.
       () => (source.servesClients?.() === false ? `[-]client_port failed: ${NOT_SERVING}\n` : ""),
     );
   }
 
-  /** One page; `check` resolves to the reason why not, empty when it is well. */
+  /** Installs an endpoint in the format of /health. `check` resolves with the failure reason, or "" if healthy. */
   installPage(router: HttpRouter, path: string, check: (query: HealthQuery) => Promise<string>): void {
     router.on(path, (exchange) => {
       if (!isMethod(exchange, "GET")) {
@@ -103,7 +104,10 @@ export class HealthPages {
     });
   }
 
-  /** `veto` gives a line that fails the whole page, or else nothing. */
+  /**
+   * Installs /livez or /readyz, and a sub-path for each check. `veto` returns a line of output that fails the main
+   * endpoint, or "".
+   */
   #installChecks(
     router: HttpRouter,
     type: "livez" | "readyz",
@@ -173,10 +177,10 @@ export class HealthPages {
   }
 }
 
-/** Empty when healthy. */
+/** Returns the reason why /health fails, or "" if the member is healthy. */
 async function healthReason(source: HealthSource, logger: Logger, asked: HealthQuery): Promise<string> {
   for (const { alarm } of source.alarms()) {
-    // Excluded by the name of protobuf, which is the number where the type has none.
+    // Alarms are excluded by their protobuf enum name, or by number if the type has no name.
     const name = AlarmTypeInfo.nameByValue.get(alarm) ?? String(alarm);
     if (asked.excluded.has(name)) {
       logger.debug("/health excluded alarm", { alarm: name });
@@ -185,7 +189,8 @@ async function healthReason(source: HealthSource, logger: Logger, asked: HealthQ
     logger.warn("serving /health false due to an alarm", { alarm: name });
     return `ALARM ${alarm === AlarmType.NOSPACE || alarm === AlarmType.CORRUPT ? name : "UNKNOWN"}`;
   }
-  // Not for `serializable`, which liveness probes use: a damaged member still votes, and would not start again.
+  // Ignore damage for `serializable`, which liveness probes use. A damaged member still votes, and would fail to start
+  // if the probe restarted it.
   const damage = asked.serializable ? undefined : source.damage?.();
   if (damage !== undefined) return `DISK DAMAGED:${damage}`;
   if (!asked.serializable && !source.hasLeader()) {

@@ -1,7 +1,6 @@
 /**
- * Messages from the bodies of gateway requests: the values of a stream of JSON one after the other, each turned into
- * the bytes of its protobuf message. Refusals have the words of Go's encoding/json (not JSON) and protojson (not this
- * message).
+ * Reads a gateway request body as a stream of JSON values, and converts each into an encoded protobuf message. Errors
+ * have the texts of Go's encoding/json (invalid JSON) and protojson (valid JSON that does not match the message).
  */
 import type { Asker } from "../../base/cancellation.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
@@ -16,44 +15,53 @@ import type { MessageCodec } from "../../proto/message-codec.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
 import { JsonScanner, type ScanResult } from "./json-scanner.ts";
 
-/** What is looked at in one turn of the loop. */
+/** The number of bytes that are scanned per event-loop iteration. */
 const SLICE_BYTES = 65_536;
-/** What each piece and each value counts for, beside its bytes. */
+/** The fixed cost of each chunk and each JSON value, which counts towards `SLICE_BYTES` in addition to its bytes. */
 const OVERHEAD_BYTES = 512;
-/** Work on more than this is a long job. */
+/** Values larger than this are scanned and converted through the shared `LongJobs` scheduler. */
 const SHORT_BYTES = 16_384;
 
 export interface JsonSource {
   readonly pieces: AsyncIterable<Uint8Array>;
-  /** Of all of them; 0 when that is not known. */
+  /** The body's declared total length, or 0 if it is unknown. */
   readonly announcedBytes: number;
-  /** Has the value that is arriving, or else the last one: whoever got its message may keep that. */
+  /**
+   * The memory charge for the value being received. Between values it covers the previous one, because the consumer may
+   * still retain that message.
+   */
   readonly charge: Charge;
-  /** A large value that waits for its conversion is dropped when this one goes away. */
+  /** The requesting client. If it disconnects, a large value that is queued for conversion is dropped. */
   readonly asker: Asker;
 }
 
 export interface JsonInputOptions {
-  /** Of one value. */
+  /** The maximum size of one JSON value. */
   readonly bytesMax: number;
   readonly clock: Clock;
-  /** Shared by all inputs: hundreds of large requests hold the event loop no longer than one. */
+  /**
+   * The scheduler for long work. All inputs share it, so hundreds of large requests block the event loop no longer than
+   * one does.
+   */
   readonly jobs: LongJobs;
-  /** For large values, shared too: one that is being converted may take twenty times its size. */
+  /**
+   * Limits concurrent conversions of large values across all inputs. A conversion can need twenty times the value's
+   * size in memory.
+   */
   readonly conversions: Semaphore;
 }
 
 export type InputResult =
   | { readonly kind: "message"; readonly bytes: Uint8Array }
-  /** Nothing but white space was left. */
+  /** The body has ended, and only white space remained. */
   | { readonly kind: "end" }
   | { readonly kind: "error"; readonly reason: string }
   /** The value is larger than allowed. */
   | { readonly kind: "oversized" };
 
 /**
- * Reads messages of one type. `next` must be awaited before it is called again. Rejects with what the source rejects
- * with, or with ClientGoneError.
+ * Reads messages of one type from a body. `next` must be awaited before it is called again. It rejects with the
+ * source's error, or with ClientGoneError.
  */
 export class JsonInput {
   readonly #source: AsyncIterator<Uint8Array>;
@@ -67,9 +75,9 @@ export class JsonInput {
   readonly #charge: Charge;
   readonly #scanner: JsonScanner;
   readonly #buffer: GrowingBytes;
-  /** Bytes of the buffer that the scanner has seen. */
+  /** The number of bytes in the buffer that have been scanned. */
   #scanned: number;
-  /** Looked at since others last had a turn. */
+  /** The number of bytes processed since this input last yielded to the event loop. */
   #sliceBytes: number;
   #final: boolean;
 
@@ -94,7 +102,7 @@ export class JsonInput {
     for (;;) {
       if (this.#sliceBytes >= SLICE_BYTES) await this.#nextSlice();
       const { bytes } = this.#buffer;
-      // Not by what has arrived: that may be thousands of short values.
+      // Judge by the length of the current value. The buffer's length could be due to thousands of short values.
       const isLong = this.#scanned >= SHORT_BYTES;
       const end = Math.min(bytes.length, isLong ? this.#scanned + SLICE_BYTES : SHORT_BYTES);
       const isAll = end === bytes.length;
@@ -120,10 +128,7 @@ export class JsonInput {
     }
   }
 
-  /**
-   * Reads on and on until the source ends, without keeping anything: a client whose body is not read is not heard going
-   * away.
-   */
+  /** Reads and discards the rest of the body. The server only notices a disconnect while it is reading. */
   async discard(): Promise<void> {
     this.#buffer.drop();
     while (!this.#final) {
@@ -165,7 +170,7 @@ export class JsonInput {
       return await (isLong ? this.#conversions.run(convert, this.#asker) : convert());
     } catch (error) {
       if (error instanceof ProtoError) return { kind: "error", reason: error.message };
-      // The only such error here is the queue's Canceled.
+      // The only EtcdError possible here is Canceled, from the semaphore's queue.
       throw error instanceof EtcdError ? new ClientGoneError("the client went away") : error;
     }
   }

@@ -1,8 +1,8 @@
 /**
- * The JSON of a large answer, made while the answer arrives: a list is converted a few elements at a time, in slices
- * that do not hold the loop.
+ * Converts a large protobuf response to JSON while the response is still being produced. Lists are converted a few
+ * elements at a time, so that the event loop is not blocked.
  *
- * Works because responses list their fields in ascending order and the codecs' order is the same.
+ * This relies on responses encoding their fields in ascending order, which is also the order that the codecs use.
  */
 import { concatBytes, contiguous, totalLength } from "../../base/bytes.ts";
 import { type Clock, yieldTurn } from "../../io/clock.ts";
@@ -11,28 +11,31 @@ import { elementsJsonText, messageJsonText } from "../../proto/json.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import type { ArrivingMessage } from "./arriving-message.ts";
 
-/** Messages up to this size are converted in one go: about a millisecond. */
+/** Messages up to this size are converted in one step, which takes about a millisecond. */
 const WHOLE_BYTES_MAX = 128 * 1024;
-/** Elements of a list that are converted together: a third faster than one by one. */
+/** List elements are converted in batches of this size, which is a third faster than one by one. */
 const ELEMENTS_BYTES = 4096;
 const PIECE_LENGTH = 65_536;
-/** A tag and a varint, which tell where a field ends. */
+/** The maximum size of a tag and a varint, which together determine where a field ends. */
 const FIELD_HEAD_BYTES = 15;
 
 interface Conversion {
   readonly message: ArrivingMessage;
   readonly clock: Clock;
-  /** Made, and not yet yielded. */
+  /** JSON text that has been produced but not yet yielded. */
   text: string;
 }
 
-/** Of a message in parts; undefined when it is too large for one go. */
+/** Converts a message, given in parts, to JSON. Returns undefined if it is too large to convert in one step. */
 export function wholeJson(codec: MessageCodec<object>, parts: readonly Uint8Array[]): string | undefined {
   if (totalLength(parts) > WHOLE_BYTES_MAX) return undefined;
   return messageJsonText(codec.fields, codec.decode(contiguous(parts)));
 }
 
-/** Pieces of some 64 KiB, with a turn of the loop between them. Throws BrokenOffError or ProtoError. */
+/**
+ * Yields the message's JSON in chunks of about 64 KiB, and lets the event loop run between chunks. Throws
+ * BrokenOffError or ProtoError.
+ */
 export async function* jsonPieces(
   codec: MessageCodec<object>,
   message: ArrivingMessage,
@@ -44,8 +47,8 @@ export async function* jsonPieces(
 }
 
 /**
- * Of the fields from the message's position to `end`. Large messages among them, as the lists of a transaction, go the
- * same way.
+ * Converts the fields from the message's current position up to `end` into a JSON object. Large nested messages, such
+ * as the range responses of a transaction, are converted recursively.
  */
 async function* objectPieces(
   codec: MessageCodec<object>,
@@ -86,8 +89,8 @@ async function* objectPieces(
 }
 
 /**
- * Behind the first element, and the small ones after it that are at hand. Their message has `left` bytes, which may be
- * more or fewer than `bytes`.
+ * Returns the end offset of a batch of list elements: the first one, and the small ones after it that are already in
+ * `bytes`. `left` is the remaining length of the enclosing message, which may be more or less than `bytes` holds.
  */
 function endOfElements(bytes: Uint8Array, left: number): number {
   const tag = tagAt(bytes, 0);
@@ -100,10 +103,13 @@ function endOfElements(bytes: Uint8Array, left: number): number {
   return end;
 }
 
-/** What stands between the lists and the large messages of one object: names, punctuation, and the plain fields. */
+/**
+ * Produces the JSON of an object apart from its list elements and large nested messages: member names, punctuation and
+ * the remaining (plain) fields.
+ */
 class ObjectText {
   readonly #codec: MessageCodec<object>;
-  /** They go through the codec together. */
+  /** The encoded plain fields that are not converted yet. They are decoded together. */
   readonly #plain: Uint8Array[];
   #openList: string | undefined;
   #separator: string;
@@ -119,7 +125,7 @@ class ObjectText {
     this.#plain.push(field);
   }
 
-  /** Up to the field's value, or its next element. */
+  /** Returns the text that precedes the field's value, or its next list element. */
   before({ name, repeated }: MessageCodec<object>["fields"][number]): string {
     if (this.#openList === name) return ",";
     const text = this.rest() + this.#member(`${JSON.stringify(name)}:`);
@@ -128,7 +134,7 @@ class ObjectText {
     return `${text}[`;
   }
 
-  /** The end of an open list, and the plain fields behind it. */
+  /** Returns the text that closes an open list, followed by the pending plain fields. */
   rest(): string {
     const listEnd = this.#openList === undefined ? "" : "]";
     this.#openList = undefined;

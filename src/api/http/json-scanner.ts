@@ -1,17 +1,17 @@
 /**
- * Finds the end of a JSON value in bytes that arrive in pieces, without building it, and names the first byte that
- * cannot be JSON in the words of Go's encoding/json: clients of the gateway see those.
+ * Finds the end of a JSON value in bytes that arrive in chunks, without building the value. It reports the first
+ * invalid byte with the error text of Go's encoding/json, because gateway clients see that text.
  *
- * One scanner serves a stream of values, separated by white space or nothing:
+ * One scanner handles a stream of values, with or without white space between them:
  *
  * ```
- *   {"create_request":{...}}\n{"cancel_request":{...}}
- *   ^--------- value ------^ ^--------- value -------^
+ *   {"create_request":{...}} {"cancel_request":{...}}
+ *   ^------- value --------^ ^------- value --------^
  * ```
  */
 import { goQuote } from "../../base/go/go-quote.ts";
 
-/** Go's limit of encoding/json. */
+/** The nesting limit of Go's encoding/json. */
 const DEPTH_MAX = 10_000;
 
 const State = {
@@ -36,22 +36,22 @@ const State = {
 } as const;
 type State = (typeof State)[keyof typeof State];
 
-/** What encloses the value at hand. */
+/** The kinds of context that can enclose the current value. */
 const OBJECT_KEY = 0;
 const OBJECT_VALUE = 1;
 const ARRAY = 2;
 
 export type ScanResult =
-  /** The value is bytes [start, end) of the piece's buffer. */
+  /** A complete value occupies bytes [start, end) of the scanned buffer. */
   | { readonly kind: "value"; readonly start: number; readonly end: number }
-  /** No value ends here: more bytes are needed. `blank` while only white space has been seen. */
+  /** More bytes are needed to complete a value. `blank` is true if only white space has been seen so far. */
   | { readonly kind: "more"; readonly blank: boolean }
   | { readonly kind: "error"; readonly reason: string };
 
 export class JsonScanner {
   #state: State;
   readonly #enclosing: number[];
-  /** Where the value starts; -1 before it. */
+  /** The offset at which the current value starts, or -1 if none has started. */
   #start: number;
   #literal: string;
   #literalAt: number;
@@ -66,12 +66,15 @@ export class JsonScanner {
     this.#hexLeft = 0;
   }
 
-  /** For the arrays and objects that are open. */
+  /** The memory used by the stack of open arrays and objects. */
   get heldBytes(): number {
     return 8 * this.#enclosing.length;
   }
 
-  /** Continues at `at`; bytes before belong to the value begun. `final`: nothing follows `bytes`. */
+  /**
+   * Continues scanning at offset `at`. Earlier bytes belong to the current value. `final` is true if no more input
+   * follows `bytes`.
+   */
   scan(bytes: Uint8Array, at: number, final: boolean): ScanResult {
     for (let i = at; i < bytes.length; i++) {
       if (this.#state === State.String) i = endOfPlainText(bytes, i);
@@ -107,7 +110,7 @@ export class JsonScanner {
     return { kind: "value", start, end };
   }
 
-  /** At top level a number ends with the first byte that does not belong to it. */
+  /** Returns true if a number is being scanned and `c` terminates it. A number has no closing delimiter. */
   #endsNumber(c: number): boolean {
     switch (this.#state) {
       case State.Zero:
@@ -123,7 +126,7 @@ export class JsonScanner {
     }
   }
 
-  /** Takes one byte; the rest of the error's sentence when it is wrong. */
+  /** Consumes one byte. If the byte is invalid, returns the end of the error message, after "invalid character 'c'". */
   #step(c: number): string | undefined {
     switch (this.#state) {
       case State.ValueOrArrayEnd:
@@ -193,7 +196,7 @@ export class JsonScanner {
         this.#state = State.ExponentDigits;
         return undefined;
       default:
-        // Zero, Digits, Fraction, ExponentDigits: what ends the number was taken before.
+        // The states Zero, Digits, Fraction and ExponentDigits. `scan()` has already handled bytes that end the number.
         if (c === 0x2e) this.#state = State.Point;
         else if (c === 0x65 || c === 0x45) this.#state = State.Exponent;
         return undefined;
@@ -284,8 +287,8 @@ export class JsonScanner {
 }
 
 /**
- * Where a string has its next quote, backslash or control character, or else the end of `bytes`. Most of a large
- * request is such text.
+ * Returns the offset of the next quote, backslash or control character in a string, or the length of `bytes`. This is a
+ * fast path: most of a large request is plain string content.
  */
 function endOfPlainText(bytes: Uint8Array, start: number): number {
   const { length } = bytes;

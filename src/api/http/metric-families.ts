@@ -1,7 +1,8 @@
 /**
- * Families of metrics as data: name, help text, type and how to read the value at scrape time.
- * `text()` gives the Prometheus exposition format 0.0.4 (https://prometheus.io/docs/instrumenting/exposition_formats/).
- * Hot paths bump plain fields and {@link Histogram}s; nothing happens until somebody scrapes.
+ * A registry of metric families. Each has a name, a help text, a type and a function that reads its value at scrape
+ * time. `text()` returns the Prometheus exposition format 0.0.4
+ * (https://prometheus.io/docs/instrumenting/exposition_formats/). Hot paths only update plain fields and
+ * {@link Histogram}s. All other work happens during a scrape.
  */
 import { Histogram } from "../../base/histogram.ts";
 
@@ -48,9 +49,7 @@ export class MetricFamilies {
     this.#add({ type: "histogram", name, help, read });
   }
 
-  /**
-   * The page, families sorted by name as Go's registry prints them. Families without a sample are left out, as there.
-   */
+  /** Renders all families. As in Go's registry, they are sorted by name, and those without samples are omitted. */
   text(): string {
     let out = "";
     for (const name of [...this.#families.keys()].sort()) {
@@ -80,7 +79,7 @@ function histogramLines(name: string, read: Histogram | readonly HistogramSample
   for (const { labels, histogram } of samples) {
     const { bounds, counts, count, sum } = histogram;
     const own = labelsText(labels);
-    // The bound of a bucket comes last, as Go prints it.
+    // The `le` label comes last, as in Go.
     const bucket = `${name}_bucket{${own}${own === "" ? "" : ","}le="`;
     let cumulative = 0;
     for (let i = 0; i < bounds.length; i++) {
@@ -92,7 +91,7 @@ function histogramLines(name: string, read: Histogram | readonly HistogramSample
   return out;
 }
 
-/** Names in the order of the alphabet. */
+/** Formats labels, sorted by name. */
 function labelsText(labels: Labels): string {
   let out = "";
   for (const name of Object.keys(labels).sort())
@@ -112,7 +111,10 @@ function escapeHelp(value: string): string {
   return value.replace(/\\/g, "\\\\").replace(/\n/g, "\\n");
 }
 
-/** Go's strconv 'g' form: the shortest decimal, exponent with at least two digits from 1e+06 and below 1e-04. */
+/**
+ * Formats a number like Go's strconv 'g': the shortest decimal form, with an exponent of at least two digits from 1e+06
+ * up and below 1e-04.
+ */
 function numberText(value: number): string {
   if (value === Number.POSITIVE_INFINITY) return "+Inf";
   if (value === Number.NEGATIVE_INFINITY) return "-Inf";

@@ -1,6 +1,6 @@
 /**
- * /metrics: the families of the server and of the process, in Prometheus' text format, compressed for clients that
- * accept it (promhttp).
+ * Serves /metrics like Go's promhttp: the server's and the process's metrics in Prometheus text format, compressed if
+ * the client accepts gzip.
  */
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
@@ -12,15 +12,15 @@ import type { MetricFamilies } from "./metric-families.ts";
 
 const compress = promisify(gzip);
 /**
- * An element `gzip` that has no parameter `q=0` before the next comma. Not by splitting: a megabyte of commas would
- * take half a second.
+ * Matches an Accept-Encoding header that lists `gzip` without `q=0`. Splitting the header instead would take half a
+ * second for a megabyte of commas.
  */
 const ACCEPTS_GZIP = /(?:^|,)\s*gzip\s*(?=[;,]|$)(?![^,]*;\s*q=0(?:\.0*)?\s*(?:[;,]|$))/i;
 
-/** What promhttp counts of itself. */
+/** The metrics that promhttp reports about scrapes. */
 export interface ScrapeCounters {
   inFlight: number;
-  /** By HTTP status. */
+  /** The number of completed scrapes, by HTTP status. */
   readonly total: { 200: number; 500: number; 503: number };
 }
 
@@ -34,13 +34,13 @@ interface Page {
 }
 
 /**
- * A page takes milliseconds. All who have asked by the time it is made get the same one, so no figure is older than its
- * request.
+ * Returns the /metrics handler. Rendering takes milliseconds, so all requests that arrive before it starts share one
+ * result. No client gets values older than its request.
  */
 export function metricsHandler(families: MetricFamilies, counters: ScrapeCounters, clock: Clock): HttpHandler {
   let awaited: Promise<Page> | undefined;
   const nextPage = (): Promise<Page> => {
-    // No later: node:http would end the connection of a client that has closed its half.
+    // Wait only one event-loop iteration. After that, node:http would close the connection of a half-closed client.
     awaited ??= yieldTurn(clock).then(() => {
       awaited = undefined;
       return { text: utf8(families.text()) };

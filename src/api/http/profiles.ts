@@ -1,6 +1,6 @@
 /**
- * /debug/pprof behind --enable-pprof: `profile`, `heap` and `allocs` for `go tool pprof`; `cpuprofile`, `heapprofile`
- * and `snapshot` for the developer tools of a browser.
+ * Serves /debug/pprof if --enable-pprof is set: `profile`, `heap` and `allocs` for `go tool pprof`, and `cpuprofile`,
+ * `heapprofile` and `snapshot` for a browser's developer tools.
  */
 import type { Cancellable } from "../../base/cancellation.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -8,33 +8,33 @@ import { httpError } from "../../net/transport/http/http-answer.ts";
 import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/transport/http/http-exchange.ts";
 import type { HttpRouter } from "./router.ts";
 
-/** Go's, packed with gzip, or Node's JSON. */
+/** "pprof" is Go's gzipped protobuf format, and "node" is Node's JSON format. */
 export type ProfileFormat = "pprof" | "node";
 
-/** Samples are taken for `ms`, or until the asker goes away. */
+/** A profiling request. Sampling runs for `ms`, or until the client disconnects. */
 export interface Sampling {
   readonly ms: number;
   readonly asker: Cancellable;
   readonly format: ProfileFormat;
 }
 
-/** A part of the process's memory. */
+/** A named component of the process's memory usage. */
 export interface MemoryHolder {
   readonly name: string;
   readonly bytes: number;
 }
 
-/** Whoever can look into the running process. Methods reject when the process cannot be inspected. */
+/** Profiles the running process. The methods reject if the process cannot be inspected. */
 export interface Profiler {
-  /** Samples the stack. */
+  /** Samples the call stack. */
   cpuProfile(sampling: Sampling): Promise<Uint8Array>;
-  /** Samples allocations, with or without those that were freed meanwhile. */
+  /** Samples allocations. `isWithFreed` includes objects that were freed during the sampling. */
   heapProfile(sampling: Sampling, isWithFreed: boolean): Promise<Uint8Array>;
-  /** What holds the memory now. */
+  /** Returns the current memory usage by component. */
   holders(): readonly MemoryHolder[];
-  /** The same for `go tool pprof`. */
+  /** Returns the result of `holders()` as a profile for `go tool pprof`. */
   holdersProfile(): Uint8Array;
-  /** The whole heap, in pieces. Stops the process for about a second per gigabyte. */
+  /** Yields a heap snapshot in chunks. This blocks the process for about a second per gigabyte. */
   heapSnapshot(): AsyncIterable<Uint8Array>;
   readonly commandLine: readonly string[];
 }
@@ -106,7 +106,7 @@ export function installProfiles(router: HttpRouter, profiler: Profiler, clock: C
     cpuprofile: sampled("cpuprofile", "node", 30, (sampling) => profiler.cpuProfile(sampling)),
     allocs: sampled("allocs", "pprof", 10, (sampling) => profiler.heapProfile(sampling, true)),
     heapprofile: sampled("heapprofile", "node", 10, (sampling) => profiler.heapProfile(sampling, false)),
-    // As in Go, it tells the present state unless it is given a time.
+    // As in Go, /heap reports current memory usage unless the request has a `seconds` parameter.
     heap: (exchange) => {
       const query = new URLSearchParams(exchange.query);
       if (query.has("seconds")) sampledHeap(exchange);
@@ -131,7 +131,7 @@ export function installProfiles(router: HttpRouter, profiler: Profiler, clock: C
   );
 }
 
-/** The largest first. */
+/** Formats memory usage as a table, largest component first, with a total. */
 function holdersText(holders: readonly MemoryHolder[]): string {
   const total = { name: "total", bytes: holders.reduce((sum, { bytes }) => sum + bytes, 0) };
   return [...[...holders].sort((a, b) => b.bytes - a.bytes), total]

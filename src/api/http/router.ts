@@ -1,6 +1,6 @@
 /**
- * Plain HTTP on a listener: exact paths and path prefixes to handlers, with the answers of Go's ServeMux for what is
- * not there and for paths that are not clean.
+ * Routes a listener's plain HTTP requests to handlers, by exact path or by prefix. Unknown and non-canonical paths get
+ * the same responses as from Go's ServeMux.
  */
 import { percentEncoder } from "../../base/text/percent-encoding.ts";
 import { httpError } from "../../net/transport/http/http-answer.ts";
@@ -34,7 +34,7 @@ export class HttpRouter {
   };
 }
 
-/** Without empty, "." and ".." parts; a final slash stays. */
+/** Returns the canonical path, with empty, "." and ".." segments resolved. A trailing slash is kept. */
 function cleanPath(path: string): string {
   if (path === "" || path === "*") return path === "" ? "/" : path;
   if (!path.includes("//") && !path.includes("/.") && path.startsWith("/")) return path;

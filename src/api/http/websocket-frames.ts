@@ -18,11 +18,11 @@ export const CloseCode = { Normal: 1000, GoingAway: 1001, ProtocolError: 1002, T
 export type CloseCode = (typeof CloseCode)[keyof typeof CloseCode];
 
 export interface FrameSink {
-  /** A whole message, joined from its fragments. */
+  /** Receives a complete message, reassembled from its fragments. */
   message(payload: Uint8Array): void;
   ping(payload: Uint8Array): void;
   closed(): void;
-  /** The peer broke the protocol; nothing is read any more. */
+  /** Reports that the peer violated the protocol. No further frames are read. */
   failed(code: CloseCode): void;
 }
 
@@ -30,9 +30,9 @@ export class FrameReader {
   readonly #sink: FrameSink;
   readonly #messageBytesMax: number;
   readonly #buffer: GrowingBytes;
-  /** The beginning of a split message. */
+  /** The payload received so far of a fragmented message. */
   readonly #fragments: GrowingBytes;
-  /** In the middle of a split message. */
+  /** True while a fragmented message is incomplete. */
   #isSplit: boolean;
   #done: boolean;
 
@@ -45,7 +45,7 @@ export class FrameReader {
     this.#done = false;
   }
 
-  /** Of a message that is not complete. */
+  /** The memory held for incomplete frames and messages. */
   get heldBytes(): number {
     return this.#buffer.heldBytes + this.#fragments.heldBytes;
   }
@@ -56,7 +56,7 @@ export class FrameReader {
     while (!this.#done && this.#frame());
   }
 
-  /** Takes one frame out of the buffer; false when it is not complete. */
+  /** Consumes one frame from the buffer. Returns false if the frame is incomplete or reading has stopped. */
   #frame(): boolean {
     const { bytes } = this.#buffer;
     if (bytes.length < 2) return false;
@@ -119,7 +119,7 @@ export class FrameReader {
   }
 }
 
-/** A frame from the server. Unless it is final, continuations follow. */
+/** Encodes a server frame. If `isFinal` is false, continuation frames must follow. */
 export function frame(opcode: Opcode, payload: Uint8Array, isFinal: boolean = true): Uint8Array {
   const { length } = payload;
   const headBytes = length < 126 ? 2 : length < 65536 ? 4 : 10;

@@ -1,11 +1,12 @@
-/** Makes a text message of each line of an answer. Empty lines make none. */
+/** Sends each line of a gateway response as one WebSocket text message. Empty lines are skipped. */
 import { contiguous } from "../../base/bytes.ts";
 import { frame, Opcode } from "./websocket-frames.ts";
 
 const LINE_FEED = 10;
 /**
- * Beyond this, a line does not wait for its end. DIVERGES: etcd sends every message as one frame. Here a long list goes
- * in fragments (RFC 6455 section 5.4), so that it is neither held whole nor copied in one turn.
+ * Once more than this many bytes of a line are buffered, they are sent as a fragment.
+ * DIVERGES: etcd sends every message as one frame. Here a long message is fragmented (RFC 6455 section 5.4), so that it
+ * is neither buffered whole nor copied in one event-loop iteration.
  */
 const WAITING_BYTES_MAX = 1024 * 1024;
 
@@ -13,14 +14,14 @@ export class LineFramer {
   readonly #send: (frame: Uint8Array) => void;
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
-  /** A fragment of the present line is out. */
+  /** True if a fragment of the current line has already been sent. */
   #isBegun = false;
 
   constructor(send: (frame: Uint8Array) => void) {
     this.#send = send;
   }
 
-  /** Text that may be cut anywhere. It must not change afterwards. */
+  /** Appends a chunk of text, which may end in the middle of a line. The caller must not modify it afterwards. */
   push(piece: Uint8Array): void {
     let start = 0;
     for (let at = piece.indexOf(LINE_FEED); at >= 0; at = piece.indexOf(LINE_FEED, start)) {
@@ -31,7 +32,7 @@ export class LineFramer {
     this.#add(piece.subarray(start));
   }
 
-  /** As a line feed does. */
+  /** Finishes the current line, as a line feed would. */
   endLine(): void {
     if (this.#waitingBytes > 0) this.#flush(true);
   }

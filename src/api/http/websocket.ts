@@ -1,8 +1,8 @@
 /**
- * The gateway over WebSocket, as grpc-websocket-proxy does it for etcd: a connection is one POST request to the path it
- * was opened on. Each message from the client is one line of the body, each line of the answer one text message.
- * Browsers cannot set headers here, so the token comes in `Sec-WebSocket-Protocol: Bearer, <token>` or a cookie
- * `token`.
+ * The JSON gateway over WebSocket, like grpc-websocket-proxy in etcd. A connection acts as one POST request to the path
+ * that it was opened on. Each client message is one line of the request body, and each line of the response is one text
+ * message. Browsers cannot set headers on a WebSocket, so the token comes in `Sec-WebSocket-Protocol: Bearer, <token>`
+ * or in the cookie `token`.
  */
 import { createHash } from "node:crypto";
 import type { Duplex } from "node:stream";
@@ -23,13 +23,15 @@ import { LineFramer } from "./websocket-lines.ts";
 /** Fixed by RFC 6455 section 1.3. */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const NEWLINE = Uint8Array.of(10);
-/** Messages that wait for the method before the socket is read no further. */
+/** Reading from the socket pauses when the queue of received input is longer than this. */
 const QUEUE_MAX = 64;
-/** What each entry of that queue takes beside its bytes. One read may bring ten thousand empty messages. */
+/** The memory overhead of each entry in the input queue. One socket read can hold ten thousand empty messages. */
 const QUEUED_OVERHEAD_BYTES = 128;
-/** A read of so many bytes may be thousands of frames: the next one waits for another turn. */
+/**
+ * A socket read of this size can hold thousands of frames, so the next read waits for the next event-loop iteration.
+ */
 const FULL_READ_BYTES = 16_384;
-/** For the client to close, once everything was sent. */
+/** How long the client has to close the connection after the server has sent everything. */
 const CLOSE_TIMEOUT_MS = 30_000;
 
 export interface WebSocketOptions {
@@ -37,20 +39,20 @@ export interface WebSocketOptions {
   readonly gateway: HttpHandler;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Largest message from a client, bytes. */
+  /** The maximum size of a client message in bytes. */
   readonly messageBytesMax: number;
 }
 
-/** Takes WebSocket handshakes below /v3/; everything else goes on as a plain request. */
+/** Returns a handler that accepts WebSocket handshakes under /v3/. Other requests continue as plain HTTP. */
 export function webSocketGateway(options: WebSocketOptions): UpgradeHandler {
   return (asked) => {
     const request = { ...asked, path: rewritten(asked.path) };
     if (!request.path.startsWith("/v3/") || request.method !== "GET") return false;
     if (!hasToken(request.header("connection"), "upgrade") || !hasToken(request.header("upgrade"), "websocket"))
       return false;
-    // The plain request is refused in the same words.
+    // Decline the upgrade. The plain HTTP handler then rejects the request with the usual error.
     if (options.access.refusal(request) !== undefined) return false;
-    // A socket that is not read does not notice that its client has closed.
+    // Resume reading, because a paused socket does not notice that the client has closed.
     request.socket.once("finish", () => closeWithin(request.socket.resume(), CLOSE_TIMEOUT_MS, options.clock));
     const key = request.header("sec-websocket-key") ?? "";
     if (request.header("sec-websocket-version") !== "13" || !/^[A-Za-z0-9+/]{22}==$/.test(key)) {
@@ -78,9 +80,9 @@ function handshake(key: string, protocol: string): string {
   return `HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: ${accept}\r\n${chosen}\r\n`;
 }
 
-/** The token of a handshake as an Authorization header. */
+/** Returns the handshake's token as the value of an Authorization header. */
 function authorizationOf(request: UpgradeRequest): string | undefined {
-  // Not by splitting: a megabyte of semicolons would take half a second.
+  // Use a regular expression: splitting a megabyte of semicolons would take half a second.
   const cookie = /(?:^|;)\s*token(?:=([^;]*)|\s*(?:;|$))/.exec(request.header("cookie") ?? "");
   if (cookie !== null) return `Bearer ${(cookie[1] ?? "").trimEnd().replace(/^"(.*)"$/, "$1")}`;
   const protocol = request.header("sec-websocket-protocol");
@@ -95,7 +97,7 @@ class WebSocketExchange implements HttpExchange {
   readonly httpVersion = "1.1";
   readonly connection: ConnectionInfo;
   readonly charge: Charge;
-  /** There is no head: the handshake was the head. */
+  /** Unused: the handshake response has already sent the only HTTP headers. */
   commonHeaders = {};
   cancelled: boolean;
   onCancel: (() => void) | undefined;
@@ -103,12 +105,15 @@ class WebSocketExchange implements HttpExchange {
   readonly #authorization: string | undefined;
   readonly #socket: Duplex;
   readonly #drained: Drained;
-  /** Waits for its answer. */
+  /** The payload of the latest ping whose pong has not been sent yet. */
   #ping: Uint8Array | undefined;
   readonly #reader: FrameReader;
   readonly #queue: Fifo<Uint8Array>;
   #queuedBytes: number;
-  /** Idle until the first message. Dismissed: the server stopped before that, and there is no request. */
+  /**
+   * "idle" until the first message arrives, then "asked". "dismissed" means that the server started to shut down while
+   * the connection was idle, so no request is served.
+   */
   #state: "idle" | "asked" | "dismissed";
   #inputEnded: boolean;
   #wake: (() => void) | undefined;
@@ -150,7 +155,7 @@ class WebSocketExchange implements HttpExchange {
       options.messageBytesMax,
     );
     this.#socket.on("data", (piece: Uint8Array) => {
-      // The answers to all its pings are one write.
+      // Cork the socket, so that the pongs for all pings in this chunk go out in one write.
       this.#socket.cork();
       this.#reader.push(piece);
       this.#socket.uncork();
@@ -166,7 +171,7 @@ class WebSocketExchange implements HttpExchange {
   #dismissIfIdle(): void {
     if (this.#state !== "idle" || this.#ended) return;
     this.#state = "dismissed";
-    // No answer could be lost to a reset: the client is not waited for.
+    // Do not wait for the client to close: there is no response that a TCP reset could discard.
     this.#socket.once("finish", () => this.#socket.destroy());
     this.#gone(CloseCode.GoingAway);
   }
@@ -193,7 +198,8 @@ class WebSocketExchange implements HttpExchange {
   }
 
   /**
-   * A client that reads nothing gets an answer to its newest ping alone, once there is room (RFC 6455 section 5.5.3).
+   * Responds with a pong. If the client is not reading, only its latest ping gets a pong, once the socket drains (RFC
+   * 6455 section 5.5.3).
    */
   #onPing(payload: Uint8Array): void {
     const isWaiting = this.#ping !== undefined;
@@ -213,7 +219,7 @@ class WebSocketExchange implements HttpExchange {
     wake?.();
   }
 
-  /** The client closed, or broke the protocol. */
+  /** Sends a close frame and cancels the request, after a client's close, a protocol error or a server shutdown. */
   #gone(code: CloseCode): void {
     if (!this.#ended) this.#socket.end(closeFrame(code));
     this.#lost();
@@ -267,7 +273,7 @@ class WebSocketExchange implements HttpExchange {
   }
 
   start(): void {
-    // Neither here.
+    // A WebSocket has no status or headers to send.
   }
 
   write(piece: Uint8Array): Promise<void> {

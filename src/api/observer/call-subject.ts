@@ -1,4 +1,7 @@
-/** Extracts the keys and names that a request is about. Fields are picked by name, so no secret gets in by default. */
+/**
+ * Extracts the keys and names that a request refers to. Only listed fields are extracted, so secrets are left out by
+ * default.
+ */
 import { EMPTY_BYTES, idHex, latin1 } from "../../base/bytes.ts";
 import { isTxnReadonly } from "../../core/kv/txn.ts";
 import { hasTooManyOps } from "../../core/kv/txn-size.ts";
@@ -14,7 +17,7 @@ export interface CallSubject {
   readonly kind: CallKind;
   readonly keys: readonly KeyAccess[];
   readonly details?: CallDetails | undefined;
-  /** Of a transaction, whose `keys` are its comparisons. */
+  /** The keys in each branch of a transaction. For a transaction, `keys` holds the compared keys. */
   readonly branches?: { readonly success: readonly KeyAccess[]; readonly failure: readonly KeyAccess[] };
 }
 
@@ -37,7 +40,10 @@ export function keyAccess(op: KeyAccess["op"], { key, rangeEnd = EMPTY_BYTES }: 
   return { op, key: latin1(key), rangeEnd: rangeEnd.length === 0 ? "" : latin1(rangeEnd) };
 }
 
-/** Undefined for a request that the handler will refuse as malformed or too large. Keeps no view of `message`. */
+/**
+ * Returns undefined for a request that the handler will reject as malformed or too large. The result holds no view of
+ * `message`.
+ */
 export function subjectOf(method: MethodInfo, message: Uint8Array, txnOpsMax: number): CallSubject | undefined {
   if (method.name === "Txn" && hasTooManyOps(message, txnOpsMax)) return undefined;
   try {

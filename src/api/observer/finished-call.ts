@@ -1,4 +1,7 @@
-/** What an observer learns about a call. It never includes values, passwords or tokens. */
+/**
+ * The record of a finished call that an observer, such as the audit log, receives. It never includes values, passwords
+ * or tokens.
+ */
 import type { GrpcCode } from "../../base/errors/grpc-code.ts";
 
 export type CallKind = "read" | "write" | "admin";
@@ -14,7 +17,7 @@ export interface KeyAccess {
 export type CallDetails = Readonly<Record<string, string | number | boolean>>;
 
 export interface FinishedCall {
-  /** `KV.Put` */
+  /** The service and method name, such as `KV.Put`. */
   readonly method: string;
   readonly kind: CallKind;
   /** The authenticated user, or empty. */
@@ -26,13 +29,13 @@ export interface FinishedCall {
   readonly keys: readonly KeyAccess[];
   /** Names, IDs and counts from the request and the response. */
   readonly details: CallDetails | undefined;
-  /** From the response header; 0 if there is none. */
+  /** The revision in the response header, or 0 if there is no header. */
   readonly revision: number;
   readonly code: GrpcCode;
-  /** Empty on success. */
+  /** The error message, or empty on success. */
   readonly error: string;
   readonly durationMs: number;
 }
 
-/** Called on the event loop, once for each call and for each watch that a stream asks for. It must not throw. */
+/** Called on the event loop, once for each call and once for each watch that a stream requests. It must not throw. */
 export type CallObserver = (call: FinishedCall) => void;

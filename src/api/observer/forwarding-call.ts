@@ -1,4 +1,6 @@
-/** A call that passes everything on to another one. Subclasses override the parts that they want to see. */
+/**
+ * A ServerCall that delegates everything to another ServerCall. Subclasses override the methods that they intercept.
+ */
 import { setCallbacks } from "../../base/set-callbacks.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 
@@ -15,7 +17,7 @@ export class ForwardingCall implements ServerCall {
     inner.onCancel = this.handleCancel.bind(this);
   }
 
-  /** Stream calls need this before their handler runs. */
+  /** Forwards the inner call's messages to this call. For a streaming call, use this before the handler runs. */
   forwardMessages(): void {
     setCallbacks(this.inner, {
       onMessage: (message) => this.handleMessage(message),

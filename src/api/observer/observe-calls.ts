@@ -20,7 +20,7 @@ import { kindOf } from "./call-subject.ts";
 import type { CallObserver } from "./finished-call.ts";
 import { ObservedCall, type ObservedMethod } from "./observed-call.ts";
 
-/** All but gRPC's health service. */
+/** The observed services: all except gRPC's health service. */
 const SERVICES: readonly object[] = [
   KVService,
   WatchService,
@@ -31,20 +31,23 @@ const SERVICES: readonly object[] = [
   LockService,
   ElectionService,
 ];
-/** Bounds the memory that a flood of cancelled writes can hold. */
+/** Limits the number of cancelled writes that wait for their result, and so the memory that they retain. */
 const ORPHANS_MAX = 256;
 
 export interface ObserverOptions {
   readonly observer: CallObserver;
   readonly clock: Clock;
   readonly txnOpsMax: number;
-  /** A write whose client has left is reported as cancelled if it has no outcome after one to two times this long. */
+  /**
+   * If a client disconnects and its write has no result after one to two times this period, the write is reported as
+   * cancelled.
+   */
   readonly outcomeWaitMs: number;
 }
 
 export interface ObservedMethods {
   readonly methods: GrpcRouter;
-  /** Reports the cancelled calls that still have no outcome. */
+  /** Stops the timer, and reports the cancelled calls that still have no result. */
   stop(): void;
 }
 

@@ -1,4 +1,4 @@
-/** Stands between a handler and its call, and reports the call once when its outcome is known. */
+/** Wraps a call for its handler, and reports the call to the observer once, when its result is known. */
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -10,17 +10,17 @@ import type { CallObserver, KeyAccess } from "./finished-call.ts";
 import { type CallStatus, ForwardingCall } from "./forwarding-call.ts";
 import { RESPONSE_HEAD_BYTES, readResponseHead } from "./response-head.ts";
 
-/** What all calls of one method share. */
+/** The data that all calls of one method share. */
 export interface ObservedMethod {
   readonly info: MethodInfo;
-  /** `KV.Put` */
+  /** The service and method name, such as `KV.Put`. */
   readonly name: string;
-  /** Stands in until a request is decoded. */
+  /** The subject without keys that a call has until its request is decoded. */
   readonly blankSubject: CallSubject;
   readonly clock: Clock;
   readonly txnOpsMax: number;
   readonly observer: CallObserver;
-  /** The client left, but its write may still commit. The receiver must call `abandon()` later. */
+  /** Called when a client disconnects while its write may still commit. The callee must call `abandon()` later. */
   readonly onOrphan: (call: ObservedCall) => void;
 }
 
@@ -90,7 +90,7 @@ export class ObservedCall extends ForwardingCall implements CallObservation {
   }
 
   override reply(...parts: Uint8Array[]): void {
-    // A single part is read at once, so it needs no copy.
+    // A single part needs no copy, because `finish()` reads it immediately.
     if (parts.length === 1) this.#head = parts[0] ?? EMPTY_BYTES;
     else this.#keepHead(parts);
     this.finish(OK);
@@ -136,7 +136,10 @@ export class ObservedCall extends ForwardingCall implements CallObservation {
   }
 }
 
-/** Of a transaction, the branch that ran, or both if that is unknown. */
+/**
+ * Returns the keys that a call accessed. For a transaction these are the compared keys and those of the branch that
+ * ran, or of both branches if the result is unknown.
+ */
 function accessedKeys({ keys, branches }: CallSubject, succeeded: unknown): readonly KeyAccess[] {
   if (branches === undefined) return keys;
   return [...(succeeded === false ? [] : branches.success), ...(succeeded === true ? [] : branches.failure), ...keys];

@@ -1,15 +1,17 @@
-/** Reads the outcome of a call from the first bytes of its response, which may be hundreds of megabytes long. */
+/** Reads a call's revision and result from the first bytes of its response, which can be hundreds of megabytes long. */
 import { idHex } from "../../base/bytes.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
 import { Reader } from "../../proto/reader.ts";
 import type { CallDetails } from "./finished-call.ts";
 
-/** Enough for the largest header and the number after it. */
+/** Enough bytes for the largest response header and the numeric field after it. */
 export const RESPONSE_HEAD_BYTES = 64;
 
 const HEADER_TAG = 0x0a;
 const REVISION_TAG = 0x18;
-/** Field 2 as a number: `succeeded`, `deleted` or the lease's `ID`. */
+/**
+ * The tag of field 2 as a varint. Depending on the method, that field is `succeeded`, `deleted` or the lease's `ID`.
+ */
 const RESULT_TAG = 0x10;
 
 export interface ResponseHead {
@@ -17,7 +19,7 @@ export interface ResponseHead {
   readonly details: CallDetails | undefined;
 }
 
-/** Undefined if the bytes do not start with a whole header. */
+/** Returns undefined if the bytes do not start with a complete response header. */
 export function readResponseHead(methodName: string, bytes: Uint8Array): ResponseHead | undefined {
   if (bytes[0] !== HEADER_TAG) return undefined;
   const reader = new Reader(bytes, 1, bytes.length);
