@@ -1,25 +1,62 @@
-/** The architecture page shows the table that decides a start. REWRITE=1 updates the page. */
+/**
+ * The architecture page shows the table that decides a start. Its groups and sentences are the comments in `ROWS`.
+ * REWRITE=1 updates the page.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { ROWS } from "../../src/core/start/start-table.ts";
+import { ROWS, type RowName } from "../../src/core/start/start-table.ts";
 
 const PAGE = "docs/ARCHITECTURE.md";
-const HEAD = "| if | action | reason |\n| --- | --- | --- |\n";
+const SOURCE = "src/core/start/start-table.ts";
+const BEGIN = "<!-- Generated from core/start/start-table.ts by test/project/start-table.test.ts. -->\n";
+const END = "<!-- End of the generated tables. -->\n";
 
-function conditionText([name, value]: [string, unknown]): string {
-  if (typeof value === "boolean") return value ? name : `not ${name}`;
-  return `${name} ${[value].flat().join("/")}`;
+interface Group {
+  readonly title: string;
+  readonly rows: readonly { readonly name: RowName; readonly sentence: string }[];
 }
 
-test("the architecture page has every row of the start table, in its order", () => {
-  const rows = ROWS.map(
-    ([conditions, action, reason]) =>
-      `| ${Object.entries(conditions).map(conditionText).join(", ")} | ${action} | ${reason} |\n`,
+/** A line comment in `ROWS` starts a group, and a doc comment describes the row below it. */
+function readGroups(): Group[] {
+  const [, body] = /^export const ROWS = \{\n(.*?)^\}/ms.exec(readFileSync(SOURCE, "utf8"))!;
+  return body!
+    .split(/^ {2}\/\/ /m)
+    .slice(1)
+    .map((group) => ({
+      title: group.slice(0, group.indexOf("\n")),
+      rows: [...group.matchAll(/\/\*\*(.*?)\*\/\s+(\w+):/gs)].map(([, comment, name]) => ({
+        name: name as RowName,
+        sentence: comment!.replace(/\n +\*?/g, "").trim(),
+      })),
+    }));
+}
+
+function tableOf({ title, rows }: Group, index: number): string {
+  const lines = rows.map(({ name, sentence }) => `| \`${name}\` | ${sentence} | ${ROWS[name][1]} |\n`);
+  return `**${index + 1}. ${title}**\n\n| row | situation and outcome | action |\n| --- | --- | --- |\n${lines.join("")}\n`;
+}
+
+test("every row of the start table has a description and belongs to a group", () => {
+  assert.deepEqual(
+    readGroups().flatMap(({ rows }) => rows.map(({ name }) => name)),
+    Object.keys(ROWS),
   );
+});
+
+test("the architecture page shows every row of the start table, in order", () => {
   const page = readFileSync(PAGE, "utf8");
-  const [before, after] = page.split(HEAD) as [string, string];
-  const expected = before + HEAD + rows.join("") + after.replace(/^(\|.*\n)*/, "");
+  const [begin, end] = [page.indexOf(BEGIN), page.indexOf(END)];
+  assert.ok(begin >= 0 && end > begin, "the page has both markers");
+  const expected = `${page.slice(0, begin)}${BEGIN}\n${readGroups().map(tableOf).join("")}${page.slice(end)}`;
   if (process.env.REWRITE === "1") writeFileSync(PAGE, expected);
   else assert.equal(page, expected);
+});
+
+test("the legend on the architecture page explains exactly the actions of the start table", () => {
+  const [, legend] = /^\| action \| what it does \|\n.*?\n(.*?)\n\n/ms.exec(readFileSync(PAGE, "utf8"))!;
+  assert.deepEqual(
+    new Set(legend!.split("\n").map((line) => line.split("|")[1]!.trim())),
+    new Set(Object.values(ROWS).map(([, action]) => action)),
+  );
 });

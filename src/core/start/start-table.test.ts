@@ -53,6 +53,19 @@ function boldness({ action }: Outcome, { log }: Situation): number {
   return ranks[action] ?? 1;
 }
 
+/**
+ * A member joins only without a WAL and without data. That includes an erased member, which has run here before, but
+ * only if the operator says that the cluster exists or a search has found the cluster. `planLaunch()` then makes sure
+ * that an erased member does not get its old ID back.
+ */
+function mayJoin({ pending, log, database, origin, standing, state, search }: Situation): boolean {
+  const isEmpty = (log === "none" || log === "erased") && (database === "intact" || database === "missing");
+  const matchesFlags = !["unflagged", "uncopied", "discarded", "swapped"].includes(origin);
+  const hasWorkLeft = pending !== "none" || standing === "readmitted";
+  const hasCluster = state === "existing" || (state === "search" && search === "joined");
+  return isEmpty && matchesFlags && !hasWorkLeft && hasCluster;
+}
+
 function check(condition: boolean, rule: string, situation: Situation, outcome: Outcome): void {
   if (!condition) assert.fail(`${rule}: ${JSON.stringify({ ...situation, ...outcome })}`);
 }
@@ -61,11 +74,10 @@ test("every combination of findings, flags and answers has a row, keeps the rule
   const reached = new Set<string>();
   forAll((situation) =>
     forAllAnswers(situation, (outcome) => {
-      const { action, reason } = outcome;
+      const { action, row } = outcome;
       const { pending, log, database, origin, standing, force, repairs, replaces } = situation;
       const holds = (rule: string, condition: boolean): void => check(condition, rule, situation, outcome);
-      const isEmpty = log === "none" || log === "erased";
-      reached.add(action + reason);
+      reached.add(row);
       if (["found", "join", "restart", "catch-up", "force", "repair"].includes(action)) {
         holds("nothing runs on unfinished work", pending === "none" && log !== "misplaced");
         holds("a lost log is never used", log !== "lost" && log !== "behind");
@@ -88,7 +100,7 @@ test("every combination of findings, flags and answers has a row, keeps the rule
       }
       if (action === "force") holds("force leaves no archived write behind", situation.outrun === false);
       if (action === "adopt") holds("only an unused restore takes another ID", origin === "restored" && !force);
-      if (action === "join") holds("only an empty member joins", isEmpty);
+      holds("a member joins if, and only if, it may", (action === "join") === mayJoin(situation));
       if (action === "force")
         holds("force spares a running majority", force && (situation.quorum !== true || situation.cloned === true));
       if (action === "repair") holds("a repair needs a copy", repairs === "on" && situation.copy === true);
@@ -107,9 +119,17 @@ test("every combination of findings, flags and answers has a row, keeps the rule
     }),
   );
   assert.deepEqual(
-    ROWS.filter(([, action, reason]) => !reached.has(action + reason)),
+    Object.keys(ROWS).filter((row) => !reached.has(row)),
     [],
   );
+});
+
+test("every row lists known findings and flags first, and its questions last", () => {
+  for (const [row, [conditions]] of Object.entries(ROWS)) {
+    const names = Object.keys(conditions);
+    const known = names.filter((name) => name in FINDINGS || name in FLAGS);
+    assert.deepEqual(names, [...known, ...names.filter((name) => name in QUESTIONS)], row);
+  }
 });
 
 test("a member with intact files and no backup to compare asks nobody", () => {

@@ -1,8 +1,12 @@
 /**
- * The one decision of a start (ADR 0061). The first row whose conditions all hold gives the action. If a row depends on
- * a question that is still open, the action is to wait for its answer, so a healthy start contacts nobody.
+ * The table that decides what a starting member does (ADR 0061). Its inputs are the findings about the data directory
+ * (`findings.ts`), the flags, and the answers to questions that need a request to peers or to the backup archive.
  *
- * docs/ARCHITECTURE.md shows these rows, and a test keeps the two equal.
+ * Order matters: the first row whose conditions all hold determines the action. If a row depends on a question that has
+ * not been asked yet, `decide()` returns that question. So a healthy start makes no requests.
+ *
+ * The comments in `ROWS` are the source of the tables in docs/ARCHITECTURE.md, "Starting", which also defines the
+ * terms. After a change, run test/project/start-table.test.ts with REWRITE=1.
  */
 import { AssertionError, assert } from "../../base/assert.ts";
 import type { Findings } from "./findings.ts";
@@ -77,90 +81,213 @@ export type Change =
   | "abandon"
   | "reset";
 
+export type Action = Launch | Change | "refuse";
+
+/** A condition is a required value, or a list of allowed values. Questions come last, in the order of asking. */
+type Conditions = {
+  readonly [Name in keyof Situation]?: Required<Situation>[Name] | readonly Required<Situation>[Name][];
+};
+/** `reason` appears in log messages and in the output of `etcdutl verify`. */
+type Row = readonly [Conditions, Action, reason: string];
+
+// biome-ignore format: one row per line
+export const ROWS = {
+  // Interrupted work, and files that do not match the flags.
+  /** A crash interrupted setting the data aside: finish the move. */
+  interruptedMove: [{ pending: "move" }, "resume", "setting the data aside was interrupted"],
+  /**
+   * This member's own restore was interrupted before the member ever ran, and the member searches for its cluster:
+   * delete the partial restore.
+   */
+  interruptedOwnRestore: [{ pending: "own-restore", state: "search" }, "discard", "its own restore was interrupted, and it has never run"],
+  /** Any other restore has failed in this directory, or is still running: refuse. */
+  unfinishedRestore: [{ pending: ["own-restore", "restore"] }, "refuse", "a restore has failed here, or still runs"],
+  /** The data is a standby's copy of another cluster, but --follow is not set: refuse. */
+  standbyWithoutFollow: [{ origin: "unflagged" }, "refuse", "it is a standby's copy, and --follow is not set"],
+  /** --follow is set, but the data is not a standby's copy: refuse. */
+  followWithoutStandby: [{ origin: "uncopied" }, "refuse", "--follow is set, and the data is no standby's copy"],
+  /** The operator has discarded this standby's copy: set the data aside and start empty. */
+  discardedStandby: [{ origin: "discarded" }, "reset", "the operator has given this standby's copy up"],
+  /** The data belongs to one member, but the name and peer URLs in the flags belong to another: refuse. */
+  swappedData: [{ origin: "swapped" }, "refuse", "the data is one member's, and the name and the peer URLs are another's"],
+  /**
+   * The cluster removed this member, and --join-incarnation has changed since: set the data aside and join as a new
+   * member.
+   */
+  readmitted: [{ standing: "readmitted" }, "rejoin", "its cluster has removed it, and --join-incarnation has changed"],
+  /**
+   * The WAL that belongs to the database is in another directory, or the data was restored one level too deep: refuse.
+   */
+  misplacedWal: [{ log: "misplaced" }, "refuse", "its log is in another folder"],
+  /** The database is intact, but this release cannot open it: refuse. */
+  unsupportedDatabase: [{ database: "unsupported" }, "refuse", "this release cannot open the database"],
+
+  // No WAL and no data.
+  /**
+   * A power loss tore the database during the first start, and --auto-maintenance is on: set the database aside and
+   * start over.
+   */
+  interruptedFirstStart: [{ log: "none", database: "unfinished", repairs: ["on", "spent"] }, "discard", "the first start was interrupted"],
+  /** No WAL, and the database is damaged: refuse. */
+  damagedWithoutWal: [{ log: ["none", "erased"], database: ["damaged", "unfinished"] }, "refuse", "the database is damaged, and there is no WAL"],
+  /**
+   * No WAL, but former peers still dial this lone founder: do not found a new cluster. Record their cluster, to rejoin
+   * it.
+   */
+  formerPeersDial: [{ log: ["none", "erased"], state: "lone", dialed: true }, "remember", "its cluster is still running"],
+  /** No WAL, but a restored member of its cluster dials this lone founder: refuse. */
+  restoredPeersDial: [{ log: ["none", "erased"], state: "lone", dialed: "restored" }, "refuse", "it is empty, and other members of its cluster were restored"],
+  /** No WAL, and --initial-cluster-state is "existing": join that cluster. */
+  joinExisting: [{ log: ["none", "erased"], state: "existing" }, "join", "the data directory is empty"],
+  /** No WAL, and the search has made this member part of a running cluster: join that cluster. */
+  joinAfterSearch: [{ log: ["none", "erased"], state: "search", search: "joined" }, "join", "the data directory is empty"],
+  /** No WAL, but other files show that a member has run here, and there is no cluster to join: refuse. */
+  erasedData: [{ log: "erased" }, "refuse", "it has run here, and its data is lost"],
+  /** The search found every initial member empty, and they agreed on a backup or snapshot: restore it. */
+  restoreAgreed: [{ log: "none", state: "search", search: "backup" }, "restore", "every initial member is empty, and there is a backup"],
+  /**
+   * The member would found an empty cluster, but the archive holds a backup, --backup-refuse-empty-start is set, and no
+   * other initial member has a cluster: refuse.
+   */
+  emptyBesideBackup: [{ log: "none", state: ["new", "lone"], guarded: true, archived: true, founders: "none" }, "refuse", "it is empty, but there is a backup"],
+  /**
+   * The member would found a cluster, but the other initial members report that it has already run in theirs: refuse.
+   */
+  alreadyBootstrapped: [{ log: "none", state: "new", founders: "known" }, "refuse", "it is empty, but has already run in its cluster"],
+  /** The member would found a cluster, but other initial members were restored or run a different cluster: refuse. */
+  rivalCluster: [{ log: "none", state: "new", founders: "rival" }, "refuse", "it is empty, and other initial members were restored or run another cluster"],
+  /** The data directory is empty, and none of the above applies: found the cluster. */
+  firstStart: [{ log: "none" }, "found", "the data directory is empty"],
+
+  // Copied data directories.
+  /**
+   * --force-new-cluster is set on a copy that lists no other voter, but voters that joined after the copy was made dial
+   * it: refuse.
+   */
+  forcedOutgrownCopy: [{ origin: "copied", standing: "alone", force: true, outgrown: true }, "refuse", "it is a copy from before its cluster grew"],
+  /**
+   * A copy with a usable WAL lists no other voter, but voters that joined after the copy was made dial it: treat the
+   * WAL as having lost entries, so that the copy cannot lead a second cluster.
+   */
+  outgrownCopy: [{ origin: "copied", standing: "alone", log: ["whole", "behind", "doubtful"], outgrown: true }, "distrust", "it is a copy from before its cluster grew"],
+  /**
+   * The WAL of a copy ends before entries that its other files show, as happens when a running member is copied: make
+   * the files consistent and continue.
+   */
+  incompleteCopy: [{ log: "behind" }, "accept", "it is a copy, and goes on with the entries that it has"],
+
+  // --force-new-cluster.
+  /**
+   * The other voters are running with a quorum and still list this member, which is not running elsewhere: refuse,
+   * because forcing would remove them.
+   */
+  forceAgainstQuorum: [{ force: true, standing: "member", quorum: true, cloned: false }, "refuse", "the other members have a quorum, and it would remove them"],
+  /** The files are readable, but the archive has later entries than the WAL: refuse. */
+  forceBehindBackup: [{ force: true, log: ["whole", "doubtful", "short"], database: ["intact", "missing"], outrun: true }, "refuse", "its backup has later entries"],
+  /** The files are readable: run as a one-member cluster, even if the WAL lacks entries. */
+  forceNewCluster: [{ force: true, log: ["whole", "doubtful", "short"], database: ["intact", "missing"] }, "force", "--force-new-cluster is set"],
+  /** The WAL is unusable, or the database is damaged: refuse. */
+  forceOnDamage: [{ force: true }, "refuse", "--force-new-cluster needs intact files"],
+
+  // Data that this member may not use.
+  /** The database belongs to a different cluster than the WAL: refuse. */
+  foreignDatabase: [{ origin: "foreign" }, "refuse", "the database is another cluster's"],
+  /**
+   * The cluster removed this member, but has a successor with the same name and peer URLs, and the member may replace
+   * itself: set the data aside and rejoin.
+   */
+  removedWithSuccessor: [{ standing: "removed", replaces: true, place: "held" }, "rejoin", "a successor holds its name and peer URLs, as after a start before the volume was mounted"],
+  /** The cluster removed this member: refuse. */
+  removed: [{ standing: "removed" }, "refuse", "its cluster has removed it"],
+  /** The data is a copy of a member of a larger cluster, and that member is still running: refuse. */
+  runningClone: [{ origin: "copied", standing: "member", cloned: true }, "refuse", "it is a copy of a member that still runs"],
+
+  // The WAL has lost entries, so the member must not run under its ID again.
+  /**
+   * The WAL of the only voter looks complete, but the archive has later entries, --auto-maintenance is on, and
+   * the member may restore itself: treat the WAL as having lost entries.
+   */
+  walBehindBackup: [{ log: "whole", standing: "alone", repairs: ["on", "spent"], restores: true, outrun: true }, "distrust", "its backup has later entries"],
+  /** Entries are lost, and --auto-maintenance is off: refuse. */
+  lostWalRepairsOff: [{ log: ["short", "lost"], repairs: "off" }, "refuse", "--auto-maintenance is off"],
+  /** Entries are lost, and the limit of repairs per day is reached: refuse. */
+  lostWalRepairsSpent: [{ log: ["short", "lost"], repairs: "spent" }, "refuse", "the day's repairs are used up"],
+  /** Entries are lost, and the member may not replace itself: refuse. */
+  lostWalMayNotReplace: [{ log: ["short", "lost"], replaces: false }, "refuse", "a member rejoins by itself only with --initial-cluster-state=auto or --join-replace"],
+  /**
+   * Entries are lost, but the other members have a quorum, and list a member with this name and these peer URLs: set
+   * the data aside and rejoin.
+   */
+  lostWalRejoin: [{ log: ["short", "lost"], place: "held" }, "rejoin", "a quorum without it has every acknowledged write"],
+  /** Entries are lost, and the cluster lists no member with this name and these peer URLs: refuse. */
+  lostWalNotListed: [{ log: ["short", "lost"], place: "none" }, "refuse", "the cluster has no member with this name and these peer URLs"],
+  /** Entries are lost, and there are other voters, but none responds: refuse. */
+  lostWalPeersSilent: [{ log: ["short", "lost"], standing: "member" }, "refuse", "no other member of its cluster responds"],
+  /** The only voter has lost entries, and may not restore itself (--initial-cluster-from-backup): refuse. */
+  lostWalMayNotRestore: [{ log: ["short", "lost"], restores: false }, "refuse", "it is the only member, and --initial-cluster-from-backup is not set"],
+  /**
+   * The only voter has lost entries, and the archive has every write that is still in its files: set the data aside, to
+   * restore the backup.
+   */
+  lostWalRestore: [{ log: ["short", "lost"], covered: true }, "abandon", "its backup has every write that its files still hold"],
+  /**
+   * The only voter has lost entries, and restoring the backup would lose writes that are still in its files: refuse.
+   */
+  lostWalBackupIncomplete: [{ log: ["short", "lost"] }, "refuse", "a restore would lose data"],
+
+  // The WAL is usable, so the member keeps its ID.
+  /**
+   * The only voter has no backup, and its database dates from before an earlier start, so an operator may have put it
+   * there: refuse.
+   */
+  outdatedDatabase: [{ origin: "earlier" }, "refuse", "its database is from before an earlier start: somebody may have copied it there"],
+  /** This member was restored, but its peers still run with the data from before the restore: refuse. */
+  restoredWithoutPeers: [{ origin: "restored", standing: "member", siblings: "known" }, "refuse", "it was restored alone, and its peers have other data"],
+  /** This member was restored as a one-member cluster, but its former peers are running with a quorum: refuse. */
+  restoredAgainstQuorum: [{ origin: "restored", standing: "alone", quorum: true }, "refuse", "it was restored as a cluster of one, and its old peers have a quorum"],
+  /**
+   * This member was restored, its files are intact, and its peers restored the same state under another cluster ID:
+   * adopt their ID.
+   */
+  restoredUnderOtherId: [{ origin: "restored", standing: "member", log: "whole", database: "intact", siblings: "other" }, "adopt", "the others have restored the same state under another cluster ID"],
+  /**
+   * The database is damaged or missing, repairs are allowed, and the WAL, a peer or the archive yields an intact
+   * replacement: install the replacement.
+   */
+  repairDatabase: [{ database: ["damaged", "missing"], repairs: "on", copy: true }, "repair", "there is an intact copy"],
+  /** The database is damaged, and --auto-maintenance is off: refuse. */
+  damagedRepairsOff: [{ database: ["damaged", "unfinished"], repairs: "off" }, "refuse", "--auto-maintenance is off"],
+  /** The database is damaged, and the limit of repairs per day is reached: refuse. */
+  damagedRepairsSpent: [{ database: ["damaged", "unfinished"], repairs: "spent" }, "refuse", "the day's repairs are used up"],
+  /** The database is damaged, and no intact replacement fits the WAL: refuse. */
+  damagedNoReplacement: [{ database: ["damaged", "unfinished"] }, "refuse", "no intact copy fits"],
+  /**
+   * The WAL may have lost entries, but nothing proves it: run in doubt until the member has caught up with a leader.
+   */
+  doubtfulWal: [{ log: "doubtful" }, "catch-up", "its WAL may have lost entries"],
+  /** The WAL is complete and continues the database: restart normally. */
+  healthy: [{ log: "whole" }, "restart", "the WAL continues the database"],
+} as const;
+
+export type RowName = keyof typeof ROWS;
+/** The names of the rows that refuse to start. `server/start/refusal.ts` must have an error for each. */
+export type RefusingRow = { [Name in RowName]: (typeof ROWS)[Name][1] extends "refuse" ? Name : never }[RowName];
+
 export type Decision =
-  | { readonly action: Launch | Change | "refuse"; readonly reason: string }
+  | { readonly action: Launch | Change; readonly row: RowName; readonly reason: string }
+  | { readonly action: "refuse"; readonly row: RefusingRow; readonly reason: string }
   | { readonly action: "wait"; readonly question: Question };
 
-type Conditions = { readonly [Name in keyof Situation]?: Required<Situation>[Name] | Required<Situation>[Name][] };
-type Row = readonly [Conditions, Launch | Change | "refuse", reason: string];
-
-const EMPTY: Findings["log"][] = ["none", "erased"];
-const READABLE: Findings["log"][] = ["whole", "doubtful", "short"];
-const LOST: Findings["log"][] = ["short", "lost"];
-const OPENS: Findings["database"][] = ["intact", "missing"];
-
-// biome-ignore format: one row a line
-export const ROWS: readonly Row[] = [
-  // Unfinished work, and files that do not belong together.
-  [{ pending: "move" }, "resume", "setting the data aside was interrupted"],
-  [{ pending: "own-restore", state: "search" }, "discard", "its own restore was interrupted, and it has never run"],
-  [{ pending: ["own-restore", "restore"] }, "refuse", "a restore has failed here, or still runs"],
-  [{ origin: "unflagged" }, "refuse", "it is a standby's copy, and --follow is not set"],
-  [{ origin: "uncopied" }, "refuse", "--follow is set, and the data is no standby's copy"],
-  [{ origin: "discarded" }, "reset", "the operator has given this standby's copy up"],
-  [{ origin: "swapped" }, "refuse", "the data is one member's, and the name and the peer URLs are another's"],
-  [{ standing: "readmitted" }, "rejoin", "its cluster has removed it, and --join-incarnation has changed"],
-  [{ log: "misplaced" }, "refuse", "its log is in another folder"],
-  [{ database: "unsupported" }, "refuse", "this release cannot open the database"],
-  // No data.
-  [{ log: "none", database: "unfinished", repairs: ["on", "spent"] }, "discard", "the first start was interrupted"],
-  [{ log: EMPTY, database: ["damaged", "unfinished"] }, "refuse", "the database is damaged, and there is no WAL"],
-  [{ log: EMPTY, state: "lone", dialed: true }, "remember", "its cluster is still running"],
-  [{ log: EMPTY, state: "lone", dialed: "restored" }, "refuse", "it is empty, and other members of its cluster were restored"],
-  [{ log: EMPTY, state: "existing" }, "join", "the data directory is empty"],
-  [{ log: EMPTY, state: "search", search: "joined" }, "join", "the data directory is empty"],
-  [{ log: "erased" }, "refuse", "it has run here, and its data is lost"],
-  [{ log: "none", state: "search", search: "backup" }, "restore", "every initial member is empty, and there is a backup"],
-  [{ log: "none", state: ["new", "lone"], guarded: true, archived: true, founders: "none" }, "refuse", "it is empty, but there is a backup"],
-  [{ log: "none", state: "new", founders: "known" }, "refuse", "it is empty, but has already run in its cluster"],
-  [{ log: "none", state: "new", founders: "rival" }, "refuse", "it is empty, and other initial members were restored or run another cluster"],
-  [{ log: "none" }, "found", "the data directory is empty"],
-  // A copy is not damage. But one that takes itself for the only voter would lead a second cluster.
-  [{ origin: "copied", standing: "alone", force: true, outgrown: true }, "refuse", "it is a copy from before its cluster grew"],
-  [{ origin: "copied", standing: "alone", log: ["whole", "behind", "doubtful"], outgrown: true }, "distrust", "it is a copy from before its cluster grew"],
-  [{ log: "behind" }, "accept", "it is a copy, and goes on with the entries that it has"],
-  // The operator has chosen this member's data, whatever it lacks.
-  [{ force: true, standing: "member", quorum: true, cloned: false }, "refuse", "the other members have a quorum, and it would remove them"],
-  [{ force: true, log: READABLE, database: OPENS, outrun: true }, "refuse", "its backup has later entries"],
-  [{ force: true, log: READABLE, database: OPENS }, "force", "--force-new-cluster is set"],
-  [{ force: true }, "refuse", "--force-new-cluster needs intact files"],
-  // The data is no longer this member's.
-  [{ origin: "foreign" }, "refuse", "the database is another cluster's"],
-  [{ standing: "removed", replaces: true, place: "held" }, "rejoin", "a successor holds its name and peer URLs, as after a start before the volume was mounted"],
-  [{ standing: "removed" }, "refuse", "its cluster has removed it"],
-  [{ origin: "copied", standing: "member", cloned: true }, "refuse", "it is a copy of a member that still runs"],
-  // It has lost entries, and never runs under its ID again.
-  [{ log: "whole", standing: "alone", repairs: ["on", "spent"], restores: true, outrun: true }, "distrust", "its backup has later entries"],
-  [{ log: LOST, repairs: "off" }, "refuse", "--auto-maintenance is off"],
-  [{ log: LOST, repairs: "spent" }, "refuse", "the day's repairs are used up"],
-  [{ log: LOST, replaces: false }, "refuse", "a member rejoins by itself only with --initial-cluster-state=auto or --join-replace"],
-  [{ log: LOST, place: "held" }, "rejoin", "a quorum without it has every acknowledged write"],
-  [{ log: LOST, place: "none" }, "refuse", "the cluster has no member with this name and these peer URLs"],
-  [{ log: LOST, standing: "member" }, "refuse", "no other member of its cluster responds"],
-  [{ log: LOST, restores: false }, "refuse", "it is the only member, and --initial-cluster-from-backup is not set"],
-  [{ log: LOST, covered: true }, "abandon", "its backup has every write that its files still hold"],
-  [{ log: LOST }, "refuse", "a restore would lose data"],
-  // The WAL is usable, and the member keeps its ID.
-  [{ origin: "earlier" }, "refuse", "its database is from before an earlier start: somebody may have copied it there"],
-  [{ origin: "restored", standing: "member", siblings: "known" }, "refuse", "it was restored alone, and its peers have other data"],
-  [{ origin: "restored", standing: "alone", quorum: true }, "refuse", "it was restored as a cluster of one, and its old peers have a quorum"],
-  [{ origin: "restored", standing: "member", log: "whole", database: "intact", siblings: "other" }, "adopt", "the others have restored the same state under another cluster ID"],
-  [{ database: ["damaged", "missing"], repairs: "on", copy: true }, "repair", "there is an intact copy"],
-  [{ database: ["damaged", "unfinished"], repairs: "off" }, "refuse", "--auto-maintenance is off"],
-  [{ database: ["damaged", "unfinished"], repairs: "spent" }, "refuse", "the day's repairs are used up"],
-  [{ database: ["damaged", "unfinished"] }, "refuse", "no intact copy fits"],
-  [{ log: "doubtful" }, "catch-up", "its WAL may have lost entries"],
-  [{ log: "whole" }, "restart", "the WAL continues the database"],
-];
+const ORDERED_ROWS = Object.entries<Row>(ROWS);
 
 export function decide(situation: Situation): Decision {
-  for (const [conditions, action, reason] of ROWS) {
+  for (const [row, [conditions, action, reason]] of ORDERED_ROWS) {
     const name = firstUnmet(conditions, situation);
     if (name === undefined) {
       assertSafe(action, situation);
-      return { action, reason };
+      return { action, row, reason } as Decision;
     }
-    // A row names its question last, so it is asked only if all else holds.
+    // A row lists its questions last, so a question is asked only if all other conditions hold.
     if (situation[name] === undefined) return { action: "wait", question: name as Question };
   }
   throw new AssertionError("the start table has no row for this situation");
@@ -176,11 +303,11 @@ function firstUnmet(conditions: Conditions, situation: Situation): keyof Situati
 }
 
 /** The rules that no row may break, whatever the order of the rows. */
-function assertSafe(action: Row[1], { log, database, origin, standing, place, covered }: Situation): void {
+function assertSafe(action: Action, { log, database, origin, standing, place, covered }: Situation): void {
   if (action === "found" || action === "restore") assert(log === "none", "no cluster is founded over data");
   if (action === "restart") assert(log === "whole", "only a member with a whole log votes freely");
   if (action === "restart" || action === "catch-up" || action === "force")
-    assert(OPENS.includes(database), "no member runs on a damaged database");
+    assert(database === "intact" || database === "missing", "no member runs on a damaged database");
   if (action === "repair")
     assert((log === "whole" || log === "doubtful") && origin !== "foreign", "a repair hides no other fault");
   if (action === "adopt")

@@ -6,7 +6,7 @@ import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { type Facts, isFaulty, type Owner } from "../../core/start/facts.ts";
 import { swapOf } from "../../core/start/findings.ts";
-import type { Situation } from "../../core/start/start-table.ts";
+import type { RefusingRow, Situation } from "../../core/start/start-table.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { RESTORE_MARK } from "../../storage/data-dir.ts";
 import { markerPath } from "../../storage/marker-file.ts";
@@ -34,93 +34,94 @@ export class UnusableFilesError extends BootstrapError {
 /** The database is another cluster's, as when a snapshot file was copied over it. No repair may undo that unasked. */
 export class ForeignDatabaseError extends UnusableFilesError {}
 
-export async function refusalOf(inquiry: Inquiry): Promise<Error> {
-  const { environment, survey, found, memory } = inquiry.round;
-  const { dirs } = survey;
-  const { answers, identity } = inquiry;
-  const name = `member ${idHex(identity.memberId)}`;
-  // DIVERGES: etcd would begin an empty cluster, whose clients take all their keys for deleted.
-  if (found.pending !== "none")
-    return new BootstrapError(
-      `${dirs.root}/${RESTORE_MARK}: a restore has failed here, or still runs: repeat it, or move the directory's contents elsewhere`,
-    );
-  if (found.origin === "unflagged")
-    return new BootstrapError(
-      `${dirs.root} is a standby's copy of another cluster, and takes no writes: start it with --follow again. ` +
+/** The error for each row of the start table that refuses. */
+const REFUSALS: { readonly [Row in RefusingRow]: (inquiry: Inquiry) => Error | Promise<Error> } = {
+  // DIVERGES: etcd would start an empty cluster, and its clients would conclude that all their keys were deleted.
+  unfinishedRestore: ({ round }) =>
+    new BootstrapError(
+      `${round.survey.dirs.root}/${RESTORE_MARK}: a restore has failed here, or still runs: repeat it, or move the directory's contents elsewhere`,
+    ),
+  standbyWithoutFollow: ({ round }) =>
+    new BootstrapError(
+      `${round.survey.dirs.root} is a standby's copy of another cluster, and takes no writes: start it with --follow again. ` +
         "To make it writable, then run `etcdctl follow promote`, which also works if the source is gone",
-    );
-  if (found.origin === "uncopied")
-    return new BootstrapError(
-      `--follow: ${dirs.root} has the data of a cluster, and is no standby's copy. Remove the flag to run that cluster, ` +
+    ),
+  followWithoutStandby: ({ round }) =>
+    new BootstrapError(
+      `--follow: ${round.survey.dirs.root} has the data of a cluster, and is no standby's copy. Remove the flag to run that cluster, ` +
         "or give the standby an empty --data-dir",
-    );
-  // DIVERGES: etcd runs as the data's member, so that two processes may vote under one ID.
-  if (found.origin === "swapped") return new BootstrapError(swapText(survey, environment.config));
-  if (found.log === "misplaced") return new BootstrapError(found.logProblem);
-  if (found.database === "unsupported") return new BootstrapError(found.databaseProblem);
-  if (answers.founders === "known") return new BootstrapError(`${name} has already been bootstrapped`);
-  // DIVERGES: etcd founds a second cluster, which takes writes.
-  if (answers.founders === "rival" || answers.dialed === "restored")
-    return new BootstrapError(
-      `${dirs.root} has no data, but other members were restored, or run another cluster, so it founds none. ` +
-        "After a restore, run the line that it has printed for this member. To join them without one, add " +
-        "--join=CLIENT_URL_OF_ANOTHER_MEMBER. To begin an empty cluster, stop them first",
-    );
-  if (answers.archived === true) return new BootstrapError(inquiry.obstacle);
-  // DIVERGES: etcd runs a second cluster at an address that the clients of the first still use.
-  if (answers.quorum === true && found.standing === "alone")
-    return new BootstrapError(
-      `${dirs.root} was restored as a cluster of one, but the other members of its old cluster are running and have a quorum. ` +
-        "To give up their data, stop them first. To keep it, give this member " +
-        "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
-    );
-  // DIVERGES: in etcd the others exit as removed when they next reach this member.
-  if (answers.quorum === true && answers.cloned !== true)
-    return new BootstrapError(
-      `--force-new-cluster: the other members of the cluster of ${name} are running and have a quorum. ` +
-        (survey.isCopy
+    ),
+  // DIVERGES: etcd runs as the member that owns the data, so two processes may vote under one ID.
+  swappedData: ({ round }) => new BootstrapError(swapText(round.survey, round.environment.config)),
+  misplacedWal: ({ round }) => new BootstrapError(round.found.logProblem),
+  unsupportedDatabase: ({ round }) => new BootstrapError(round.found.databaseProblem),
+
+  damagedWithoutWal: missingWalError,
+  restoredPeersDial: rivalClusterError,
+  erasedData: missingWalError,
+  emptyBesideBackup: ({ obstacle }) => new BootstrapError(obstacle),
+  alreadyBootstrapped: ({ identity }) => new BootstrapError(`${nameOf(identity)} has already been bootstrapped`),
+  rivalCluster: rivalClusterError,
+
+  forcedOutgrownCopy: (inquiry) =>
+    new BootstrapError(
+      `--force-new-cluster would split the cluster: ${inquiry.obstacle}. Start without that flag to go on with them, ` +
+        "or stop them first to give up their data",
+    ),
+
+  // DIVERGES: etcd forces the new cluster, and the other members exit as removed when they next reach this member.
+  forceAgainstQuorum: ({ round, identity }) =>
+    new BootstrapError(
+      `--force-new-cluster: the other members of the cluster of ${nameOf(identity)} are running and have a quorum. ` +
+        (round.survey.isCopy
           ? "If this copy is to be a separate cluster, give it other --initial-advertise-peer-urls. "
           : "") +
         "Start without that flag to go on with them, or stop them first to give up their data",
-    );
-  if (answers.siblings === "known")
-    return new BootstrapError(
-      `${dirs.root} was restored, but the other members still run with the data from before, and know ${name}. ` +
+    ),
+  forceBehindBackup: forceBehindBackupError,
+  forceOnDamage: unusableFilesError,
+
+  foreignDatabase: foreignDatabaseError,
+  removed: removedError,
+  runningClone: runningCloneError,
+
+  lostWalRepairsOff: unusableFilesError,
+  lostWalRepairsSpent: unusableFilesError,
+  lostWalMayNotReplace: unusableFilesError,
+  lostWalNotListed: unusableFilesError,
+  lostWalPeersSilent: unusableFilesError,
+  lostWalMayNotRestore: unusableFilesError,
+  lostWalBackupIncomplete: unusableFilesError,
+
+  outdatedDatabase: unusableFilesError,
+  restoredWithoutPeers: ({ round, identity }) =>
+    new BootstrapError(
+      `${round.survey.dirs.root} was restored, but the other members still run with the data from before, and know ${nameOf(identity)}. ` +
         "To restore the cluster, stop them and restore them too. To keep their data, give this member " +
         "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
-    );
-  const { forceNewCluster } = environment.config;
-  const isUnusable = found.log === "lost" || found.database === "damaged";
-  // DIVERGES: in etcd both processes act as that member, and take each other's connections.
-  if (answers.cloned === true && !forceNewCluster && !isUnusable)
-    return new BootstrapError(
-      `${dirs.root} is a copy of ${name}, which still runs. To run the copy as a cluster of its own, start it once ` +
-        "with --force-new-cluster. To move the member here, stop the original first, and copy it again",
-    );
-  if (answers.outgrown === true && forceNewCluster)
-    return new BootstrapError(
-      `--force-new-cluster would split the cluster: ${inquiry.obstacle}. Start without that flag to go on with them, ` +
-        "or stop them first to give up their data",
-    );
-  if (answers.outrun === true && answers.cloned === true)
-    return new BootstrapError(
-      `${dirs.root} is a copy of ${name}, which still runs and writes to this --backup-url: give the copy another one, or none`,
-    );
-  if (answers.outrun === true && forceNewCluster)
-    return new BootstrapError(
-      `--force-new-cluster would leave acknowledged writes behind: ${inquiry.obstacle}. ` +
-        `To keep them, ${recoveryStep(environment.config)} and without that flag. To give them up, use another --backup-url`,
-    );
-  if (found.origin === "foreign" && !forceNewCluster)
-    return new ForeignDatabaseError(found.databaseProblem!, await findClusterCase(inquiry));
-  if (found.standing === "removed" && !forceNewCluster) {
-    await stayOut(environment, identity);
-    const text = `${name} has been permanently removed from the cluster; its data directory (${dirs.root}) must be removed`;
-    return memory.isRemoved === true ? memory.failure! : new RecordedRemovalError(text);
-  }
-  const { database, log } = survey;
-  // etcd's line for this refusal, which people search for.
-  if (forceNewCluster && log.state === "intact" && database.index > log.lastIndex)
+    ),
+  // DIVERGES: etcd runs a second cluster at an address that the clients of the first cluster still use.
+  restoredAgainstQuorum: ({ round }) =>
+    new BootstrapError(
+      `${round.survey.dirs.root} was restored as a cluster of one, but the other members of its old cluster are running and have a quorum. ` +
+        "To give up their data, stop them first. To keep it, give this member " +
+        "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
+    ),
+  damagedRepairsOff: unusableFilesError,
+  damagedRepairsSpent: unusableFilesError,
+  damagedNoReplacement: unusableFilesError,
+};
+
+export async function refusalOf(row: RefusingRow, inquiry: Inquiry): Promise<Error> {
+  return REFUSALS[row](inquiry);
+}
+
+/** Reports the most serious damage that the survey found. Also the error for a repair that failed. */
+export async function unusableFilesError(inquiry: Inquiry): Promise<Error> {
+  const { environment, survey, found } = inquiry.round;
+  const { database, log, dirs } = survey;
+  // etcd logs this message in the same situation, and operators search for it.
+  if (environment.config.forceNewCluster && log.state === "intact" && database.index > log.lastIndex)
     environment.logger.error("adjusted commit index is ahead of the last WAL entry", {
       "adjusted-commit-index": database.index,
       "last-wal-entry-index": log.lastIndex,
@@ -128,6 +129,65 @@ export async function refusalOf(inquiry: Inquiry): Promise<Error> {
   const { part, text } = found.problem!;
   const place = { part, path: part === "wal" ? dirs.wal : dirs.db, offset: -1, reason: text };
   return new UnusableFilesError(text, await findClusterCase(inquiry), { cause: new DamageError(text, place) });
+}
+
+/** Without --force-new-cluster, a foreign database or a removal is reported in preference to the missing WAL. */
+function missingWalError(inquiry: Inquiry): Promise<Error> {
+  const { environment, found } = inquiry.round;
+  if (environment.config.forceNewCluster) return unusableFilesError(inquiry);
+  if (found.origin === "foreign") return foreignDatabaseError(inquiry);
+  return found.standing === "removed" ? removedError(inquiry) : unusableFilesError(inquiry);
+}
+
+/** DIVERGES: etcd founds a second cluster, which accepts writes. */
+function rivalClusterError({ round }: Inquiry): Error {
+  const { dirs } = round.survey;
+  return new BootstrapError(
+    `${dirs.root} has no data, but other members were restored, or run another cluster, so it founds none. ` +
+      "After a restore, run the line that it has printed for this member. To join them without one, add " +
+      "--join=CLIENT_URL_OF_ANOTHER_MEMBER. To begin an empty cluster, stop them first",
+  );
+}
+
+function forceBehindBackupError(inquiry: Inquiry): Error {
+  const { environment, survey } = inquiry.round;
+  const { dirs } = survey;
+  const { answers, identity } = inquiry;
+  if (answers.cloned === true)
+    return new BootstrapError(
+      `${dirs.root} is a copy of ${nameOf(identity)}, which still runs and writes to this --backup-url: give the copy another one, or none`,
+    );
+  return new BootstrapError(
+    `--force-new-cluster would leave acknowledged writes behind: ${inquiry.obstacle}. ` +
+      `To keep them, ${recoveryStep(environment.config)} and without that flag. To give them up, use another --backup-url`,
+  );
+}
+
+async function foreignDatabaseError(inquiry: Inquiry): Promise<Error> {
+  return new ForeignDatabaseError(inquiry.round.found.databaseProblem!, await findClusterCase(inquiry));
+}
+
+async function removedError({ round, identity }: Inquiry): Promise<Error> {
+  const { environment, survey, memory } = round;
+  await stayOut(environment, identity);
+  const text = `${nameOf(identity)} has been permanently removed from the cluster; its data directory (${survey.dirs.root}) must be removed`;
+  return memory.isRemoved === true ? memory.failure! : new RecordedRemovalError(text);
+}
+
+/** DIVERGES: in etcd, both processes act as the same member, and take over each other's peer connections. */
+function runningCloneError(inquiry: Inquiry): Error | Promise<Error> {
+  const { round, identity } = inquiry;
+  const { found, survey } = round;
+  const { dirs } = survey;
+  if (found.log === "lost" || found.database === "damaged") return unusableFilesError(inquiry);
+  return new BootstrapError(
+    `${dirs.root} is a copy of ${nameOf(identity)}, which still runs. To run the copy as a cluster of its own, start it once ` +
+      "with --force-new-cluster. To move the member here, stop the original first, and copy it again",
+  );
+}
+
+function nameOf({ memberId }: Owner): string {
+  return `member ${idHex(memberId)}`;
 }
 
 function swapText(facts: Facts, config: RepairEnvironment["config"]): string {

@@ -13,7 +13,7 @@ import { entryCheck } from "../member/entry-check.ts";
 import { change, type Repaired } from "./change.ts";
 import { Inquiry, type Memory, type StartPorts } from "./inquiry.ts";
 import { type LaunchPlan, planLaunch } from "./launch-plan.ts";
-import { refusalOf, repairHint } from "./refusal.ts";
+import { refusalOf, repairHint, unusableFilesError } from "./refusal.ts";
 import { RestoredMeanwhileError, RestoreWatch } from "./restore-watch.ts";
 import { isLoneFounder, startFlags, startSettings } from "./start-flags.ts";
 
@@ -60,7 +60,9 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
     refusal = reasonOf(error);
   }
   if (isRepair) logger.error("this member cannot repair itself", { reason: refusal, hint: repairHint(known, survey) });
-  throw await refusalOf(inquiry);
+  // If a repair failed with an error, no row may have refused. The damage is then the reason.
+  const last = decide({ ...known, ...inquiry.answers });
+  throw await (last.action === "refuse" ? refusalOf(last.row, inquiry) : unusableFilesError(inquiry));
 }
 
 function withoutLeftoverForce(environment: RepairEnvironment, survey: Survey): RepairEnvironment {
