@@ -10,7 +10,7 @@ import type { ClusterCase } from "./next-step.ts";
 import { runsElsewhere, runsWithout } from "./running-quorum.ts";
 
 /** Members dial a missing peer every 100 ms. */
-const DIAL_WAIT_MS = 300;
+const DIALER_URLS_WAIT_MS = 300;
 
 export async function findClusterCase({ round, identity }: Inquiry): Promise<ClusterCase> {
   const { environment, ports, survey, found } = round;
@@ -20,7 +20,7 @@ export async function findClusterCase({ round, identity }: Inquiry): Promise<Clu
   const ownUrls = urlTexts(config.advertisePeerUrls);
   const ask = async (dialers: ReadonlySet<string>): Promise<ClusterCase | undefined> => {
     if (await runsElsewhere(environment, own)) return "clone";
-    await sleep(clock, DIAL_WAIT_MS);
+    await sleep(clock, DIALER_URLS_WAIT_MS);
     const lists = await memberLists(environment, [...otherPeerUrls(own.members, config), ...dialers]);
     for (const list of lists) {
       const holder = list.members.find(({ peerURLs }) => peerURLs.some((url) => ownUrls.includes(url)));

@@ -5,7 +5,7 @@ import type { MemberConfig } from "../config/member-config.ts";
 import type { StartPorts } from "./inquiry.ts";
 
 /** Each member dials a missing peer every 100 ms. The first start of a lone founder takes this much longer. */
-const DIAL_WAIT_MS = 250;
+const CONNECTION_WAIT_MS = 250;
 
 export class JoinPorts implements StartPorts {
   readonly #config: Pick<MemberConfig, "listenPeerUrls">;
@@ -44,7 +44,7 @@ export class JoinPorts implements StartPorts {
       isDialed = true;
     };
     for (const server of servers) server.on("connection", onConnection);
-    await sleep(this.#clock, DIAL_WAIT_MS);
+    await sleep(this.#clock, CONNECTION_WAIT_MS);
     for (const server of servers) server.off("connection", onConnection);
     // A Raft stream that came earlier waits on the port, and its peer does not dial again meanwhile.
     const counts = servers.map(

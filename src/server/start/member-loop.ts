@@ -3,6 +3,7 @@
  * the member, the loop goes on in the same process. The server and the simulator differ only in their {@link Host}.
  */
 
+import { unreachable } from "../../base/assert.ts";
 import { type Settlement, settlement } from "../../base/settlement.ts";
 import { LostEntriesError } from "../../core/raft/lost-entries-error.ts";
 import { type Repair, recentRepairs } from "../../core/repair/repair-plan.ts";
@@ -57,6 +58,39 @@ export interface Host {
   readonly onOver?: () => void;
 }
 
+/**
+ * - `surveying`: no member runs, and the next step is a round of `startStep()`.
+ * - `launched`: a member has opened its files, and the next step is to run it until it stops.
+ */
+type LoopState = { readonly kind: "surveying"; readonly memory: Memory } | Launched;
+type Launched = { readonly kind: "launched"; readonly life: Life } & Pick<LaunchPlan, "attach" | "repairs">;
+
+/**
+ * A read error may be transient. So the first time that unconfirmed damage stops the member, the loop trusts the next
+ * survey, and restarts the member if that survey finds nothing. This state tracks that retry.
+ *
+ *     state       meaning                              unconfirmed damage stops the member
+ *     none        no retry since the last repair       is not counted as damage
+ *     restarting  the retry does not serve yet         is counted as damage
+ *     serving     the retry has served from `sinceMs`  is counted as damage within RELAPSE_MS
+ *
+ * Unconfirmed damage leads to `restarting`, serving clients from there to `serving`, and a repair back to `none`.
+ */
+type RetryState = { readonly kind: "none" | "restarting" } | { readonly kind: "serving"; readonly sinceMs: number };
+
+function isRelapse(retry: RetryState, nowMs: number): boolean {
+  switch (retry.kind) {
+    case "none":
+      return false;
+    case "restarting":
+      return true;
+    case "serving":
+      return nowMs - retry.sinceMs < RELAPSE_MS;
+    default:
+      return unreachable(retry);
+  }
+}
+
 export class MemberLoop implements EtcdServer {
   readonly ended: Promise<Error>;
   readonly #environment: RepairEnvironment;
@@ -68,8 +102,7 @@ export class MemberLoop implements EtcdServer {
   #starting: Settlement<void>;
   /** To be reported once the member works. */
   #repaired: Repaired[];
-  /** When the member came back from damage that no survey found; infinite while it has yet to. */
-  #retriedMs: number;
+  #retry: RetryState;
 
   private constructor(environment: RepairEnvironment, host: Host) {
     this.#environment = environment;
@@ -77,7 +110,7 @@ export class MemberLoop implements EtcdServer {
     this.#firstLife = this.#starting = settlement();
     this.#life = undefined;
     this.#repaired = [];
-    this.#retriedMs = Number.NEGATIVE_INFINITY;
+    this.#retry = { kind: "none" };
     this.ended = this.#run().catch((error: unknown) => {
       host.ports.release();
       host.onOver?.();
@@ -111,28 +144,30 @@ export class MemberLoop implements EtcdServer {
 
   /** Rejects with the reason why no member runs any more. */
   async #run(): Promise<never> {
-    for (let memory: Memory = {}; ; ) {
-      this.#host.closing.signal.throwIfAborted();
-      const next = await this.#launch(memory);
-      memory = "life" in next ? await this.#live(next) : next;
+    let state: LoopState = { kind: "surveying", memory: {} };
+    for (;;) {
+      if (state.kind === "surveying") {
+        this.#host.closing.signal.throwIfAborted();
+        state = await this.#launch(state.memory);
+      } else state = { kind: "surveying", memory: await this.#live(state) };
     }
   }
 
   /** A survey holds the WAL's entries, so nothing of it may outlast this call. */
-  async #launch(memory: Memory): Promise<Memory | Launched> {
+  async #launch(memory: Memory): Promise<LoopState> {
     await this.#host.ports.hold?.();
     const step = await startStep(this.#environment, this.#host.ports, memory);
     if (step.kind === "changed") {
       if (step.repaired !== undefined) await this.#record(step.repaired);
-      return step.memory;
+      return { kind: "surveying", memory: step.memory };
     }
     const { attach, repairs } = step.plan;
     try {
-      return { life: await this.#host.launch(step.plan), attach, repairs };
+      return { kind: "launched", life: await this.#host.launch(step.plan), attach, repairs };
     } catch (error) {
       // The table has launched it in spite of that damage, and would do so again.
       if (memory.damage !== undefined) throw error;
-      return this.#afterFailure(error as Error, step.plan.config);
+      return { kind: "surveying", memory: this.#afterFailure(error as Error, step.plan.config) };
     }
   }
 
@@ -166,7 +201,7 @@ export class MemberLoop implements EtcdServer {
     const hasServed = failure === undefined;
     if (failure === undefined) {
       this.#life = life;
-      if (this.#retriedMs === Number.POSITIVE_INFINITY) this.#retriedMs = environment.clock.now();
+      if (this.#retry.kind === "restarting") this.#retry = { kind: "serving", sinceMs: environment.clock.now() };
       this.#starting.resolve();
       failure = await life.ended;
     }
@@ -194,9 +229,9 @@ export class MemberLoop implements EtcdServer {
     const found = fatalDamage(failure, config);
     if (found === undefined) throw failure;
     const isCertain = failure instanceof RepairStop || failure instanceof LostEntriesError;
-    const isRelapse = clock.now() - this.#retriedMs < RELAPSE_MS;
-    if (!isCertain) this.#retriedMs = Number.POSITIVE_INFINITY;
-    const damage = isCertain || isRelapse ? { part: found.part, text: found.message } : undefined;
+    const hasRelapsed = isRelapse(this.#retry, clock.now());
+    if (!isCertain) this.#retry = { kind: "restarting" };
+    const damage = isCertain || hasRelapsed ? { part: found.part, text: found.message } : undefined;
     return { ran, failure, damage, prepared: failure instanceof RepairStop ? failure.replacement : undefined };
   }
 
@@ -205,7 +240,7 @@ export class MemberLoop implements EtcdServer {
     const environment = this.#environment;
     const { clock, fileSystem, dirs } = environment;
     this.#repaired.push(repaired);
-    this.#retriedMs = Number.NEGATIVE_INFINITY;
+    this.#retry = { kind: "none" };
     // A power loss in the first start says nothing about the disk.
     if (repaired.method === "first-start") return [];
     const timeMs = Math.round(clock.wallNow());
@@ -221,5 +256,3 @@ export class MemberLoop implements EtcdServer {
       this.#environment.logger.warn("repaired this member", { method, damage, "set-aside": asidePath });
   }
 }
-
-type Launched = Pick<LaunchPlan, "attach" | "repairs"> & { readonly life: Life };

@@ -16,9 +16,24 @@ const SYNC_MS = 10_000;
 /** An older copy that overwrites the files of a killed member in place is still recognized as one. */
 const CLAIM_MS = 60_000;
 
+type MarkedMember = Pick<
+  Member,
+  | "appliedIndex"
+  | "clock"
+  | "config"
+  | "consistentIndex"
+  | "header"
+  | "isStopping"
+  | "logger"
+  | "misplacement"
+  | "node"
+  | "ready"
+  | "stored"
+>;
+
 export class WalMarkKeeper implements Job {
   readonly #location: MarkerLocation;
-  readonly #member: Member;
+  readonly #member: MarkedMember;
   readonly #timer: Job;
   /** Under --unsafe-no-fsync the file is written only to end a doubt. */
   readonly #isOff: boolean;
@@ -36,7 +51,7 @@ export class WalMarkKeeper implements Job {
   /** Before the member takes a message from its peers. */
   constructor(
     location: MarkerLocation,
-    member: Member,
+    member: MarkedMember,
     { mark, doubt }: { mark: WalMark; doubt?: DoubtOptions | undefined },
   ) {
     this.#location = location;
