@@ -1,5 +1,10 @@
 /** Answers the questions of `core/start/start-table.ts` for one survey, and keeps the details that an action needs. */
+
+import { resolve } from "node:path";
 import { parseOrigin } from "../../backup/lineage/origin.ts";
+import type { FirstStartRequest } from "../../backup/restore/first-start.ts";
+import { callWorker } from "../../backup/writer/worker-writer.ts";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { staticMembers } from "../../core/membership/bootstrap-members.ts";
 import { placeHolder } from "../../core/membership/rejoin-safety.ts";
 import { foundersOf } from "../../core/membership/rival-cluster.ts";
@@ -7,12 +12,14 @@ import type { Assessment, Observed } from "../../core/start/findings.ts";
 import type { Answers, Question } from "../../core/start/start-table.ts";
 import { sleep } from "../../io/clock.ts";
 import type { FetchedCluster } from "../../net/peer/peer-requests.ts";
+import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import type { Survey } from "../../storage/survey/survey.ts";
 import { searchCluster } from "../cluster/join/cluster-search.ts";
-import { otherPeerUrls } from "../cluster/join/join-environment.ts";
+import { type JoinEnvironment, otherPeerUrls } from "../cluster/join/join-environment.ts";
 import { findOldCluster } from "../cluster/join/lone-founder.ts";
 import { awaitPlace, placeOf } from "../cluster/join/rejoin.ts";
 import type { FormerIdentity } from "../cluster/join/set-aside.ts";
+import { warnOfMissingDirectory } from "../cluster/join/worker-archive.ts";
 import { findReplacement, type Replacement } from "../cluster/repair/database-repair.ts";
 import {
   memberLists,
@@ -22,9 +29,8 @@ import {
   whileListening,
 } from "../cluster/repair/peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "../cluster/repair/repair-environment.ts";
-import { firstStartTimeoutMs } from "../config/member-config.ts";
+import { firstStartTimeoutMs, type MemberConfig } from "../config/member-config.ts";
 import type { MaintenanceAction } from "../member/metrics/maintenance-metrics.ts";
-import { emptyStartRefusal } from "./empty-start.ts";
 import { awaitRestoredPeers } from "./restored-start.ts";
 import { isDialedBy, isDialedByQuorum, runsElsewhere, runsWithout } from "./running-quorum.ts";
 
@@ -249,4 +255,37 @@ export class Inquiry {
       return !this.#obstructs(error.message);
     }
   }
+}
+
+/**
+ * Undefined if a cluster may be founded. Nothing is created, so the printed restore finds the data directory vacant.
+ */
+async function emptyStartRefusal(environment: JoinEnvironment): Promise<string | undefined> {
+  const { config } = environment;
+  const advice = await restoreAdvice(config);
+  if (advice === undefined) {
+    await warnOfMissingDirectory(config, environment);
+    return undefined;
+  }
+  return (
+    `${config.dataDir} has no data, but --backup-url holds a backup, and --backup-refuse-empty-start is set. ` +
+    "Check that the volume is mounted. To start an empty cluster, use another --backup-url or switch that flag off. " +
+    "If its cluster has other members, restoring this one alone splits it: while they have a quorum, start it with " +
+    "--join=THEIR_CLIENT_URLS and --join-replace instead. " +
+    advice
+  );
+}
+
+async function restoreAdvice(config: MemberConfig): Promise<string | undefined> {
+  const { name, walDir, backupUrl, backupIdentityFile } = config;
+  const flags = [
+    `--member=${name}`,
+    `--data-dir=${resolve(config.dataDir)}`,
+    ...(walDir === "" ? [] : [`--wal-dir=${resolve(walDir)}`]),
+  ];
+  const request: FirstStartRequest = { kind: "advice", flags, identityFile: backupIdentityFile };
+  return await callWorker<string | undefined>(backupUrl, "firstStart", request).catch((cause: unknown) => {
+    const reason = `--backup-url cannot be checked for a backup: ${reasonOf(cause)}`;
+    throw new BootstrapError(`--backup-refuse-empty-start is set, and ${reason}`, { cause });
+  });
 }

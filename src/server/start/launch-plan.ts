@@ -6,11 +6,12 @@ import type { BootstrapProposal } from "../../core/membership/bootstrap-step.ts"
 import type { DoubtOptions } from "../../core/raft/doubt.ts";
 import type { Repair } from "../../core/repair/repair-plan.ts";
 import { isFaulty, type Markers } from "../../core/start/facts.ts";
-import type { FollowRecord, MarkerValues } from "../../core/start/markers.ts";
+import { type FollowRecord, type MarkerValues, NO_SOURCE } from "../../core/start/markers.ts";
 import type { Launch } from "../../core/start/start-table.ts";
 import { passFileError } from "../../io/discard.ts";
 import { DISPLACED_SUFFIX } from "../../io/file-system.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
+import { makeDurableDirectory } from "../../storage/data-dir.ts";
 import { markerPath, readMarker, removeMarker, writeMarker } from "../../storage/marker-file.ts";
 import { Follower } from "../cluster/follow/follower.ts";
 import { markSnapshotUsed } from "../cluster/join/first-state.ts";
@@ -26,7 +27,6 @@ import type { MemberConfig } from "../config/member-config.ts";
 import type { StoredData } from "../member/bootstrap/bootstrap.ts";
 import type { MemberNetwork } from "../member/member-parts.ts";
 import type { MaintenanceAction } from "../member/metrics/maintenance-metrics.ts";
-import { prepareFollowing } from "./follow-start.ts";
 import type { Inquiry, Round } from "./inquiry.ts";
 import type { RunningMember } from "./running-member.ts";
 import { hasOwnUrl } from "./running-quorum.ts";
@@ -196,4 +196,32 @@ async function dropFaultyMarkers(environment: RepairEnvironment, markers: Marker
     // A search may have written it anew.
     if (isFaulty(await readMarker(environment, name))) await removeMarker(environment, name).catch(passFileError);
   }
+}
+
+/** Resolves to the record if the member is to follow. It is durable before the WAL, so no copy is ever without one. */
+async function prepareFollowing(
+  { environment, survey }: Round,
+  isFirstStart: boolean,
+): Promise<FollowRecord | undefined> {
+  const { config, fileSystem, dirs, logger } = environment;
+  const marker: Markers["follow"] = survey.markers.follow;
+  if (config.follow.length === 0) {
+    // Damage to it would stop a later start.
+    if (marker.state !== "absent") await removeMarker(environment, "follow").catch(passFileError);
+    return undefined;
+  }
+  if (isFirstStart) {
+    await makeDurableDirectory(fileSystem, dirs.root, true);
+    await makeDurableDirectory(fileSystem, dirs.member);
+    // With default flags it would have the cluster ID of its source, or of the copy that it has given up.
+    const record = { ...NO_SOURCE, token: `follower-${environment.random.integer(2 ** 32)}` };
+    await writeMarker(environment, "follow", record);
+    return record;
+  }
+  if (marker.value?.phase !== "promoted")
+    return (
+      marker.value ?? { ...NO_SOURCE, phase: "stopped", reason: `${markerPath(environment, "follow")} is damaged` }
+    );
+  logger.warn("ignoring --follow", { reason: "this member was promoted; remove the flag" });
+  return undefined;
 }

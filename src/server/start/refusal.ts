@@ -2,21 +2,28 @@
 import { resolve } from "node:path";
 import { idHex } from "../../base/bytes.ts";
 import { DamageError } from "../../base/errors/damage-error.ts";
+import { urlTexts } from "../../base/go/go-url.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { type Facts, isFaulty, type Owner } from "../../core/start/facts.ts";
-import { swapOf } from "../../core/start/findings.ts";
+import { knownVoters, swapOf } from "../../core/start/findings.ts";
 import type { RefusingRow, Situation } from "../../core/start/start-table.ts";
+import { sleep } from "../../io/clock.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { RESTORE_MARK } from "../../storage/data-dir.ts";
 import { markerPath } from "../../storage/marker-file.ts";
-import { mayReplace } from "../cluster/join/join-environment.ts";
+import { mayReplace, otherPeerUrls } from "../cluster/join/join-environment.ts";
 import { mayBeReadmitted, recordRemoval } from "../cluster/join/readmission.ts";
+import { ListenError } from "../cluster/listeners.ts";
+import { memberLists, whileListening } from "../cluster/repair/peer-search.ts";
 import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
-import { findClusterCase } from "./cluster-case.ts";
 import type { Inquiry } from "./inquiry.ts";
 import { type ClusterCase, recoveryStep } from "./next-step.ts";
+import { runsElsewhere, runsWithout } from "./running-quorum.ts";
 import { searches, startSettings } from "./start-flags.ts";
+
+/** Members dial a missing peer every 100 ms. */
+const DIALER_URLS_WAIT_MS = 300;
 
 /** The member's own database records its removal. */
 export class RecordedRemovalError extends BootstrapError {}
@@ -232,4 +239,32 @@ async function stayOut(environment: RepairEnvironment, identity: Owner): Promise
       ? "to make it a member again, delete its pod, or start it with another --join-incarnation"
       : `to make it a member again, ${isListed ? "" : "first add --join=CLIENT_URL_OF_ANOTHER_MEMBER to its flags, then "}start it after: ${moves.join(" && ")}`,
   });
+}
+
+async function findClusterCase({ round, identity }: Inquiry): Promise<ClusterCase> {
+  const { environment, ports, survey, found } = round;
+  const { clock, config } = environment;
+  const isForeign = found.origin === "foreign";
+  const own = isForeign ? { ...identity, members: [] } : identity;
+  const ownUrls = urlTexts(config.advertisePeerUrls);
+  const ask = async (dialers: ReadonlySet<string>): Promise<ClusterCase | undefined> => {
+    if (await runsElsewhere(environment, own)) return "clone";
+    await sleep(clock, DIALER_URLS_WAIT_MS);
+    const lists = await memberLists(environment, [...otherPeerUrls(own.members, config), ...dialers]);
+    for (const list of lists) {
+      const holder = list.members.find(({ peerURLs }) => peerURLs.some((url) => ownUrls.includes(url)));
+      if (holder === undefined || (own.clusterId !== 0n && list.clusterId !== own.clusterId)) continue;
+      return (await runsWithout(environment, { ...list, memberId: holder.id })) ? "quorum" : "no-quorum";
+    }
+    return undefined;
+  };
+  ports.release();
+  // The refusal matters more than a peer port that another process has taken meanwhile.
+  const seen = await whileListening(environment, ask).catch((error: unknown) =>
+    error instanceof ListenError ? undefined : Promise.reject(error),
+  );
+  if (seen !== undefined) return seen;
+  const voters = knownVoters(survey, found);
+  if (voters !== "unknown") return voters === "one" ? "alone" : "no-quorum";
+  return config.initialCluster.size > 1 || config.join.length > 0 ? "no-quorum" : "unknown";
 }
