@@ -1,13 +1,16 @@
-/** What a survey of a data directory returns (ADR 0061). A damaged file comes with all that it still proves. */
+/**
+ * The result of a survey, which reads a data directory without changing it (ADR 0061). For a damaged file, the facts
+ * include whatever could still be read from it.
+ */
 import type { Member } from "../membership/member.ts";
 import type { MarkerValues } from "./markers.ts";
 
-/** `damaged`: it has other bytes than were written. `unreadable`: the disk returns EIO. */
+/** `damaged`: the file's bytes differ from what was written. `unreadable`: the disk returns EIO. */
 export type FileState = "absent" | "intact" | "damaged" | "unreadable";
 
 export interface LogPosition {
   readonly index: number;
-  /** 0 if unknown. */
+  /** The Raft term of the entry, or 0 if unknown. */
   readonly term: number;
 }
 
@@ -18,55 +21,64 @@ export interface Owner {
 
 export interface LogFacts {
   readonly state: FileState;
-  /** Why it is damaged or unreadable. */
+  /** Describes why the WAL is damaged or unreadable. */
   readonly problem: string | undefined;
-  /** From the head of any segment. The fields below are empty unless the log is intact. */
+  /**
+   * The member and cluster IDs from the start of any WAL segment. The fields below, except `hasHole`, are empty unless
+   * the WAL is intact.
+   */
   readonly owner: Owner | undefined;
-  /** Its newest committed snapshot record. */
+  /** The position of the newest committed snapshot record in the WAL. */
   readonly snapshot: LogPosition;
   readonly lastIndex: number;
   readonly commit: number;
-  /** The segment and the offset at which it ends. */
+  /** The segment file and byte offset at which the WAL ends, for error messages. */
   readonly end: string;
-  /** The members after its last entry: true for a learner. */
+  /** The cluster's members after the last WAL entry, by ID. The value is true for a learner. */
   readonly roles: ReadonlyMap<bigint, boolean>;
-  /** The first index at which it has its owner as a member; infinite if there is none. */
+  /** The first index at which the WAL shows its owner as a cluster member. Infinity if there is no such index. */
   readonly joinedIndex: number;
-  /** A restore wrote it, and it has seen no election since. */
+  /** True if a restore wrote the WAL, and the WAL records no election since. */
   readonly isRestored: boolean;
-  /** Its last term has a sync mark, which only this server writes. */
+  /**
+   * True if the WAL's last term contains a sync mark. Only etcd-ts writes sync marks, so this shows that etcd did not
+   * write last.
+   */
   readonly isTermMarked: boolean;
-  /** Its damage is a run of zeros in the last segment, with later writes after it. */
+  /** True if the damage is a hole: a run of zeros in the last WAL segment, followed by later writes. */
   readonly hasHole: boolean;
 }
 
-/** A database's last applied entry, and its members there. */
+/** The position of a database's last applied entry, and the cluster membership at that position. */
 export interface DatabaseContents extends LogPosition {
   readonly members: readonly Member[];
   readonly removedIds: ReadonlySet<bigint>;
 }
 
-/** An empty file counts as absent. */
+/** What a survey found out about the database. An empty file counts as absent. */
 export interface DatabaseFacts extends DatabaseContents {
   readonly state: FileState;
   readonly problem: string | undefined;
-  /** `member/snap/db`, or a database from the leader that a crash kept from replacing it. */
+  /**
+   * Normally `member/snap/db`. If a crash interrupted the installation of a snapshot, the path of the database received
+   * from the leader.
+   */
   readonly path: string;
-  /** Why this release cannot open it, although it is intact. */
+  /** The reason why this release cannot open the database, even though the file is intact. */
   readonly unsupported: string | undefined;
-  /** What is wrong with its other meta page, which may have been the newer one. */
+  /** Describes the damage if one of the two bbolt meta pages is damaged. That page may have been the newer one. */
   readonly metaProblem: string | undefined;
-  /** The members for which it records a CORRUPT alarm. */
+  /** The IDs of the members for which the database records a CORRUPT alarm. */
   readonly corruptIds: readonly bigint[];
-  /** This server wrote it last. */
+  /** True if the database has page checksums, which means that etcd-ts wrote to it last. */
   readonly isSealed: boolean;
-  /** It is no more than a part of a new, empty database. */
+  /** True if the file is only a partly written new, empty database. */
   readonly isUnfinished: boolean;
 }
 
 export interface Marker<T> {
   readonly state: FileState;
-  /** Undefined unless it is intact. */
+  /** The parsed content. Undefined unless the marker file is intact. */
   readonly value: T | undefined;
 }
 
@@ -78,18 +90,24 @@ export interface Facts {
   readonly database: DatabaseFacts;
   readonly markers: Markers;
   /**
-   * The files were copied or restored, and the member has not caught up since: the marker `identity` is another file's.
+   * True if the files were copied or restored, and the member has not caught up with its cluster since. In that case
+   * the `identity` marker records a different inode than its own.
    */
   readonly isCopy: boolean;
-  /** The names in `member/snap`; undefined if that folder is absent. */
+  /** The file names in `member/snap`. Undefined if that directory does not exist. */
   readonly snapNames: readonly string[] | undefined;
-  /** `restore.unfinished` exists. */
+  /** True if the file `restore.unfinished` exists. */
   readonly isRestoring: boolean;
-  /** It names a folder: a restore has begun to move the old data there. */
+  /**
+   * True if `restore.unfinished` names a directory, which means that a restore has started to move the old data there.
+   */
   readonly isReplacing: boolean;
-  /** There is no log, and `member` holds a data directory of its own, as after a restore into that folder. */
+  /** True if there is no WAL, and `member` itself contains a data directory, as after a restore into `member`. */
   readonly isNested: boolean;
-  /** A log in `member/wal` that `--wal-dir` hides, with the index of its newest snapshot record. */
+  /**
+   * A WAL in `member/wal` that is not used because `--wal-dir` points elsewhere, with the index of its newest snapshot
+   * record.
+   */
   readonly hiddenLog: { readonly path: string; readonly snapshotIndex: number | undefined } | undefined;
 }
 

@@ -1,6 +1,8 @@
 /**
- * Compares the facts of a survey with each other, and reduces them to the few values on which `start-table.ts` decides.
- * What a damaged file proves counts like the same in an intact one.
+ * Compares the facts from a survey of the data directory with each other, and reduces them to the five findings that
+ * `start-table.ts` decides on. Evidence read from a damaged file counts as much as evidence from an intact file.
+ *
+ * The "WAL mark" is the file `member/wal-mark`, which records how far the WAL has reached (see `markers.ts`).
  */
 import { idHex } from "../../base/bytes.ts";
 import type { DamagedPart } from "../../base/errors/damage-error.ts";
@@ -11,31 +13,52 @@ import { type Facts, isFaulty } from "./facts.ts";
 import { LOST, MARKERS, type WalMark } from "./markers.ts";
 
 export const FINDINGS = {
-  /** What a crash has interrupted: setting data aside, a restore by this member, or one by `etcdutl`. */
+  /**
+   * The operation that a crash interrupted: setting data aside (`move`), a restore by this member (`own-restore`), or a
+   * restore by `etcdutl` (`restore`).
+   */
   pending: ["none", "move", "own-restore", "restore"],
   /**
-   * - `none`, `erased`: there is no log and no data, and no or some sign that a member has run here.
-   * - `behind`: in a copy, it ends before entries that the other files show, as when a running member is copied.
-   * - `doubtful`: it may have lost entries, or merely lag behind the database, as a follower of etcd leaves it.
-   * - `short`: it has lost entries. `lost`: it cannot be used at all.
-   * - `misplaced`: `--wal-dir` names another log than that of the database, or the files are one level too deep.
+   * The state of the WAL.
+   * - `none`: there is no WAL, no data, and no sign that a member has run here.
+   * - `erased`: there is no WAL and no data, but another file shows that a member has run here.
+   * - `whole`: nothing suggests that entries are missing.
+   * - `behind`: in a copy, the WAL ends before entries that other files show, as when a running member is copied.
+   * - `doubtful`: the WAL may have lost entries, or may only lag behind the database, which is normal for an etcd
+   *   follower.
+   * - `short`: the WAL is readable, but has lost entries.
+   * - `lost`: the WAL cannot be used at all.
+   * - `misplaced`: `--wal-dir` points to a WAL that is not the database's, or the files are one level too deep.
    */
   log: ["none", "erased", "whole", "behind", "doubtful", "short", "lost", "misplaced"],
   /**
-   * - `missing`: it is absent or empty, and the log begins with the first entry.
-   * - `damaged`: also unreadable, or older than the log's newest snapshot.
-   * - `unfinished`: a power loss has torn it during the first start.
+   * The state of the database.
+   * - `missing`: the file is absent or empty, and the WAL starts at the first entry.
+   * - `damaged`: the file is damaged, unreadable, or older than the WAL's newest snapshot record.
+   * - `unfinished`: a power loss during the first start left the file partly written.
+   * - `unsupported`: the file is intact, but this release cannot open it.
    */
   database: ["intact", "missing", "damaged", "unfinished", "unsupported"],
   /**
-   * - `copied`: the member's own files, copied or put back from a file backup.
-   * - `restored`: never started since a restore. `earlier`: from before an earlier start of the only voter.
-   * - `swapped`: one member's data, with the name and the peer URLs of another member of its list.
-   * - `unflagged`: a follower's copy, without --follow. `uncopied`: no copy, with --follow. `discarded`: a copy that
-   *   was given up.
+   * Where the data came from.
+   * - `own`: this member wrote the files in place.
+   * - `copied`: the files are this member's, but were copied, or put back from a file backup.
+   * - `restored`: a restore wrote the files, and the member has not run since.
+   * - `earlier`: the database of the only voter dates from before an earlier start.
+   * - `foreign`: the database belongs to a different cluster than the WAL.
+   * - `swapped`: the data is one member's, but the configured name and peer URLs are another member's.
+   * - `unflagged`: the data is a standby's copy of another cluster, but --follow is not set.
+   * - `uncopied`: --follow is set, but the data is not a standby's copy.
+   * - `discarded`: the data is a standby's copy that the operator has discarded.
    */
   origin: ["own", "copied", "restored", "earlier", "foreign", "swapped", "unflagged", "uncopied", "discarded"],
-  /** `readmitted`: removed, under another --join-incarnation. */
+  /**
+   * The member's status in its cluster.
+   * - `member`: it is not known to be the only voter.
+   * - `alone`: it is the only voter.
+   * - `removed`: the cluster has removed it.
+   * - `readmitted`: the cluster has removed it, but --join-incarnation has changed since, so it may join again.
+   */
   standing: ["member", "alone", "removed", "readmitted"],
 } as const;
 
@@ -46,27 +69,33 @@ export interface Problem {
   readonly text: string;
 }
 
-/** What this process has seen, and the files do not show. */
+/** What this process has observed that the files do not show. */
 export interface Observed {
-  /** Found while the member ran: by a read past the system's cache, by its peers, or by its archive. */
+  /**
+   * Damage that was detected by a read that bypassed the page cache, by the member's peers, or by a comparison with the
+   * backup archive.
+   */
   readonly damage?: Problem | undefined;
   readonly isRemoved?: boolean;
 }
 
 export interface Settings {
   readonly forcesNewCluster: boolean;
-  /** It may replace itself. */
+  /** True if the member may rejoin its cluster under a new ID without an operator. */
   readonly replaces: boolean;
   readonly listsOnlyItself: boolean;
   readonly hasBackup: boolean;
   readonly follows?: boolean;
   /** The member's configured name and peer URLs. */
   readonly place?: Pick<Joiner, "name" | "peerUrls">;
-  /** Undefined if a change of --join-incarnation readmits nobody. */
+  /**
+   * The value of --join-incarnation. Undefined if, with this configuration, changing the flag does not let a removed
+   * member join again.
+   */
   readonly incarnation: string | undefined;
 }
 
-/** Those of a member with default flags. */
+/** The settings of a member with default flags. */
 export const DEFAULT_SETTINGS: Settings = {
   forcesNewCluster: false,
   replaces: false,
@@ -76,15 +105,18 @@ export const DEFAULT_SETTINGS: Settings = {
 };
 
 export interface Assessment extends Findings {
-  /** The gravest; undefined if there is none. */
+  /** The most serious problem, or undefined if there is none. */
   readonly problem: Problem | undefined;
   readonly logProblem: string | undefined;
   readonly databaseProblem: string | undefined;
-  /** The mark for a member that goes on with this log; undefined without one. */
+  /** The WAL mark to use if the member continues with this WAL. Undefined if no WAL identifies the member. */
   readonly mark: WalMark | undefined;
 }
 
-/** A restore writes its members as entries of this term, and a snapshot record after them. No leader has this term. */
+/**
+ * A restore writes the cluster's members as entries of this term, followed by a snapshot record. No leader ever has
+ * this term.
+ */
 export const RESTORE_TERM = 1;
 
 export function assess(facts: Facts, settings: Settings, observed: Observed = {}): Assessment {
@@ -97,7 +129,7 @@ export function assess(facts: Facts, settings: Settings, observed: Observed = {}
   const [log, logText] = lack === undefined ? judgeLog(facts, settings, observed, mark) : (["behind", lack] as const);
   const databaseProblem = origin === "foreign" ? foreignText(facts) : databaseText;
   const isLogFirst = log !== "doubtful" && logText !== undefined;
-  // Without a WAL, what is left to say is about the database.
+  // If there is neither a WAL nor data, the problem is attributed to the database.
   const isData = log === "erased" || (facts.log.state === "absent" && facts.database.index === 0);
   const part = isLogFirst && (!isData || observed.damage?.part === "wal") ? "wal" : "database";
   const text = isLogFirst ? logText : databaseProblem;
@@ -119,7 +151,7 @@ export function assess(facts: Facts, settings: Settings, observed: Observed = {}
   };
 }
 
-/** How many voters the member's own files name. Another cluster's database does not count. */
+/** Returns how many voters the member's own files list. A database of another cluster is ignored. */
 export function knownVoters(facts: Facts, { origin }: Pick<Findings, "origin">): "one" | "several" | "unknown" {
   const members = origin === "foreign" ? [] : facts.database.members;
   if (members.length === 0 && facts.log.roles.size === 0) return "unknown";
@@ -127,22 +159,26 @@ export function knownVoters(facts: Facts, { origin }: Pick<Findings, "origin">):
 }
 
 /**
- * The member whose data this is, and the other member of its list that the flags describe. A name alone, or a URL
- * alone, changes in ordinary procedures. The default name describes nobody: a restart needs neither flag.
+ * Detects that the data belongs to one member (`owner`) while the flags describe another member of the cluster
+ * (`described`). Both the name and the peer URLs must match, because ordinary procedures change one or the other. The
+ * default name never matches, because a restart needs neither flag.
  */
 export function swapOf(
   { log, database }: Facts,
   { place, forcesNewCluster }: Settings,
 ): { readonly owner: Member; readonly described: Member } | undefined {
   if (place === undefined || place.name === "default" || forcesNewCluster) return undefined;
-  // The log may have removals that the database has yet to apply.
+  // The WAL may contain member removals that the database has not applied yet.
   const members = database.members.filter(({ id }) => log.state !== "intact" || log.roles.has(id));
   const owner = members.find(({ id }) => id === log.owner?.memberId);
   const described = members.find((member) => member.name === place.name && hasSameUrls(place, member));
   return owner === undefined || described === undefined || owner === described ? undefined : { owner, described };
 }
 
-/** A damaged record may have counted the last repair that is allowed. */
+/**
+ * Returns whether another repair is allowed today. A damaged repair record counts as `spent`, because it may have
+ * recorded the last allowed repair.
+ */
 export function repairsLeft(record: Facts["markers"]["repairs"], nowMs: number): "on" | "spent" {
   return isFaulty(record) || repeatRefusal(record.value?.repairs ?? [], nowMs) !== undefined ? "spent" : "on";
 }
@@ -156,7 +192,10 @@ function pendingOf({ markers, isRestoring, isReplacing, log }: Facts): Findings[
   return log.state === "absent" ? "restore" : "none";
 }
 
-/** Undefined if it is another member's, or from before a run of etcd or a restore whose files were put beside it. */
+/**
+ * Returns the WAL mark if it applies to this WAL. It does not if it belongs to another member, or if etcd or a restore
+ * has rewritten the files since the mark was written.
+ */
 function ownMark({ markers: { walMark }, log, database }: Facts): WalMark | undefined {
   const mark = walMark.value;
   if (mark === undefined || mark.memberId !== log.owner?.memberId) return undefined;
@@ -166,13 +205,16 @@ function ownMark({ markers: { walMark }, log, database }: Facts): WalMark | unde
   return isReplaced && mark.heldIndex > log.lastIndex ? undefined : mark;
 }
 
-/** What the other files of a copy show beyond its log. They were copied at other moments, so that is no damage. */
+/**
+ * For a copied data directory, describes the entries that the other files show but the WAL lacks. This is not damage,
+ * because the files were copied at different times. Returns undefined if the WAL lacks nothing.
+ */
 function lackOfCopy(
   { dirs, log, database }: Facts,
   mark: WalMark | undefined,
   found: Pick<Findings, "database" | "standing">,
 ): string | undefined {
-  // Beside a damaged database, `etcdutl recover` can use the records after the hole.
+  // If the database is damaged too, do not truncate the WAL: `etcdutl recover` can use the records after the hole.
   if (log.hasHole) return found.database === "intact" ? log.problem : undefined;
   if (log.state !== "intact") return undefined;
   const end = `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}`;
@@ -195,7 +237,7 @@ function judgeLog(
   const { dirs, log, database, markers, hiddenLog } = facts;
   if (log.state === "absent" && damage?.part !== "wal") return judgeAbsentLog(facts, settings);
   if (log.state !== "intact") return ["lost", log.problem ?? damage!.text];
-  // DIVERGES: etcd applies the old log to the restored data, which undoes the restore.
+  // DIVERGES: etcd applies the old WAL to the restored data, which undoes the restore.
   const isRestored = database.term === RESTORE_TERM && database.index !== log.snapshot.index;
   if (isRestored && hiddenLog?.snapshotIndex === database.index)
     return [
@@ -203,12 +245,14 @@ function judgeLog(
       `wal: ${dirs.wal} is from before the restore of ${dirs.root}, and would undo it: ` +
         `move its files aside, and put those of ${hiddenLog.path} there`,
     ];
-  // etcd applies the first members of a new cluster while it writes them, and nothing is acknowledged by then.
+  // etcd applies the entries that add a new cluster's initial members while it is still writing them to the WAL. No
+  // write has been acknowledged by then, so such a database may be ahead of the WAL.
   const hasOnlyMembers = database.index <= database.members.length && database.term <= RESTORE_TERM;
-  // An earlier start may have seen another database.
+  // An earlier start may have seen a database with a higher index, and recorded that index in the WAL mark.
   const appliedIndex = Math.max(hasOnlyMembers ? 0 : database.index, mark?.doubtIndex ?? 0);
   const isAhead = appliedIndex > log.lastIndex;
-  // Nobody is left to send the rest, and new entries would be taken for those that the database has.
+  // Without peers, the missing entries cannot be fetched, and new entries would be mistaken for entries that the
+  // database has already applied.
   const hasNoPeer = isAlone(facts) || settings.forcesNewCluster;
   if (isAhead && hasNoPeer)
     return ["lost", `wal: ${log.end}: the log ends here with entry ${log.lastIndex}, entry ${appliedIndex} was in it`];
@@ -221,7 +265,8 @@ function judgeLog(
     return ["doubtful", `${end}, but the database has applied entry ${appliedIndex}`];
   if (mark !== undefined && mark.doubtIndex > 0)
     return [hasNoPeer ? "short" : "doubtful", `${end}, and an earlier start found that it may have lost later ones`];
-  // Either marker may have said that entries are lost. Then only the database can vouch for the log.
+  // Before it was damaged, either marker file may have recorded that entries are lost. In that case only the database
+  // can confirm that the WAL is complete.
   const marker = (["walMark", "rejoin"] as const).find((name) => isFaulty(markers[name]));
   if (marker === undefined || log.commit === 0 || database.index >= Math.max(1, log.snapshot.index)) return ["whole"];
   const text = `${end}, and neither the database nor the damaged ${MARKERS[marker].path} shows that this was the last`;
@@ -235,7 +280,7 @@ function judgeAbsentLog(facts: Facts, settings: Settings): [Findings["log"], str
       "misplaced",
       `wal: ${dirs.wal}: no segment file, but ${hiddenLog.path} has a log: if it was just restored, move its files there`,
     ];
-  // DIVERGES: etcd begins an empty cluster beside the restored data.
+  // DIVERGES: etcd starts an empty cluster next to the restored data.
   if (facts.isNested && database.index === 0)
     return [
       "misplaced",
@@ -250,18 +295,18 @@ function judgeAbsentLog(facts: Facts, settings: Settings): [Findings["log"], str
       `wal: ${dirs.wal}: no segment file, but the database (${dirs.db}) holds what was in the log up to entry ${database.index}`,
     ];
   if (trace === undefined) return ["none"];
-  // DIVERGES: etcd would begin an empty cluster, whose clients take all their keys for deleted.
+  // DIVERGES: etcd would start an empty cluster, and its clients would conclude that all their keys were deleted.
   const text =
     `the data is lost: ${dirs.wal} has no segment file and ${dirs.db} has no data, but ${trace} shows that this member has run. ` +
     `To begin an empty cluster, remove ${trace.startsWith(dirs.member) ? dirs.member : trace}`;
   return [settings.replaces && settings.listsOnlyItself ? "lost" : "erased", text];
 }
 
-/** The path of a file that is written only once a WAL exists. */
+/** Looks for evidence that a member has run here. Returns the path of a file that is only written once a WAL exists. */
 function traceOfRun({ dirs, markers, snapNames }: Facts): string | undefined {
   const snapshot = snapNames?.find((name) => name.endsWith(".snap"));
   if (snapshot !== undefined) return `${dirs.snap}/${snapshot}`;
-  // Beside a mark without an entry, deleting both of etcd's folders resets a member.
+  // If the WAL mark records no entry, deleting etcd's two directories (`wal` and `snap`) is enough to reset a member.
   const isReset = markers.walMark.value?.heldIndex === 0 && snapNames === undefined;
   const isMarked = markers.walMark.state !== "absent" && !isReset;
   const name =
@@ -295,7 +340,10 @@ function judgeDatabase({ dirs, log, database }: Facts, { damage }: Observed): [F
   return ["damaged", `${file} does not match with snapshot (index ${log.snapshot.index}): ${cause}`];
 }
 
-/** Undefined if the files and --follow agree. A damaged marker counts as a follower's, unless others have joined. */
+/**
+ * Returns the mismatch between the files and --follow, or undefined if they agree. A damaged `follow` marker counts as
+ * a standby's marker, unless other members have joined.
+ */
 function followingOf(
   { markers: { follow }, log, database }: Facts,
   { follows }: Settings,
@@ -313,10 +361,12 @@ function originOf(facts: Facts, { hasBackup }: Settings): Findings["origin"] {
   const own = facts.isCopy && memberId !== undefined ? "copied" : "own";
   if (log.state !== "intact" || memberId === undefined || database.index === 0) return own;
   if (database.index < log.snapshot.index)
-    // A disk loses recent commits, not those of earlier starts. Replaying the log could undo an attempt at a restore.
+    // A failing disk loses recent commits, not commits from before an earlier start. So an operator may have put this
+    // database here in an attempt to restore, and replaying the WAL would undo that.
     return isAlone(facts) && !hasBackup && database.term < log.snapshot.term ? "earlier" : own;
   const isKnown = database.members.some(({ id }) => id === memberId) || database.removedIds.has(memberId);
-  // A member that joins lacks itself until it has the entry that added it. A damaged file may have lost its members.
+  // A joining member is missing from its own database until it has applied the entry that added it. A damaged database
+  // may have lost its member list.
   const mustKnow = log.joinedIndex <= database.index && (database.state === "intact" || database.members.length > 0);
   if (!isKnown && mustKnow) return "foreign";
   return log.isRestored && markers.bootstrap.state === "absent" ? "restored" : own;
@@ -342,12 +392,12 @@ function standingOf(facts: Facts, settings: Settings, observed: Observed): Findi
   return isAlone(facts) && (log.state === "intact" || settings.listsOnlyItself) ? "alone" : "member";
 }
 
-/** Whether no file names another voter. */
+/** Returns true if no file lists a voter other than this member. */
 function isAlone({ log, database, markers }: Facts): boolean {
   const stored = database.members.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
   const logged = [...log.roles].flatMap(([id, isLearner]) => (isLearner ? [] : id));
   const isCurrent = stored.length > 0 && database.index >= log.snapshot.index;
-  // A member that has just joined has no entries yet.
+  // A member that has just joined has no entries yet, but is not the only voter.
   if (!isCurrent && log.state === "intact" && logged.length === 0) return false;
   const own = log.owner?.memberId ?? markers.walMark.value?.memberId ?? stored[0];
   return (isCurrent ? stored : logged).every((id) => id === own);

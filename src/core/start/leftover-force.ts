@@ -1,14 +1,19 @@
 /**
- * Whether --force-new-cluster was only left in a member's unit. DIVERGES: etcd forces at every start that has the flag,
- * which ejects all members that have joined since, and loses the writes that only they have.
+ * Detects that --force-new-cluster was left in a member's service configuration by mistake, and should be ignored.
+ *
+ * DIVERGES: etcd forces a new cluster at every start with the flag. That removes all members that have joined since,
+ * and loses the writes that only those members have.
  */
 import { hasDerivedId } from "../membership/restored-step.ts";
 import { type Facts, isFaulty } from "./facts.ts";
 
 /**
- * - `empty`: there is no data to force.
- * - `restored`: a restore with --member has just made it one of several, and the others would go on without it.
- * - `spent`: the last start had the flag too, and other members have run since. The flag is new to a copy.
+ * The reason to ignore --force-new-cluster.
+ * - `empty`: there is no data to build a cluster from.
+ * - `restored`: a restore with --member has just made this member one of several, and the others would continue without
+ *   it.
+ * - `spent`: the last start had the flag too, and other members have run since. This does not apply to a copied data
+ *   directory, where the flag counts as new.
  */
 export type Leftover = "empty" | "restored" | "spent";
 
@@ -19,7 +24,7 @@ export function leftoverForce({ markers: { forced }, log, database, isCopy }: Fa
   const memberId = log.owner?.memberId ?? forced.value;
   if (isCopy || forced.state === "absent" || (forced.value !== memberId && !isFaulty(forced))) return undefined;
   const isCurrent = database.state === "intact" && database.index >= log.commit;
-  // A member has client URLs once it has run. One that was only added has nothing to lose.
+  // A member has client URLs once it has run. A member that was added but never ran has no data to lose.
   const hasOther = members.some(({ id, clientURLs }) => id !== memberId && clientURLs.length > 0);
   return hasOther || (!isCurrent && log.roles.size > 1) ? "spent" : undefined;
 }

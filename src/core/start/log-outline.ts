@@ -1,4 +1,4 @@
-/** What decisions need to know about a log of any length: its terms and configuration changes, but no other data. */
+/** A summary of a Raft log of any length: its terms and configuration changes, without the data of normal entries. */
 import { type Entry, EntryType } from "../raft/types.ts";
 
 /** Consecutive entries of one term. */
@@ -8,28 +8,28 @@ export interface TermRun {
   readonly term: number;
 }
 
-/** Of the entries after `afterIndex`, up to `lastIndex`. The two are equal if there are none. */
+/** Summarizes the entries after `afterIndex`, up to `lastIndex`. The two indexes are equal if there are no entries. */
 export interface LogOutline {
   readonly afterIndex: number;
   readonly lastIndex: number;
-  /** They cover all entries, oldest first. The first may begin at or before `afterIndex`. */
+  /** The term runs that cover all entries, oldest first. The first run may start at or before `afterIndex`. */
   readonly spans: readonly TermRun[];
-  /** The entries that are not normal ones. */
+  /** The configuration changes: all entries whose type is not EntryNormal. */
   readonly changes: readonly Entry[];
 }
 
-/** Undefined for an entry that the log does not have. */
+/** Returns the term of the entry at `index`, or undefined if the log does not contain that entry. */
 export function loggedTerm({ afterIndex, lastIndex, spans }: LogOutline, index: number): number | undefined {
   if (index <= afterIndex || index > lastIndex) return undefined;
   return spans.findLast(({ firstIndex }) => firstIndex <= index)?.term;
 }
 
-/** Whether the log has an entry with this index, and it is a normal one. */
+/** Returns true if the log contains an entry of type EntryNormal at `index`. */
 export function isNormalEntry(log: LogOutline, index: number): boolean {
   return loggedTerm(log, index) !== undefined && !log.changes.some((change) => change.index === index);
 }
 
-/** Of consecutive entries that are in memory. */
+/** Builds the outline of consecutive entries that are in memory. */
 export function outlineOf(afterIndex: number, entries: readonly Entry[]): LogOutline {
   return {
     afterIndex,

@@ -1,6 +1,6 @@
 /**
- * Our own small files in a data directory, which etcd ignores: their places and contents. `storage/marker-file.ts` adds
- * the checksums. A parser returns undefined for a text that no release has written.
+ * The paths and formats of the marker files: small files that etcd-ts keeps in a data directory, and that etcd ignores.
+ * `storage/marker-file.ts` adds the checksums. Each parser returns undefined for text that no release has written.
  */
 import { idHex } from "../../base/bytes.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
@@ -11,51 +11,78 @@ import { parseIdHex } from "../membership/member.ts";
 import type { Repair, RepairMethod } from "../repair/repair-plan.ts";
 
 export const SET_ASIDE_FOLDER = "set-aside";
-/** The numbered folders in it that a one-step restore moves old data to. */
+/**
+ * Matches the numbered folders in SET_ASIDE_FOLDER, to which a restore into an existing data directory moves the old
+ * data.
+ */
 export const RESTORE_FOLDER: RegExp = /^restore-([1-9]\d{0,8})$/;
 
-/** A lost write at the end of the WAL looks like its end. The mark shows that there was more. */
+/**
+ * Records how far the WAL has reached. A WAL that has lost its last writes looks complete, and only this mark shows
+ * that it had more entries.
+ */
 export interface WalMark {
   readonly memberId: bigint;
-  /** A committed entry that the WAL has held, or {@link LOST}. */
+  /** The index of a committed entry that the WAL has contained, or {@link LOST}. */
   readonly heldIndex: number;
-  /** The database came from a peer at this index, so it may be ahead of the WAL up to here. */
+  /**
+   * The index of a database that was received from a peer. Up to this index, the database may legitimately be ahead of
+   * the WAL.
+   */
   readonly receivedIndex: number;
-  /** Not 0 if the WAL may have lost entries, at least up to this one, and the member has not caught up since. */
+  /**
+   * Non-zero if the WAL may have lost entries, at least up to this index, and the member has not caught up with a
+   * leader since.
+   */
   readonly doubtIndex: number;
 }
 
-/** The leader has shown that entries are missing. A later leader could not, so the verdict has to last. */
+/**
+ * The value of `heldIndex` once the leader has shown that acknowledged entries are missing. A later leader could not
+ * detect that, so the result must be persisted.
+ */
 export const LOST: number = Number.MAX_SAFE_INTEGER;
 
-/** The proposal that a member has accepted. It stays until the new cluster has a quorum. */
+/**
+ * The proposal for a new cluster that this member has accepted. The record is kept until the new cluster has a quorum.
+ */
 export interface BootstrapRecord {
   readonly proposal: BootstrapProposal;
-  /** The member may have voted. Without its log, it must not start from this proposal again. */
+  /**
+   * True once the member has run, and so may have voted. If it then loses its WAL, it must not start from this proposal
+   * again.
+   */
   readonly hasRun: boolean;
 }
 
 /**
- * What a member knows of its cluster between two identities. It is written before the member changes the cluster or
- * moves its data, and stays until it votes again and the alarms of its earlier identities have ended.
+ * What a member knows about its cluster while it changes from an old member ID to a new one. The record is written
+ * before the member changes the cluster's membership or moves its data. It is kept until the member votes again and the
+ * alarms of its former IDs are cleared.
  */
 export interface RejoinRecord {
   readonly clusterId: bigint;
-  /** Of the other members, which --initial-cluster may not list. */
+  /** The peer URLs of the other members. --initial-cluster does not necessarily list them. */
   readonly peerUrls: readonly string[];
-  /** Earlier identities of this member. */
+  /** The IDs that this member had before. */
   readonly formerIds: readonly bigint[];
-  /** Those of them whose data showed that their quota had raised no alarm. */
+  /** The former IDs whose data showed that their quota had not raised a NOSPACE alarm. */
   readonly unalarmedIds: readonly bigint[];
   /** The number of the folder that holds the data that was set aside; 0 if there is none. */
   readonly asideNumber: number;
-  /** The data may not have reached that folder yet. */
+  /** True while the move of the data to the set-aside folder may be incomplete. */
   readonly isMoving: boolean;
-  /** That data is a removed member's, and so no reason to wait for its cluster. */
+  /**
+   * True if the data that was set aside belongs to a removed member. Such data is no reason to wait for the old
+   * cluster.
+   */
   readonly wasRemoved?: boolean;
 }
 
-/** The last --join-incarnation in which the data was a member's. Empty if the data is older than the flag. */
+/**
+ * Records the last value of --join-incarnation under which the data belonged to a cluster member. The value is empty if
+ * the data is older than the use of that flag.
+ */
 export interface IncarnationRecord {
   readonly incarnation: string;
   readonly clusterId: bigint;
@@ -63,27 +90,36 @@ export interface IncarnationRecord {
   readonly isRemoved: boolean;
 }
 
-/** The data is a copy of another cluster (`server/cluster/follow`), or was one. */
+/**
+ * Records that the data is, or was, a standby's copy of another cluster, called the source (`server/cluster/follow`).
+ */
 export interface FollowRecord {
-  /** `stopped`: the source conflicts with the copy. `discarded`: the operator has then given the copy up. */
+  /**
+   * `stopped`: the source's data conflicts with the copy. `discarded`: the operator has discarded the copy after such a
+   * conflict.
+   */
   readonly phase: (typeof FOLLOW_PHASES)[number];
   readonly reason: string;
-  /** The follower's own cluster token. A first start that was cut short is repeated with it. */
+  /** The standby's own cluster token. An interrupted first start is repeated with the same token. */
   readonly token: string;
   /** The source's cluster ID; 0 if unknown. */
   readonly sourceId: bigint;
-  /** Lower bounds for as long as the source keeps its log: see `core/follow/source-evidence.ts`. */
+  /**
+   * Lower bounds for the source's Raft term, and for its Raft index minus its revision (`surplus`). They hold unless
+   * the source starts a new Raft log, as in a restore. See `core/follow/source-evidence.ts`.
+   */
   readonly term: number;
   readonly surplus: number;
-  /** How many the source has. */
+  /** The number of voters in the source cluster. */
   readonly voters: number;
-  /** Empty in a record of etcd-ts 0.4.0, which has no budget either. */
+  /** The source's members. Empty in a record written by etcd-ts 0.4.0, which has no `budget` either. */
   readonly members: readonly SourceMember[];
   readonly budget: Budget;
-  /** Of the source's users, when they were last copied. */
+  /** The source's auth revision when its users were last copied. */
   readonly authRevision: number;
   /**
-   * For the status after a restart: the source's last revision, and the Unix time at which the copy was last current.
+   * The source's last known revision, and the Unix time at which the copy was last up to date. Both are stored so that
+   * the status can show them after a restart.
    */
   readonly sourceRevision: number;
   readonly currentMs: number;
@@ -108,17 +144,20 @@ export const NO_SOURCE: FollowRecord = {
 
 export interface MarkerValues {
   readonly walMark: WalMark;
-  /** The identities that this file and `member/snap` had when it was written. They differ in a copy. */
+  /**
+   * The inode numbers and creation times of this marker file and of `member/snap`, at the time of writing. In a copied
+   * data directory, the actual values differ.
+   */
   readonly identity: string;
-  /** The member whose last start had --force-new-cluster. */
+  /** The member's ID, if its last start had --force-new-cluster. */
   readonly forced: bigint;
   readonly bootstrap: BootstrapRecord;
   readonly rejoin: RejoinRecord;
   readonly incarnation: IncarnationRecord;
   readonly follow: FollowRecord;
-  /** The file outlives the member's ID. */
+  /** The recent repairs. This file is kept when the member rejoins under a new ID. */
   readonly repairs: { readonly repairs: readonly Repair[] };
-  /** The member whose quota, not an operator, raised NOSPACE. */
+  /** The member's ID, if the NOSPACE alarm was raised by its quota and not by an operator. */
   readonly quotaAlarm: bigint;
   /** JSON, see `server/jobs/space/blame-file.ts`. */
   readonly quotaBlame: string;
@@ -127,7 +166,7 @@ export interface MarkerValues {
 }
 
 interface Format<T> {
-  /** Within the data directory. */
+  /** The path relative to the data directory. */
   readonly path: string;
   parse(text: string): T | undefined;
   format(value: T): string;
@@ -216,7 +255,7 @@ function budgetOf(value: ParsedJson | undefined): Budget {
   return { ...UNUSED_BUDGET, ...Object.fromEntries(numbers) };
 }
 
-/** IDs are stored as hexadecimal strings. */
+/** The format of a JSON marker file. IDs are stored as hexadecimal strings. */
 function json<T>(path: string, read: (fields: JsonObject) => T | undefined): Format<T> {
   return {
     path,

@@ -12,47 +12,77 @@ import { AssertionError, assert } from "../../base/assert.ts";
 import type { Findings } from "./findings.ts";
 
 export const FLAGS = {
-  /** `search`: --join or `auto`. `lone`: `new`, and --initial-cluster lists only this member. `follow`: --follow. */
+  /**
+   * How a member without data starts.
+   * - `new`, `existing`: the value of --initial-cluster-state.
+   * - `lone`: the state is `new`, and --initial-cluster lists only this member. Such a member is a "lone founder".
+   * - `search`: --join is set, or the state is `auto`. The member searches for its cluster.
+   * - `follow`: --follow is set. The member is a standby, which keeps a copy of another cluster.
+   */
   state: ["new", "lone", "existing", "search", "follow"],
-  /** --force-new-cluster */
+  /** True if --force-new-cluster is set. */
   force: [false, true],
-  /** --auto-maintenance. `spent`: the day's repairs are used up. */
+  /** Whether --auto-maintenance is on. `spent`: it is on, but the limit of repairs per day is reached. */
   repairs: ["off", "on", "spent"],
-  /** --join-replace or `auto` */
+  /**
+   * True if the member may replace itself, by rejoining under a new ID: --join-replace is set, or
+   * --initial-cluster-state is `auto`.
+   */
   replaces: [false, true],
-  /** `auto` and --initial-cluster-from-backup, and it lists only itself */
+  /**
+   * True if the member may restore itself from the backup: --initial-cluster-state is `auto`,
+   * --initial-cluster-from-backup is set, and --initial-cluster lists only this member.
+   */
   restores: [false, true],
-  /** --backup-refuse-empty-start */
+  /** True if --backup-refuse-empty-start and --backup-url are set. */
   guarded: [false, true],
 } as const;
 
 export const QUESTIONS = {
-  /** Does an old cluster of this member dial it, or a restored member that waits? */
+  /**
+   * Does a peer from this member's former cluster dial it? `restored`: the peer was restored, and is waiting for the
+   * other members.
+   */
   dialed: [false, true, "restored"],
-  /** Has it joined its cluster, or have all initial members agreed on an empty or a restored one? */
+  /**
+   * The result of the search for a cluster. `joined`: this member was added to a running cluster. `empty`, `backup`:
+   * all initial members agreed to found an empty cluster, or to restore one.
+   */
   search: ["joined", "empty", "backup"],
-  /** Does the archive hold a backup? */
+  /** Does the backup archive contain a backup? */
   archived: [false, true],
-  /** Do the other initial members have no cluster, this one, this one with this member already run, or another one? */
+  /**
+   * What do the other members in --initial-cluster report?
+   * - `none`: no cluster.
+   * - `running`: the cluster that this member is about to found.
+   * - `known`: that cluster, and this member has already run in it.
+   * - `rival`: a different cluster, or that they were restored.
+   */
   founders: ["none", "running", "known", "rival"],
   /**
-   * Does a quorum of the other voters run, and list this member at its peer URLs? After a restore: of those that dial
-   * it.
+   * Do the other voters run with a quorum, and list this member at its peer URLs? For a member that was restored as a
+   * one-member cluster, the question is about the cluster of any peer that dials it.
    */
   quorum: [false, true],
-  /** Does this very member still run at its peer URLs, in another process? */
+  /** Is another process running as this same member, at the member's peer URLs? */
   cloned: [false, true],
-  /** Does a member of its cluster dial it that knows of other voters, where its own files name none? */
+  /** The member's files list no other voter. Does a peer of the same cluster dial it, and report other voters? */
   outgrown: [false, true],
-  /** Does a quorum without this member hold a place for it? */
+  /**
+   * Does the cluster list a member with this name and these peer URLs, as confirmed by a quorum without this member?
+   * `held`: yes. `none`: no. `silent`: no peer responds.
+   */
   place: ["held", "none", "silent"],
-  /** Does the archive have later entries of this very log? */
+  /** Does the backup archive have later entries of the same Raft log than the WAL has? */
   outrun: [false, true],
-  /** Does the archive have every write that the files still hold? */
+  /** Does the backup archive have every write that is still in the member's files? */
   covered: [false, true],
-  /** Is there an intact database that this log continues, and space for it? */
+  /** Can an intact replacement database be obtained that fits the WAL, and is there disk space for it? */
   copy: [false, true],
-  /** Do the other restored members have its cluster ID, have another one, or know this member from an earlier run? */
+  /**
+   * After a restore, do the other members have the same cluster ID (`agreed`), have a different one (`other`), or know
+   * this member from an earlier run (`known`)?
+   */
   siblings: ["agreed", "other", "known"],
 } as const;
 
@@ -65,9 +95,12 @@ export type Question = keyof typeof QUESTIONS;
 export type Answers = OneOf<typeof QUESTIONS>;
 export type Situation = Findings & Flags & Partial<Answers>;
 
-/** These run the member. `catch-up` does so in doubt (`core/raft/doubt.ts`), until it has caught up with a leader. */
+/**
+ * The actions that run the member. `catch-up` runs it "in doubt": its voting is restricted until it has caught up with
+ * a leader (`core/raft/doubt.ts`).
+ */
 export type Launch = "found" | "join" | "restart" | "catch-up" | "force";
-/** These change the files, or what is known of them. A new survey follows. */
+/** The actions that change the files, or what is known about them. The data directory is then surveyed again. */
 export type Change =
   | "resume"
   | "discard"
@@ -83,7 +116,10 @@ export type Change =
 
 export type Action = Launch | Change | "refuse";
 
-/** A condition is a required value, or a list of allowed values. Questions come last, in the order of asking. */
+/**
+ * Each condition is a required value, or a list of allowed values. Questions come last, in the order in which they are
+ * asked.
+ */
 type Conditions = {
   readonly [Name in keyof Situation]?: Required<Situation>[Name] | readonly Required<Situation>[Name][];
 };
@@ -176,7 +212,7 @@ export const ROWS = {
    */
   incompleteCopy: [{ log: "behind" }, "accept", "it is a copy, and goes on with the entries that it has"],
 
-  // --force-new-cluster.
+  // Starts with --force-new-cluster.
   /**
    * The other voters are running with a quorum and still list this member, which is not running elsewhere: refuse,
    * because forcing would remove them.
@@ -302,7 +338,7 @@ function firstUnmet(conditions: Conditions, situation: Situation): keyof Situati
   return undefined;
 }
 
-/** The rules that no row may break, whatever the order of the rows. */
+/** Asserts the safety rules that must hold regardless of the order of the rows. */
 function assertSafe(action: Action, { log, database, origin, standing, place, covered }: Situation): void {
   if (action === "found" || action === "restore") assert(log === "none", "no cluster is founded over data");
   if (action === "restart") assert(log === "whole", "only a member with a whole log votes freely");

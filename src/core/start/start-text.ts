@@ -1,4 +1,7 @@
-/** Says in a sentence what a start would do, for `etcdutl verify`, which asks no peer and no archive. */
+/**
+ * Describes in one sentence what a start would do. Used by `etcdutl verify`, which contacts neither peers nor the
+ * backup archive.
+ */
 import { assert } from "../../base/assert.ts";
 import type { Findings } from "./findings.ts";
 import { type Answers, type Decision, decide, type Flags } from "./start-table.ts";
@@ -12,7 +15,10 @@ const VERBS: Partial<Record<Decision["action"], string>> = {
   repair: "repair the database",
 };
 
-/** What a start assumes if no peer and no archive objects. Whether a repair finds a copy is left open. */
+/**
+ * The answers to assume: no peer and no backup stands in the way of the start. Whether a repair would find a
+ * replacement database is left open.
+ */
 const NO_OBJECTION: Omit<Answers, "copy"> = {
   dialed: false,
   search: "empty",
@@ -27,7 +33,7 @@ const NO_OBJECTION: Omit<Answers, "copy"> = {
   siblings: "agreed",
 };
 
-/** With the default flags of the program `etcd`. */
+/** Describes a start with the default flags of `etcd`. */
 export function describeStart(findings: Findings, repairs: Flags["repairs"]): string {
   const flags = { state: "new", force: false, repairs, replaces: false, restores: false, guarded: false } as const;
   const text = (copy: boolean): string => {

@@ -1,4 +1,7 @@
-/** The actions of `core/start/start-table.ts` that change files. Each can be interrupted, and a new survey follows. */
+/**
+ * Carries out the actions of `core/start/start-table.ts` that change files. Each action is safe to interrupt, and the
+ * data directory is surveyed again afterwards.
+ */
 import { assert, unreachable } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import type { RepairMethod } from "../../core/repair/repair-plan.ts";
@@ -48,7 +51,7 @@ export async function change(
       assert(search?.kind === "start", "a restore follows an agreement");
       ports.release();
       environment.activity?.begin("restoring", "it is writing its data directory from the backup or snapshot");
-      // Probes must find the process alive meanwhile.
+      // Keep listening, so that probes find the process alive during the restore.
       await whileListening(environment, () => restoreFirstState(environment, search.proposal));
       return { memory: { actions: ["restore"] } };
     case "adopt":
@@ -59,7 +62,7 @@ export async function change(
     case "distrust":
       return { memory: { ...memory, damage: { part: "wal", text: inquiry.obstacle! } } };
     case "repair": {
-      // First, because the damaged database may be the only evidence against the log.
+      // Write the WAL mark before replacing the database, which may be the only evidence that the WAL lacks entries.
       const receivedIndex = replacement!.source === "peer" && found.log === "whole" ? replacement!.facts.index : 0;
       await writeMarker(environment, "walMark", { ...found.mark!, receivedIndex });
       return repaired(replacement!.source, await installStaged(environment, survey.database.path));
@@ -78,7 +81,7 @@ export async function change(
     }
     case "abandon": {
       const path = await setDataAside(environment, identity, []);
-      // It would keep the next start waiting for a cluster that was only this member.
+      // The rejoin marker would make the next start wait for a cluster that consisted only of this member.
       await removeMarker(environment, "rejoin");
       const message = "set this member's data aside to restore the backup, which may lack the last writes";
       logger.warn(message, { reason: found.logProblem, path });

@@ -1,6 +1,7 @@
 /**
- * Makes the files of a copy agree with each other (ADR 0061). A running member's files are copied one after the other,
- * so the WAL may end before the database or the mark. Each step can be interrupted, and a new survey follows.
+ * Makes the files of a copied data directory consistent (ADR 0061). The files of a running member are copied one after
+ * another, so the WAL may end before the index in the database or in `member/wal-mark`. Each step is safe to interrupt,
+ * and the data directory is surveyed again afterwards.
  */
 
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
@@ -25,7 +26,8 @@ export async function acceptCopy({ environment, survey, found, memory }: Round):
   const isAhead =
     readLog !== undefined && found.database === "intact" && database.term > 0 && database.index > log.lastIndex;
   if (isAhead || log.hasHole) {
-    // Commits during the copy may have torn it. The WAL is then the only way to rebuild it.
+    // Commits during the copy may have torn the database. The WAL is then the only way to rebuild it, so verify the
+    // database before changing the WAL.
     const verified = await surveyDatabase(environment, database.path, { isThorough: true, entryCheck });
     if (isFaulty(verified)) return { ...memory, damage: { part: "database", text: verified.problem! } };
   }
@@ -34,7 +36,8 @@ export async function acceptCopy({ environment, survey, found, memory }: Round):
     reason: found.logProblem,
     result: isAlone ? "it goes on without them" : "it takes them from the other members, if one has them",
   });
-  // First, because the steps below remove the evidence. After a hole, the mark is still to be compared with the log.
+  // Write the WAL mark first, because the steps below remove the evidence of missing entries. If the WAL has a hole,
+  // keep the mark's indexes: they must still be compared with the truncated WAL.
   const mark = log.hasHole ? found.mark! : { ...found.mark!, heldIndex: 0, receivedIndex: 0 };
   await writeMarker(environment, "walMark", { ...mark, doubtIndex: isAlone ? 0 : 1 });
   if (log.hasHole) {
@@ -45,13 +48,16 @@ export async function acceptCopy({ environment, survey, found, memory }: Round):
   return memory;
 }
 
-/** The database holds all that the entries up to its index have done, so it serves as a snapshot. */
+/**
+ * Records the database as a Raft snapshot, and continues the WAL from there. This is valid because the database
+ * contains the effects of all entries up to its index.
+ */
 async function continueFromDatabase(
   { fileSystem, clock, logger, dirs, config }: RepairEnvironment,
   log: IntactLog,
   { path, index, term, members, removedIds }: DatabaseFacts,
 ): Promise<void> {
-  // The program that copied it need not have synced it.
+  // The program that copied the database may not have fsynced it.
   const file = await fileSystem.open(path, "write");
   await withClosing(file, () => file.datasync());
   const metadata = { index, term, confState: confStateOf(members) };

@@ -1,6 +1,6 @@
 /**
- * The whole server: ports opened first (a taken port is told before any file is touched), then the member, then serving
- * (etcd server/embed/etcd.go, StartEtcd).
+ * Starts the whole server (etcd server/embed/etcd.go, StartEtcd). It binds the ports first, so that a port in use is
+ * reported before any file is changed. It then starts the member, and finally serves clients.
  */
 
 import { idHex } from "../../base/bytes.ts";
@@ -52,10 +52,13 @@ export type { EtcdServer };
 
 const CLOSE_GRACE_MS = 5000;
 const PEER_URL_CHECK_MS = 3000;
-/** Clients wait for a standby that restarts, or copies a small source. Less than etcdctl's dial timeout. */
+/**
+ * How long client connections wait while a standby restarts or copies a small source cluster. Shorter than etcdctl's
+ * dial timeout.
+ */
 const STANDBY_WAIT_MS = 1500;
 
-/** Resolves when clients are served. */
+/** Resolves once the server is serving clients. */
 export async function startEtcdServer(settings: ServerConfig, machine: Outside): Promise<EtcdServer> {
   const { clock, logger } = machine;
   const outside = { ...machine, secondOpinions: new SecondOpinionPolicy(settings.tlsSecondOpinion !== false, logger) };
@@ -65,7 +68,8 @@ export async function startEtcdServer(settings: ServerConfig, machine: Outside):
   warnOfSizes(settings, logger);
   logQuota(settings.quotaBackendBytes, logger);
   const hasData = await walExists(outside.fileSystem, dataDir(settings.dataDir, settings.walDir).wal);
-  // As in etcd, the certificates of peers must name the domain only when the peers were found there.
+  // As in etcd, peer certificates must name the --discovery-srv domain only if this start discovers the peers through
+  // that domain.
   const tls = prepareTls(hasData ? { ...settings, discoverySrv: "" } : settings, outside);
   requireSeparate(settings.listenClientUrls, settings.listenClientHttpUrls);
   const rootPassword = readRootPassword(settings.authRootPasswordFile ?? "");
@@ -108,7 +112,7 @@ async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartPart
   const { config, stored } = plan;
   const { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword } = parts;
   board.noteData(undefined);
-  // A join has named this step already.
+  // A member that is joining has already reported its current activity, so keep that.
   if (board.kind !== "joining")
     board.begin(board.kind === "waiting" ? "starting" : (board.kind ?? "starting"), "it is opening its database");
   const ports = await joinPorts.reserved();
@@ -139,8 +143,8 @@ async function launchMember(plan: LaunchPlan, outside: Outside, parts: StartPart
 }
 
 /**
- * A member with data knows its cluster, and starts whatever is configured: that counts only when the first start was
- * cut short.
+ * A member with data already knows its cluster, so it skips discovery and starts even if --initial-cluster is invalid.
+ * For such a member, the flag only matters if the first start was interrupted.
  */
 async function configAtStart(settings: ServerConfig, hasData: boolean, { logger }: Outside): Promise<MemberConfig> {
   if (!hasData) return memberConfig(await planInitialCluster(settings, MACHINE_RESOLVER, logger), memoryLimits());
@@ -157,10 +161,10 @@ type Opening = Pick<StartParts, "joinPorts" | "activityPorts" | "board" | "rootP
   readonly ports: ReservedPorts;
 };
 
-/** A member behind its listeners: in which order they begin and end. */
+/** A member together with its listeners. Defines the order in which they start and stop. */
 class ListeningMember implements Life {
   readonly running: RunningMember;
-  /** Resolves when the member has ended by itself: to what failed, or to a {@link MemberRemovedError}. */
+  /** Resolves when the member stops by itself, with the error that stopped it or a {@link MemberRemovedError}. */
   readonly ended: Promise<Error>;
   /** Ports of the client listeners, in the order of their URLs. */
   clientPorts: readonly number[];
@@ -198,8 +202,8 @@ class ListeningMember implements Life {
   }
 
   /**
-   * Peers first, with whom the member finds its leader; clients when it is ready for them. A member that joins by
-   * itself is `ready` only as a voter, since a learner would fail their requests.
+   * Serves peers first, because the member needs them to find its leader, and clients once `ready` resolves. A member
+   * that joins automatically is `ready` only once it is a voter, because a learner would reject client requests.
    */
   async open(ready: Promise<void>): Promise<void> {
     const { joinPorts, activityPorts, board, ports, rootPassword } = this.#opening;
@@ -239,14 +243,20 @@ class ListeningMember implements Life {
     logServing(logger, httpListening, "http");
   }
 
-  /** A first copy may take hours. Meanwhile a standby listens, to show its progress (`services/standby-calls.ts`). */
+  /**
+   * Waits for `serves`, but at most STANDBY_WAIT_MS. A standby's first copy may take hours, and the standby accepts
+   * clients meanwhile to report its progress (`services/standby-calls.ts`).
+   */
   async #briefly(serves: Promise<void>): Promise<void> {
     const waited = settlement();
     const timer = this.running.member.clock.setTimer(STANDBY_WAIT_MS, () => waited.resolve());
     await Promise.race([serves, waited.promise]).finally(() => timer.cancel());
   }
 
-  /** Peer URLs are compared once the member list is current, or after a delay: wrong ones may prevent a quorum. */
+  /**
+   * Waits for `ready`, and warns if the configured peer URLs differ from those in the member list. The check also runs
+   * after a delay if there is no leader, because wrong URLs may be what prevents a quorum.
+   */
   async #untilReady(ready: Promise<void>): Promise<void> {
     const { member } = this.running;
     const timer = member.clock.setTimer(PEER_URL_CHECK_MS, () => {
@@ -274,17 +284,17 @@ class ListeningMember implements Life {
     };
     logger.info("closing etcd server", identity);
     this.#opening.activityPorts.pages.run = undefined;
-    // The others no longer listen to a member that they removed, and one whose disk failed says nothing more: it has
-    // nothing to hand over, and its clients nothing to wait for.
+    // A member that has stopped by itself cannot transfer leadership: peers ignore a removed member, and a member whose
+    // disk failed sends no more messages. Client requests could not complete either, so they are rejected.
     if (!this.#hasEnded) await Promise.race([handOverLeadership(member), this.ended]);
     if (this.#hasEnded) member.raft.refuseRequests();
-    // First, else the grace period is spent waiting for them.
+    // Close the client streams first, or the whole grace period would be spent waiting for them.
     this.running.endStreams();
     await Promise.all([client, clientHttp, metricsHttp].map((transport) => transport.close(CLOSE_GRACE_MS)));
     try {
       await this.running.stop();
     } finally {
-      // Streams of peers never end by themselves; the member has said what it had to say.
+      // Peer streams never close by themselves. The member has sent its last message, so destroy them.
       peer.destroy();
       logPeerTraffic(logger, this.#peerListening, "stopped serving");
       await this.#tracing?.close();

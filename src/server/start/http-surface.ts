@@ -1,7 +1,7 @@
 /**
- * Everything that a server answers to plain HTTP: on client addresses the gateway, health, version, metrics, variables
- * and profiles behind the access rules; on metrics addresses metrics and health alone (etcd server/embed/etcd.go,
- * serveClients and serveMetrics).
+ * Builds the server's plain HTTP handlers (etcd server/embed/etcd.go, serveClients and serveMetrics). Client addresses
+ * serve the gRPC gateway, health, version, metrics, debug variables and profiles, subject to access control. Metrics
+ * addresses serve only metrics and health.
  */
 
 import { refuseGateway, refuseV2Api, refuseV3Alpha } from "../../api/http/absent-apis.ts";
@@ -32,23 +32,23 @@ import { healthSource } from "../services/health-source.ts";
 import type { RunningMember } from "./running-member.ts";
 
 export interface HttpSurface {
-  /** For the addresses of clients. */
+  /** The handler for the client addresses. */
   readonly client: HttpHandler;
-  /** For answers to gRPC there, over TLS. */
+  /** The CORS headers for gRPC responses on client addresses with TLS. */
   readonly originHeaders: OriginHeaders;
-  /** WebSocket there; undefined without a gateway. */
+  /** Handles WebSocket upgrades on the client addresses. Undefined if the gRPC gateway is disabled. */
   readonly upgrade: UpgradeHandler | undefined;
-  /** For --listen-metrics-urls. */
+  /** The handler for --listen-metrics-urls. */
   readonly metrics: HttpHandler;
 }
 
 export function httpSurface(
   running: RunningMember,
   outside: {
-    /** Of the transports that serve clients; calls through the gateway count there too. */
+    /** The metrics of the transports that serve clients. Calls through the gateway are counted there too. */
     readonly metrics: TransportMetrics;
     readonly clientMemory: ClientMemory;
-    /** Of one gRPC message. */
+    /** The size limit of one gRPC message. */
     readonly messageBytesMax: number;
     readonly peers: PeerMetrics;
     readonly servesClients: () => boolean;
@@ -70,7 +70,8 @@ export function httpSurface(
   const metrics = new HttpRouter();
   const scrape = metricsHandler(families, scrapes, clock);
   health.install(client, source);
-  // The metrics port opens before the client port.
+  // The metrics port opens before the client port, so its health check must also consider whether clients are served
+  // yet.
   health.install(metrics, { ...source, servesClients: outside.servesClients });
   for (const router of [client, metrics]) router.on("/metrics", scrape);
   client.on(ACTIVITY_PATH, outside.activity);

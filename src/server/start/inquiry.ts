@@ -1,4 +1,7 @@
-/** Answers the questions of `core/start/start-table.ts` for one survey, and keeps the details that an action needs. */
+/**
+ * Answers the questions of `core/start/start-table.ts` by asking peers and the backup archive. An `Inquiry` lasts for
+ * one round of a start, and keeps the details that the chosen action needs.
+ */
 
 import { resolve } from "node:path";
 import { parseOrigin } from "../../backup/lineage/origin.ts";
@@ -34,31 +37,43 @@ import type { MaintenanceAction } from "../member/metrics/maintenance-metrics.ts
 import { awaitRestoredPeers } from "./restored-start.ts";
 import { isDialedBy, isDialedByQuorum, runsElsewhere, runsWithout } from "./running-quorum.ts";
 
-/** Members dial a missing peer every 100 ms, so those that the files do not name show themselves within this time. */
+/**
+ * Members dial a missing peer every 100 ms. So peers that this member's files do not list will have dialed it within
+ * this time.
+ */
 const ALONE_PATIENCE_MS = 2000;
 
-/** The member's ports. While they are reserved, connections wait there. */
+/** The ports of a starting member. While the ports are reserved, they accept connections and keep them waiting. */
 export interface StartPorts {
-  /** Waits briefly for a connection to a peer port. */
+  /** Waits briefly, and returns true if a connection has arrived at a peer port. */
   isDialed(): Promise<boolean>;
-  /** A search has listeners of its own, and may take long: refused clients go on to other members. */
+  /**
+   * Closes the ports. A search for the cluster opens its own listeners and may take long. Clients whose connections are
+   * refused meanwhile fail over to other members.
+   */
   release(): void;
-  /** Reserves them again. A survey of a large database takes long, and the ports say meanwhile what goes on. */
+  /**
+   * Reserves the ports again. Surveying a large database takes long, and the ports report the member's current activity
+   * meanwhile.
+   */
   hold?(): Promise<void>;
 }
 
-/** What earlier rounds in this process have learned. */
+/** What earlier rounds of the start loop in this process have learned. */
 export interface Memory extends Observed {
-  /** Why the last member has ended, or has not started. */
+  /** The error that stopped the previous run of the member, or prevented it from starting. */
   readonly failure?: Error;
-  /** The identity of that member, and what it has staged for its repair. */
+  /**
+   * The member's identity in its previous run, and the replacement database that it prepared for its repair
+   * (`prepared`).
+   */
   readonly ran?: FormerIdentity | undefined;
   readonly prepared?: Replacement | undefined;
-  /** For the counters of the member, which does not exist yet. */
+  /** The maintenance actions taken so far. They are added to the member's metrics once the member exists. */
   readonly actions?: readonly MaintenanceAction[];
 }
 
-/** All that one round of a start knows. */
+/** The inputs of one round of a start. A round surveys the data directory, decides and acts. */
 export interface Round {
   readonly environment: RepairEnvironment;
   readonly ports: StartPorts;
@@ -69,9 +84,9 @@ export interface Round {
 
 export class Inquiry {
   readonly answers: Partial<Answers>;
-  /** Whose data the directory holds. An unknown ID is 0. */
+  /** The member and cluster that the data belongs to. An unknown ID is 0. */
   identity: FormerIdentity;
-  /** Why the last answer rules its action out. */
+  /** Text for the operator that explains why the most recent answer prevents a start or a repair. */
   obstacle: string | undefined;
   cluster: FetchedCluster | undefined;
   search: Awaited<ReturnType<typeof searchCluster>> | undefined;
@@ -91,7 +106,10 @@ export class Inquiry {
     this.round = round;
   }
 
-  /** Rejects with BootstrapError, or when the disk or the archive fails. */
+  /**
+   * Finds the answer to `question` and stores it in `answers`. Rejects with BootstrapError, or with an error from the
+   * disk or the backup archive.
+   */
   async ask(question: Question): Promise<void> {
     const ways: { readonly [Name in Question]: () => Promise<Answers[Name]> } = {
       dialed: () => this.#isDialed(),
@@ -138,7 +156,7 @@ export class Inquiry {
     const { config } = environment;
     const planned = staticMembers(config.initialCluster, config.initialClusterToken);
     const own = planned.ok ? planned.members.find(({ name }) => name === config.name) : undefined;
-    // The launch says what is wrong with these flags.
+    // Invalid --initial-cluster flags are reported later, when the member is launched.
     if (!planned.ok || own === undefined) return "none";
     this.identity = { ...planned, memberId: own.id };
     const urls = planned.members.flatMap((member) => (member === own ? [] : member.peerURLs));
@@ -149,7 +167,8 @@ export class Inquiry {
   async #hasQuorum(): Promise<boolean> {
     const { environment, ports, found } = this.round;
     if (found.standing !== "alone") return await runsWithout(environment, this.identity);
-    // A restore has left no other member in its files, but those of its old cluster still dial it.
+    // After a restore as a one-member cluster, the files list no peers to probe. But the former peers still dial this
+    // member.
     if (!(await ports.isDialed())) return false;
     ports.release();
     return await isDialedByQuorum(environment, ALONE_PATIENCE_MS);
@@ -158,7 +177,7 @@ export class Inquiry {
   #isCloned(): Promise<boolean> {
     const { environment, ports } = this.round;
     ports.release();
-    // A probe that reaches this process must get its response at once.
+    // Listen while probing: a probe may reach this very process, and must then get an immediate response.
     return whileListening(environment, () => runsElsewhere(environment, this.identity));
   }
 
@@ -188,7 +207,7 @@ export class Inquiry {
     const { environment, ports, found } = this.round;
     const { clock, config, logger } = environment;
     const { clusterId, memberId, members } = this.identity;
-    // Without a WAL the cluster ID is lost, and the member's own ID identifies the cluster.
+    // Without a WAL the cluster ID is unknown, so recognize the cluster by this member's ID.
     const isOwn = (list: FetchedCluster): boolean =>
       clusterId === 0n ? list.members.some(({ id }) => id === memberId) : list.clusterId === clusterId;
     const patienceMs = { removed: 0, readmitted: 0, alone: ALONE_PATIENCE_MS, member: PEER_PATIENCE_MS }[
@@ -206,7 +225,7 @@ export class Inquiry {
         if (clock.now() >= endMs) return "silent";
         await sleep(clock, PEER_RETRY_MS);
       }
-      // The wait for a quorum has no time limit, so its log lines name the way out.
+      // The wait for a quorum has no timeout, so its log messages include what the operator can do.
       const hint = "if the quorum is lost for good, stop all members, and run `etcdutl recover` on their directories";
       const waiting = found.standing === "removed" ? logger : logger.with({ damage: found.logProblem, hint });
       this.cluster = await awaitPlace({ ...environment, logger: waiting }, listed, instance);
@@ -216,12 +235,15 @@ export class Inquiry {
     });
   }
 
-  /** No leader tells a member that goes on alone what it lacks, but its backup does. */
+  /**
+   * Checks whether the backup has later entries than the WAL. A member that continues alone has no leader that could
+   * reveal missing entries.
+   */
   async #isOutrun(): Promise<boolean> {
     const { environment, survey } = this.round;
     const { log, dirs, markers } = survey;
     const origin = parseOrigin(markers.origin.value);
-    // A learner ships too, and may simply be ahead.
+    // A learner uploads entries to the backup too, and may legitimately be ahead of this member.
     if (origin?.kind !== "history" || (log.roles.size > 1 && !environment.config.forceNewCluster)) return false;
     const end = await environment.backup?.endOf(origin.history).catch((error: unknown) => {
       environment.logger.warn("cannot compare the WAL with the backup", { error: String(error) });
@@ -234,7 +256,7 @@ export class Inquiry {
   async #isCovered(): Promise<boolean> {
     const { archive, backup, dirs } = this.round.environment;
     if (archive === undefined || backup === undefined) return !this.#obstructs("--backup-url is not set");
-    // Rejects unless there is one newest state.
+    // `newestPoint()` rejects unless the archive has exactly one newest state.
     return !this.#obstructs(await backup.restoreLoss(dirs, await archive.newestPoint()));
   }
 
@@ -258,7 +280,9 @@ export class Inquiry {
 }
 
 /**
- * Undefined if a cluster may be founded. Nothing is created, so the printed restore finds the data directory vacant.
+ * Implements --backup-refuse-empty-start: a member without data must not found a new cluster if a backup exists.
+ * Returns the error text, or undefined if the cluster may be founded. Creates no files, so that the suggested restore
+ * command finds the data directory empty.
  */
 async function emptyStartRefusal(environment: JoinEnvironment): Promise<string | undefined> {
   const { config } = environment;

@@ -1,10 +1,16 @@
-/** A starting member's reserved ports, which it gives up while it searches for its cluster and then takes again. */
+/**
+ * The reserved ports of a starting member. The member releases them while it searches for its cluster, and reserves
+ * them again afterwards.
+ */
 import { type Clock, sleep } from "../../io/clock.ts";
 import { closePorts, type ReservedPorts } from "../cluster/listeners.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import type { StartPorts } from "./inquiry.ts";
 
-/** Each member dials a missing peer every 100 ms. The first start of a lone founder takes this much longer. */
+/**
+ * How long to wait for a TCP connection from a peer. Members dial a missing peer every 100 ms. This delays the first
+ * start of a member whose --initial-cluster lists only itself.
+ */
 const CONNECTION_WAIT_MS = 250;
 
 export class JoinPorts implements StartPorts {
@@ -20,7 +26,9 @@ export class JoinPorts implements StartPorts {
     this.#ports = undefined;
   }
 
-  /** Undefined while they are released, or the member's. */
+  /**
+   * The reserved ports. Undefined while they are released, and after they were handed over to the member's listeners.
+   */
   get held(): ReservedPorts | undefined {
     return this.#ports;
   }
@@ -29,7 +37,7 @@ export class JoinPorts implements StartPorts {
     await this.reserved();
   }
 
-  /** Rejects with ListenError. */
+  /** Reserves the ports unless they are reserved already. Rejects with ListenError. */
   async reserved(): Promise<ReservedPorts> {
     this.#ports ??= await this.#reserve();
     return this.#ports;
@@ -46,14 +54,15 @@ export class JoinPorts implements StartPorts {
     for (const server of servers) server.on("connection", onConnection);
     await sleep(this.#clock, CONNECTION_WAIT_MS);
     for (const server of servers) server.off("connection", onConnection);
-    // A Raft stream that came earlier waits on the port, and its peer does not dial again meanwhile.
+    // Also count open connections. A Raft stream that connected earlier is still waiting, and its peer does not dial
+    // again meanwhile.
     const counts = servers.map(
       (server) => new Promise<number>((done) => server.getConnections((_, count) => done(count))),
     );
     return isDialed || (await Promise.all(counts)).some((count) => count > 0);
   }
 
-  /** The member's listeners own the ports now. A later start reserves them again. */
+  /** Records that the member's listeners have taken over the ports. A later start reserves them again. */
   handOver(): void {
     this.#ports = undefined;
   }

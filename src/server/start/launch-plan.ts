@@ -1,4 +1,7 @@
-/** Turns a decision to run the member into the arguments of `runMember()`, and the jobs that its start leaves it. */
+/**
+ * Turns the decision to run the member into the arguments of `runMember()`, and into the background jobs that complete
+ * the start.
+ */
 
 import { assert } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
@@ -32,17 +35,20 @@ import type { RunningMember } from "./running-member.ts";
 import { hasOwnUrl } from "./running-quorum.ts";
 import { searches } from "./start-flags.ts";
 
-/** Election timeouts for which a copy waits to hear from all voters. */
+/** The number of election timeouts for which a member with a copied data directory waits to hear from all voters. */
 const COPY_PATIENCE_TIMEOUTS = 5;
 
 export interface LaunchPlan {
-  /** With the state and the token to start from. */
+  /** The configuration, with the initial cluster state and cluster token that this start has determined. */
   readonly config: MemberConfig & { readonly givenClusterToken?: string };
-  /** The member's network, with what this start has found out already. */
+  /** Wraps the member's usual network operations, so that they reuse what this start has already found out. */
   network(usual: MemberNetwork): MemberNetwork;
   readonly stored: StoredData | undefined;
   readonly repairs: readonly Repair[];
-  /** Must resolve before the member starts. Clients are served once `ready` resolves. */
+  /**
+   * Adds the background jobs to the member and updates the marker files. Must resolve before the member starts. Clients
+   * are served once `ready` resolves.
+   */
   attach(running: Pick<RunningMember, "member" | "corruption">): Promise<{ readonly ready: Promise<void> }>;
 }
 
@@ -63,7 +69,7 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag:
   if (stored !== undefined && environment.snapshot !== undefined && searches(config) && actions.length === 0)
     logger.warn("ignoring --initial-cluster-from-snapshot", { reason: "this member has data" });
   const erasedId = found.log === "erased" ? markers.walMark.value?.memberId : undefined;
-  // Beside the new log it would count as evidence.
+  // An old WAL mark would count as evidence that the new WAL has lost entries.
   if (launch === "found" && markers.walMark.state !== "absent") await removeMarker(environment, "walMark");
   const state =
     proposal === undefined
@@ -81,7 +87,7 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag:
     config: searches(config) ? { ...config, ...state } : { ...config, ...identity },
     network: (usual) => ({
       ...usual,
-      // The search has made the checks of a first start.
+      // The search for the cluster has already made the checks of a first start.
       ...(searches(config) ? { verifyFirstStart: async () => config.initialCluster } : {}),
       async joinExisting(planned) {
         const cluster = joined ?? (await usual.joinExisting(planned));
@@ -101,7 +107,7 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
   const { readLog, database, log, dirs } = survey;
   assert(readLog !== undefined && found.mark !== undefined, "a member restarts on an intact log");
   assert(found.mark.doubtIndex > 0 === (launch === "catch-up"), "a member whose log is in doubt has no vote");
-  // The operator has chosen this log, whatever it lacks.
+  // With --force-new-cluster the operator has chosen this WAL, even if it lacks entries.
   const mark = launch === "force" ? { ...found.mark, heldIndex: 0, receivedIndex: 0 } : found.mark;
   if (launch === "force" && found.logProblem !== undefined)
     environment.logger.warn("--force-new-cluster goes on with a WAL that may lack writes", {
@@ -114,7 +120,8 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
         "start the other members. If the rest has no quorum, all voters together elect the longest log. " +
         "If one is lost for good, stop all, and run `etcdutl recover` on their directories",
     });
-  // Before the log grows, which hides the reason for the doubt. A full disk keeps the log from growing too.
+  // Persist the WAL mark before the WAL grows, because new entries hide the signs of missing ones. A failed write is
+  // ignored: a full disk also keeps the WAL from growing.
   if (mark.doubtIndex > 0 || launch === "force") await writeMarker(environment, "walMark", mark).catch(passFileError);
   const isReceived = database.path !== dirs.db && database.path !== dirs.db + DISPLACED_SUFFIX;
   return {
@@ -127,14 +134,18 @@ async function storedData(launch: Launch, { environment, survey, found }: Round)
   };
 }
 
-/** A copy that lacks nothing by its own files may still be older than the other members' copies. */
+/**
+ * Returns the voting restrictions for a member whose WAL may lack entries. They also apply, for a limited time, to a
+ * copied data directory that looks complete: the copies of the other members may be newer.
+ */
 function doubtOf(
   launch: Launch,
   { environment, survey, found }: Pick<Round, "environment" | "survey" | "found">,
 ): DoubtOptions | undefined {
   const { index, term, members } = survey.database;
   const isCopy = found.origin === "copied";
-  // At another address it may be a clone, which must not push its way into the cluster while the original is down.
+  // A copy at a different peer URL may be a clone. It must not force its way into the cluster while the real member is
+  // down.
   const isElsewhere = members.some((each) => each.id === found.mark?.memberId && !hasOwnUrl(environment, each));
   const doubt = { applied: { index, term }, isCopy: isCopy && !isElsewhere };
   if (launch === "catch-up") return { ...doubt, patienceTimeouts: Number.POSITIVE_INFINITY };
@@ -164,10 +175,10 @@ function attachment(
     member.upkeep.add(follower, rejoinCheck(member, config, searches(config) ? admin : undefined));
     if (!searches(config)) return { ready: member.ready };
     for (const action of actions) member.metrics.maintenance.count(action);
-    // A learner would fail the requests of clients.
+    // A learner would reject client requests, so the member is ready only after its promotion to voter.
     const promotion = new SelfPromotion(environment, member, () => corruption.compareWithVoters());
     member.upkeep.add(promotion, mayReplace(config) ? successorWatch(environment, member) : undefined);
-    // A search may have written it.
+    // Read the rejoin marker again: the search for the cluster may have written it after the survey.
     const { value: record } = await readMarker(environment, "rejoin");
     if (record?.clusterId === member.clusterId) member.upkeep.add(formerAlarmsJob(environment, member, record));
     else if (record !== undefined) await removeMarker(environment, "rejoin");
@@ -185,20 +196,23 @@ function attachment(
 }
 
 /**
- * The decision has counted them. The mark, the incarnation and a follower's record are written again, and the origin
- * stays as a trace.
+ * Logs and removes damaged marker files, which the start's decision has already taken into account. Four are kept:
+ * `walMark`, `incarnation` and `follow` will be rewritten, and `origin` remains as evidence that a member has run here.
  */
 async function dropFaultyMarkers(environment: RepairEnvironment, markers: Markers): Promise<void> {
   for (const name of Object.keys(markers) as (keyof MarkerValues)[]) {
     if (!isFaulty(markers[name])) continue;
     environment.logger.warn("a marker file is damaged; check the disk", { path: markerPath(environment, name) });
     if (name === "walMark" || name === "incarnation" || name === "origin" || name === "follow") continue;
-    // A search may have written it anew.
+    // The search for the cluster may have rewritten the marker after the survey.
     if (isFaulty(await readMarker(environment, name))) await removeMarker(environment, name).catch(passFileError);
   }
 }
 
-/** Resolves to the record if the member is to follow. It is durable before the WAL, so no copy is ever without one. */
+/**
+ * Resolves to the `follow` record if the member is to run as a standby (--follow). The record is made durable before
+ * the WAL is created, so a standby's data never exists without it.
+ */
 async function prepareFollowing(
   { environment, survey }: Round,
   isFirstStart: boolean,
@@ -206,14 +220,15 @@ async function prepareFollowing(
   const { config, fileSystem, dirs, logger } = environment;
   const marker: Markers["follow"] = survey.markers.follow;
   if (config.follow.length === 0) {
-    // Damage to it would stop a later start.
+    // Remove the obsolete marker. If it were damaged later, a start would be refused.
     if (marker.state !== "absent") await removeMarker(environment, "follow").catch(passFileError);
     return undefined;
   }
   if (isFirstStart) {
     await makeDurableDirectory(fileSystem, dirs.root, true);
     await makeDurableDirectory(fileSystem, dirs.member);
-    // With default flags it would have the cluster ID of its source, or of the copy that it has given up.
+    // Use a random cluster token. With default flags, the standby would get the same cluster ID as its source, or as a
+    // copy that it has discarded.
     const record = { ...NO_SOURCE, token: `follower-${environment.random.integer(2 ** 32)}` };
     await writeMarker(environment, "follow", record);
     return record;

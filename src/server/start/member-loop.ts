@@ -1,6 +1,7 @@
 /**
- * The one loop of a server (ADR 0061): survey, decide, act, and survey again, until the member runs. When damage ends
- * the member, the loop goes on in the same process. The server and the simulator differ only in their {@link Host}.
+ * The server's start loop (ADR 0061): survey the data directory, decide, act, and repeat until the member runs. If
+ * damage stops the member, the loop continues in the same process. The real server and the simulator differ only in
+ * their {@link Host}.
  */
 
 import { unreachable } from "../../base/assert.ts";
@@ -26,55 +27,54 @@ import { fatalDamage } from "./next-step.ts";
 import type { RunningMember } from "./running-member.ts";
 import { startStep } from "./start-step.ts";
 
-/** Damage that a survey cannot find counts if it ends a second member within this time. */
+/** If an error that no survey can confirm stops the member again within this time, the error counts as damage. */
 const RELAPSE_MS = 60_000;
 
-/** A member behind its listeners. */
+/** A member together with its listeners. */
 export interface EtcdServer {
-  /** Another object after a repair. */
+  /** The current run of the member. A repair replaces this object. */
   readonly running: RunningMember;
-  /** Resolves when the member has ended by itself: to what failed, or to a MemberRemovedError. */
+  /** Resolves when the member stops by itself, with the error that stopped it or a MemberRemovedError. */
   readonly ended: Promise<Error>;
   /** Ports of the client listeners, in the order of their URLs. */
   readonly clientPorts: readonly number[];
   close(): Promise<void>;
 }
 
-/** One run of the member. */
+/** One run of the member, from opening its files until it stops. */
 export interface Life extends EtcdServer {
-  /** Starts the member, and serves clients once it is `ready`. Rejects if it ends before. */
+  /** Starts the member, and serves clients once `ready` resolves. Rejects if the member stops before that. */
   open(ready: Promise<void>): Promise<void>;
 }
 
 export interface Host {
   readonly ports: StartPorts;
-  /** False if a member that has served would come back on other ports. */
+  /**
+   * False if the member must not restart within this process, because it would come back on different ports (port 0).
+   */
   readonly mayRestart: boolean;
-  /** Aborted by `close()`. */
+  /** Aborted by `MemberLoop.close()`. */
   readonly closing: AbortController;
-  /** Calls `runMember()`. */
+  /** Creates a run of the member by calling `runMember()`. */
   launch(plan: LaunchPlan): Promise<Life>;
-  /** No member will run any more. */
+  /** Called when the loop exits, and will not run the member again. */
   readonly onOver?: () => void;
 }
 
 /**
- * - `surveying`: no member runs, and the next step is a round of `startStep()`.
- * - `launched`: a member has opened its files, and the next step is to run it until it stops.
+ * The state of the loop.
+ * - `surveying`: no member is running. The next step is a round of `startStep()`.
+ * - `launched`: a member has opened its files. The next step is to run it until it stops.
  */
 type LoopState = { readonly kind: "surveying"; readonly memory: Memory } | Launched;
 type Launched = { readonly kind: "launched"; readonly life: Life } & Pick<LaunchPlan, "attach" | "repairs">;
 
 /**
- * A read error may be transient. So the first time that unconfirmed damage stops the member, the loop trusts the next
- * survey, and restarts the member if that survey finds nothing. This state tracks that retry.
- *
- *     state       meaning                              unconfirmed damage stops the member
- *     none        no retry since the last repair       is not counted as damage
- *     restarting  the retry does not serve yet         is counted as damage
- *     serving     the retry has served from `sinceMs`  is counted as damage within RELAPSE_MS
- *
- * Unconfirmed damage leads to `restarting`, serving clients from there to `serving`, and a repair back to `none`.
+ * A read error may be transient. So when one stops the member for the first time, the loop trusts the next survey, and
+ * restarts the member if that survey finds no damage. This state tracks that retry.
+ * - `none`: there was no retry since the process started or since the last repair.
+ * - `restarting`: the member is being retried, and does not serve clients yet. Another error counts as damage.
+ * - `serving`: the retried member has served since `sinceMs`. Another error within RELAPSE_MS counts as damage.
  */
 type RetryState = { readonly kind: "none" | "restarting" } | { readonly kind: "serving"; readonly sinceMs: number };
 
@@ -96,11 +96,11 @@ export class MemberLoop implements EtcdServer {
   readonly #environment: RepairEnvironment;
   readonly #host: Host;
   readonly #firstLife: Settlement<void>;
-  /** The one that serves, or has served last. */
+  /** The run of the member that is serving clients, or that served them last. */
   #life: Life | undefined;
-  /** Resolves when a member serves, or the loop has ended. */
+  /** Resolves when the member serves clients, or when the loop exits. */
   #starting: Settlement<void>;
-  /** To be reported once the member works. */
+  /** Completed repairs, to be logged once the member is ready. */
   #repaired: Repaired[];
   #retry: RetryState;
 
@@ -115,12 +115,12 @@ export class MemberLoop implements EtcdServer {
       host.ports.release();
       host.onOver?.();
       this.#starting.resolve();
-      // A server that was closed has not ended by itself.
+      // `ended` must not resolve if the server was stopped by `close()`.
       return host.closing.signal.aborted ? new Promise<never>(() => undefined) : (error as Error);
     });
   }
 
-  /** Resolves when clients are served. */
+  /** Resolves once the member is serving clients. */
   static async start(environment: RepairEnvironment, host: Host): Promise<MemberLoop> {
     const loop = new MemberLoop(environment, host);
     await loop.#firstLife.promise;
@@ -142,7 +142,7 @@ export class MemberLoop implements EtcdServer {
     await this.#life!.close();
   }
 
-  /** Rejects with the reason why no member runs any more. */
+  /** Runs the loop. Rejects with the error that finally stops the member. */
   async #run(): Promise<never> {
     let state: LoopState = { kind: "surveying", memory: {} };
     for (;;) {
@@ -153,7 +153,10 @@ export class MemberLoop implements EtcdServer {
     }
   }
 
-  /** A survey holds the WAL's entries, so nothing of it may outlast this call. */
+  /**
+   * Runs one round of the start. A survey keeps the WAL's entries in memory, so no reference to it may outlive this
+   * call.
+   */
   async #launch(memory: Memory): Promise<LoopState> {
     await this.#host.ports.hold?.();
     const step = await startStep(this.#environment, this.#host.ports, memory);
@@ -165,7 +168,7 @@ export class MemberLoop implements EtcdServer {
     try {
       return { kind: "launched", life: await this.#host.launch(step.plan), attach, repairs };
     } catch (error) {
-      // The table has launched it in spite of that damage, and would do so again.
+      // The start table chose to launch despite the known damage, and would do so again. Do not loop.
       if (memory.damage !== undefined) throw error;
       return { kind: "surveying", memory: this.#afterFailure(error as Error, step.plan.config) };
     }
@@ -185,7 +188,7 @@ export class MemberLoop implements EtcdServer {
     member.damage.repairs = repairs;
     member.mayRestart = mayRestart && !config.forceNewCluster;
     member.upkeep.add(repairsItself ? job : undefined);
-    // A start may wait for a quorum without a time limit.
+    // A starting member may wait for a quorum indefinitely, so `close()` must be able to stop it.
     const abort = (): void => member.end(closing.signal.reason as Error);
     closing.signal.addEventListener("abort", abort);
     let failure: Error | undefined;
@@ -206,7 +209,7 @@ export class MemberLoop implements EtcdServer {
       failure = await life.ended;
     }
     if (failure instanceof LostEntriesError) await walMark.markLost();
-    // Its owner closes a member that has served.
+    // If the loop exits after the member has served clients, closing the member is left to the caller of `close()`.
     const isOver = !repairsItself || config.forceNewCluster || fatalDamage(failure, config) === undefined;
     if (hasServed && ((isOver && !(failure instanceof SnapshotRestart)) || closing.signal.aborted)) throw failure;
     if (hasServed) this.#starting = settlement();
@@ -220,10 +223,10 @@ export class MemberLoop implements EtcdServer {
     return {};
   }
 
-  /** Throws `failure` unless the next survey may lead on from it. */
+  /** Returns what the next round must know about `failure`. Throws `failure` if another round could not help. */
   #afterFailure(failure: Error, config: MemberConfig, ran?: Memory["ran"]): Memory {
     const { clock } = this.#environment;
-    // The table would force the same start again.
+    // With --force-new-cluster, the next round would only repeat the same forced start.
     if (config.forceNewCluster) throw failure;
     if (failure instanceof MemberRemovedError) return { ran, failure, isRemoved: true };
     const found = fatalDamage(failure, config);
@@ -235,13 +238,13 @@ export class MemberLoop implements EtcdServer {
     return { ran, failure, damage, prepared: failure instanceof RepairStop ? failure.replacement : undefined };
   }
 
-  /** Counts a repair at once, so that one which does not help cannot repeat for ever. */
+  /** Records a repair immediately, so that a repair that does not help cannot repeat forever. */
   async #record(repaired: Repaired): Promise<readonly Repair[]> {
     const environment = this.#environment;
     const { clock, fileSystem, dirs } = environment;
     this.#repaired.push(repaired);
     this.#retry = { kind: "none" };
-    // A power loss in the first start says nothing about the disk.
+    // A power loss during the first start does not indicate a bad disk, so it does not count towards the repair limit.
     if (repaired.method === "first-start") return [];
     const timeMs = Math.round(clock.wallNow());
     const earlier = (await readMarker(environment, "repairs")).value?.repairs ?? [];

@@ -1,4 +1,4 @@
-/** What the operator of a member that damage has stopped can do, as commands for its last log line. */
+/** Builds the advice for the operator, with commands to run, that a member logs last when damage has stopped it. */
 import { resolve } from "node:path";
 import { absoluteArchiveUrl } from "../../backup/store/archive-url.ts";
 import { unreachable } from "../../base/assert.ts";
@@ -19,7 +19,9 @@ type Settings = Pick<
 > &
   Partial<Pick<ServerConfig, "backupRecipients" | "backupIdentityFile">>;
 
-/** The damage for which a member has ended or refused to start; undefined if it had another reason. */
+/**
+ * Returns the damage that stopped the member or prevented its start. Returns undefined if `error` has another cause.
+ */
 export function fatalDamage(error: unknown, config: Settings): DamageError | undefined {
   const { wal, db } = dataDir(config.dataDir, config.walDir);
   if (error instanceof LostEntriesError)
@@ -38,13 +40,19 @@ export function fatalDamage(error: unknown, config: Settings): DamageError | und
 }
 
 /**
- * - `alone`: it is the only voter. `clone`: it is a copy of a member that still runs.
- * - `quorum`, `no-quorum`: there are other voters, which have or lack a quorum without it.
- * - `several`: there are other voters, and they were not asked. `unknown`: no file, flag or peer tells.
+ * The damaged member's situation in its cluster, which determines the advice.
+ * - `alone`: the member is the only voter.
+ * - `clone`: the data is a copy of a member that is still running.
+ * - `quorum`, `no-quorum`: there are other voters, and they have, or lack, a quorum without this member.
+ * - `several`: there are other voters, but they were not asked.
+ * - `unknown`: neither files, flags nor peers show whether there are other voters.
  */
 export type ClusterCase = "alone" | "clone" | "quorum" | "no-quorum" | "several" | "unknown";
 
-/** Without `asked`, the case is taken from the files. */
+/**
+ * Returns the advice for `damage`. `asked` is the cluster case that the peers reported. Without it, the case is derived
+ * from the files.
+ */
 export async function nextStep(
   damage: DamageError,
   config: Settings,
@@ -55,7 +63,7 @@ export async function nextStep(
   const dirs = dataDir(config.dataDir, config.walDir);
   const survey = await surveyDataDir({ ...machine, dirs }, { isThorough: false }).catch(unlessFileError);
   const found = survey && assess(survey, DEFAULT_SETTINGS);
-  // Without the database, nothing might show any more that the log is short.
+  // Suggest this only if the WAL is complete. The database may be the only evidence that the WAL has lost entries.
   if (damage.part === "database" && survey?.log.snapshot.index === 0 && found?.log === "whole")
     return `the WAL holds the whole history: run ${await moveAside(fileSystem, dirs.db)} and start the member again, which restores the database`;
   const voters = survey === undefined ? "unknown" : knownVoters(survey, found!);
@@ -71,7 +79,7 @@ export async function nextStep(
   );
 }
 
-/** `rebuild`: how to get the data back without other members. */
+/** Returns the advice for a cluster case. `rebuild` describes how to recover the data without the other members. */
 async function stepFor(
   clusterCase: ClusterCase,
   rebuild: string,
@@ -100,10 +108,13 @@ async function stepFor(
   }
 }
 
-/** The flags come first: a supervisor may start the member as soon as its directory is empty. */
+/**
+ * Describes how to replace the member. The flags must be changed first, because a supervisor may start the member as
+ * soon as its directory is empty.
+ */
 async function replacementStep(config: Settings, fileSystem: FileSystem): Promise<string> {
   const { member, wal } = dataDir(config.dataDir, config.walDir);
-  // Not the data directory itself, which is often a mount point.
+  // Move `member` and not the data directory itself, which is often a mount point.
   const moves = await Promise.all(
     (config.walDir === "" ? [member] : [member, wal]).map((path) => moveAside(fileSystem, path)),
   );
@@ -112,7 +123,10 @@ async function replacementStep(config: Settings, fileSystem: FileSystem): Promis
   return `${flags}run ${moves.join(" and ")}, and start it again`;
 }
 
-/** To a name of its own, or `mv` would move a directory into the one from an earlier time. */
+/**
+ * Returns an `mv` command with a target that does not exist yet. Otherwise `mv` would move the directory into one left
+ * by an earlier move.
+ */
 async function moveAside(fileSystem: FileSystem, given: string): Promise<string> {
   const path = resolve(given);
   let target = `${path}.damaged`;
@@ -120,7 +134,7 @@ async function moveAside(fileSystem: FileSystem, given: string): Promise<string>
   return inlineCommand(changing`mv ${path} ${target}`);
 }
 
-/** For a ForeignDatabaseError. */
+/** Returns the advice for a ForeignDatabaseError. */
 export async function foreignDatabaseStep(
   config: Settings,
   fileSystem: FileSystem,
@@ -134,7 +148,7 @@ export async function foreignDatabaseStep(
   );
 }
 
-/** For a member whose files are usable, and whose backup has more. */
+/** Returns the advice for a member whose files are usable, but whose backup has later writes. */
 export function recoveryStep(config: Settings): string {
   return `run ${inlineCommand(rebuildCommand("recover", config, "alone"))}, and start the member again`;
 }
@@ -142,8 +156,9 @@ export function recoveryStep(config: Settings): string {
 type Way = "recover" | "restore";
 
 /**
- * Sets the old data aside. Unless the member is known to be alone, the new cluster keeps the members of the data and
- * needs a majority of them. So if every member's command is pasted, there is still one cluster at most.
+ * Returns the `etcdutl` command that rebuilds the data directory and sets the old data aside. Unless the member is
+ * known to be the only voter, the new cluster keeps the member list from the data and needs a majority of those
+ * members. So even if the operator runs the command of every member, at most one cluster results.
  */
 function rebuildCommand(way: Way, config: Settings, clusterCase: ClusterCase): PrintedCommand {
   const itself = config.advertisePeerUrls.map(({ text }) => `${config.name}=${text}`).join(",");
@@ -167,7 +182,7 @@ async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {
   return (await fileSystem.stat(path).catch(unlessFileError)) !== undefined;
 }
 
-/** The disk may be failing, and the advice must still be given. */
+/** Ignores a file error. The disk may be failing, and the advice must still be printed. */
 function unlessFileError(error: unknown): undefined {
   if (!(error instanceof FileError)) throw error;
   return undefined;

@@ -1,4 +1,4 @@
-/** The error with which a start is refused. Its type tells the program which commands to print. */
+/** Builds the error for a refused start. The error's class determines the advice that is printed for the operator. */
 import { resolve } from "node:path";
 import { idHex } from "../../base/bytes.ts";
 import { DamageError } from "../../base/errors/damage-error.ts";
@@ -22,13 +22,16 @@ import { type ClusterCase, recoveryStep } from "./next-step.ts";
 import { runsElsewhere, runsWithout } from "./running-quorum.ts";
 import { searches, startSettings } from "./start-flags.ts";
 
-/** Members dial a missing peer every 100 ms. */
+/** How long to collect the URLs of the peers that dial this member. Members dial a missing peer every 100 ms. */
 const DIALER_URLS_WAIT_MS = 300;
 
-/** The member's own database records its removal. */
+/** The member's own database records that the cluster has removed the member. */
 export class RecordedRemovalError extends BootstrapError {}
 
-/** The files cannot be used. What to do about that depends on the other members. */
+/**
+ * The member's files cannot be used. The advice to the operator depends on the state of the other members
+ * (`clusterCase`).
+ */
 export class UnusableFilesError extends BootstrapError {
   readonly clusterCase: ClusterCase;
 
@@ -38,7 +41,10 @@ export class UnusableFilesError extends BootstrapError {
   }
 }
 
-/** The database is another cluster's, as when a snapshot file was copied over it. No repair may undo that unasked. */
+/**
+ * The database belongs to another cluster, as when a snapshot file was copied over it. An automatic repair must not
+ * undo what the operator may have intended.
+ */
 export class ForeignDatabaseError extends UnusableFilesError {}
 
 /** The error for each row of the start table that refuses. */
@@ -224,12 +230,13 @@ async function stayOut(environment: RepairEnvironment, identity: Owner): Promise
   await recordRemoval(environment, identity);
   const move = (root: string, pattern: string): string => {
     const target = resolve(root, `removed-${idHex(identity.memberId)}`);
-    // The pattern stays unquoted.
+    // The glob pattern stays unquoted, so that the shell expands it.
     const source = `${shellCommand(changing`mv ${resolve(root)}`)}/${pattern}`;
     return `${shellCommand(changing`mkdir ${target}`)} && ${source} ${shellCommand([target])}`;
   };
   const moves = [...(config.walDir === "" ? [] : [move(config.walDir, "*.wal")]), move(config.dataDir, "member")];
-  // Otherwise it would found a second cluster, at once if a supervisor restarts it.
+  // If its flags list no other member, the emptied member would found a second cluster, and immediately if a supervisor
+  // restarts it. So the hint then asks for --join first.
   const isListed = config.join.length > 0 || config.initialCluster.size > 1;
   logger.warn("this member was removed from its cluster, and stays out", {
     reason: mayReplace(config)
@@ -241,6 +248,7 @@ async function stayOut(environment: RepairEnvironment, identity: Owner): Promise
   });
 }
 
+/** Probes the peers to find out which advice fits a member with unusable files. `next-step.ts` has the texts. */
 async function findClusterCase({ round, identity }: Inquiry): Promise<ClusterCase> {
   const { environment, ports, survey, found } = round;
   const { clock, config } = environment;
@@ -259,7 +267,7 @@ async function findClusterCase({ round, identity }: Inquiry): Promise<ClusterCas
     return undefined;
   };
   ports.release();
-  // The refusal matters more than a peer port that another process has taken meanwhile.
+  // If another process has taken the peer port meanwhile, ignore that error: reporting the refusal matters more.
   const seen = await whileListening(environment, ask).catch((error: unknown) =>
     error instanceof ListenError ? undefined : Promise.reject(error),
   );

@@ -1,6 +1,7 @@
 /**
- * A member that waits for its peers holds no lock, so a one-step restore can replace its files meanwhile. What it has
- * surveyed is then void: it must neither change its cluster nor start on that, and surveys again.
+ * Detects a restore into the data directory while a starting member waits for its peers. The member holds no lock
+ * during that wait, so `etcdutl` can replace its files. The survey is then out of date: the member must neither change
+ * its cluster nor start based on it, and surveys again.
  */
 import { RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../core/start/markers.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
@@ -10,10 +11,11 @@ export class RestoredMeanwhileError extends BootstrapError {}
 
 export class RestoreWatch {
   /**
-   * Its probes and member lists, with which each round of a wait begins, reject with {@link RestoredMeanwhileError}.
+   * The given environment, except that peer probes and member list requests reject with {@link RestoredMeanwhileError}
+   * after a restore. Every iteration of a wait starts with such a request.
    */
   readonly environment: RepairEnvironment;
-  /** Undefined outside a wait. */
+  /** The names of the restore folders when the current wait started. Undefined outside a wait. */
   #before: string | undefined;
 
   constructor(given: RepairEnvironment) {
@@ -43,7 +45,10 @@ export class RestoreWatch {
     if (before !== (await this.#restores())) throw new RestoredMeanwhileError("the data directory was restored");
   }
 
-  /** Each restore moves `member` to a new folder, also that of a member without data. */
+  /**
+   * Lists the folders that restores have created. Every restore moves `member` to a new folder, even if the member has
+   * no data.
+   */
   async #restores(): Promise<string> {
     const { fileSystem, dirs } = this.environment;
     const folder = `${dirs.root}/${SET_ASIDE_FOLDER}`;

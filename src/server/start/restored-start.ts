@@ -1,5 +1,6 @@
 /**
- * The first start of a restored member: it waits for the others, and takes their cluster ID. `restoredStep()` decides.
+ * The first start of a restored member: it waits for the other restored members, and adopts their cluster ID if
+ * necessary. `restoredStep()` makes the decisions.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -23,10 +24,16 @@ import type { JoinEnvironment } from "../cluster/join/join-environment.ts";
 import { probeMembers, whileListening } from "../cluster/repair/peer-search.ts";
 import { waitLog } from "../member/wait-log.ts";
 
-/** With a derived ID it only has to notice peers that run already, or start at the same moment. */
+/**
+ * How long a member waits if its cluster ID was derived from the restore's flags, as in etcd. There is no ID to agree
+ * on then. The member only needs to notice peers that are already running or are starting at the same time.
+ */
 const DERIVED_PATIENCE_MS = 2000;
 const RETRY_MS = 100;
-/** For the others to see the same majority, before this member's port falls silent while it opens its database. */
+/**
+ * How long to keep responding after a majority is reached, so that the other members see the same majority. This member
+ * stops responding while it opens its database.
+ */
 const LINGER_MS = 400;
 const STAGING_FOLDER = "adopting";
 
@@ -40,7 +47,8 @@ export function awaitRestoredPeers(environment: JoinEnvironment, own: RestoredMe
     "to restore the cluster, stop each member that has other data or none, and run the line that the restore has printed " +
     "for it. To keep the data of a cluster that runs, replace this member instead (runbook: One member is lost)";
   const logWait = waitLog(environment, "waiting for the other restored members", hint);
-  // An empty member that lists only itself learns of this one in no other way.
+  // Probes identify this member as restored. An empty peer whose --initial-cluster lists only itself has no other way
+  // to learn of the restore.
   const peers = { ...environment.peers, probe: (url: string) => environment.peers.probe(url, own) };
   const wait = async (): Promise<RestoredStep> => {
     for (; clock.now() < endMs; await sleep(clock, RETRY_MS)) {
@@ -56,7 +64,10 @@ export function awaitRestoredPeers(environment: JoinEnvironment, own: RestoredMe
   return whileListening(environment, wait, restoredStatus(own));
 }
 
-/** Only the WAL holds the cluster ID. It is written again beside the present one, and replaces it in one rename. */
+/**
+ * Changes the cluster ID, which only the WAL stores. Writes a new WAL segment in a staging folder, and replaces the old
+ * segment with one atomic rename.
+ */
 export async function adoptClusterId(
   environment: JoinEnvironment,
   { log, readLog }: Survey,

@@ -1,6 +1,6 @@
 /**
- * A member with its services over a given outside (clock, disk, network, log): the whole server but for its listeners,
- * which `etcd-server.ts` puts in front. The simulation runs the same over an outside of its own.
+ * Assembles a member and its services on a given platform (clock, disk, network, logger). This is the whole server
+ * except for the listeners, which `etcd-server.ts` adds. The simulation runs the same code on a simulated platform.
  */
 
 import { readFile } from "node:fs/promises";
@@ -42,7 +42,7 @@ import {
 import { WalMarkKeeper } from "./wal-mark-keeper.ts";
 
 export interface RunningMember extends ServingMember, WithSecondOpinionPolicy {
-  /** It had a log: what it holds can be compared with what its peers hold. */
+  /** True if the member started from an existing WAL, so that its data can be compared with its peers' data. */
   readonly isRestarted: boolean;
   readonly walMark: WalMarkKeeper;
   readonly passwords: PasswordHasher;
@@ -52,20 +52,20 @@ export interface RunningMember extends ServingMember, WithSecondOpinionPolicy {
 }
 
 /**
- * Resolves to a member that holds what its data directory held, and waits for `member.start()`. It is dialing its peers
- * already, so attach it to them in the same turn.
+ * Loads the data directory, and resolves to a member that waits for `member.start()`. The member is already dialing its
+ * peers, so attach it to the peer network in the same event-loop iteration.
  */
 export async function runMember(
   config: MemberConfig,
   machine: Outside,
   options: {
     network?: MemberNetwork | undefined;
-    /** From `start/launch-plan.ts`. Undefined for a first start. */
+    /** The existing data, from `launch-plan.ts`. Undefined for a first start. */
     stored?: StoredData | undefined;
     onEnd: (reason: Error) => void;
-    /** Begins the spans of what the member does on its own. */
+    /** Creates the tracing spans for work that the member starts by itself. */
     tracer?: Tracer | undefined;
-    /** Default: the addon, loaded from disk. */
+    /** The bcrypt implementation. Defaults to the native addon, loaded from disk. */
     bcrypt?: Bcrypt;
   },
 ): Promise<RunningMember> {
@@ -149,8 +149,9 @@ export async function runMember(
       }
     },
   };
-  // Must come last: a peer can answer in the next turn, and the caller has to hold the member by then.
-  // A forced start dials nobody: a clone would take the streams of its original.
+  // This must come last: a peer can respond in the next event-loop iteration, and the caller must have the member by
+  // then. A start with --force-new-cluster dials no peers, because a clone would take over the Raft streams of the
+  // member that it was copied from.
   if (!(isRestarted && config.forceNewCluster)) connectMembers(member);
   return running;
 }
@@ -162,7 +163,10 @@ function servicesOf(member: Member, parts: Omit<ServiceParts, "ownMethods">): Me
   });
 }
 
-/** For tokens of logins that are yet to be applied here. The member is made after them. */
+/**
+ * Lets the token provider wait for a login that this member has not applied yet. `member` is a function because the
+ * member is created after the token provider.
+ */
 function appliedIndexOf(member: () => Member | undefined): AppliedIndex {
   return {
     get applied() {

@@ -1,5 +1,6 @@
 /**
- * Whether the other members of a cluster go on without this one, and still list it. Going on alone would split them.
+ * Probes peers to find out whether the cluster is running without this member and still lists it, or whether another
+ * process runs as this member. In both cases, starting could split the cluster.
  */
 import { urlTexts } from "../../base/go/go-url.ts";
 import type { ClusterSighting } from "../../core/membership/cluster-recognition.ts";
@@ -11,14 +12,20 @@ import type { FormerIdentity } from "../cluster/join/set-aside.ts";
 import { probeAll, probeMembers, whileListening } from "../cluster/repair/peer-search.ts";
 
 const RETRY_MS = 100;
-/** The start of a member that has moved takes this much longer, if its old address drops packets. */
+/**
+ * How long to wait for a response from this member's old address. If a member has moved and its old address drops
+ * packets, its start takes this much longer.
+ */
 const ORIGINAL_PATIENCE_MS = 1500;
 
 export function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): boolean {
   return urlTexts(config.advertisePeerUrls).some((url) => peerURLs.includes(url));
 }
 
-/** A copy of the data at another address is no danger to the cluster that it was taken from. */
+/**
+ * Returns true if a quorum of the other voters is running and lists this member at one of its configured peer URLs. The
+ * URL matters because a copy of the data at another address is no danger to the cluster that it was taken from.
+ */
 export async function runsWithout(
   environment: JoinEnvironment,
   { clusterId, memberId, members }: FormerIdentity,
@@ -35,7 +42,9 @@ export async function runsWithout(
   return dialing.length >= quorumOf(voters.length);
 }
 
-/** Whether the member runs in another process, at the peer URLs that its cluster has for it. */
+/**
+ * Returns true if another process is running as this member, at the peer URLs that the cluster has on record for it.
+ */
 export async function runsElsewhere(
   environment: JoinEnvironment,
   { clusterId, memberId, members }: FormerIdentity,
@@ -50,7 +59,7 @@ export async function runsElsewhere(
   );
 }
 
-/** The same as `runsWithout()` for the cluster of any member that dials this one within `patienceMs`. */
+/** Like `runsWithout()`, but checks the cluster of any peer that dials this member within `patienceMs`. */
 export function isDialedByQuorum(environment: JoinEnvironment, patienceMs: number): Promise<boolean> {
   return isDialedBy(environment, patienceMs, async (peer) => {
     const own = peer.members.find((member) => hasOwnUrl(environment, member));
@@ -58,7 +67,7 @@ export function isDialedByQuorum(environment: JoinEnvironment, patienceMs: numbe
   });
 }
 
-/** Whether a running member that `matches` dials this one within `patienceMs`. */
+/** Returns true if a running peer that satisfies `matches` dials this member within `patienceMs`. */
 export function isDialedBy(
   environment: JoinEnvironment,
   patienceMs: number,

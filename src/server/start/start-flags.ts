@@ -40,7 +40,8 @@ export function searches(config: MemberConfig): boolean {
 }
 
 /**
- * The first member of a cluster that may have grown since (ADR 0056). Between two identities it acts as under `auto`.
+ * Returns true for a "lone founder": a member configured to found a one-member cluster, which may have grown since (ADR
+ * 0056). While it rejoins under a new ID, it behaves as with --initial-cluster-state=auto.
  */
 export function isLoneFounder(config: MemberConfig): boolean {
   const isStatic = config.discoverySrv === "" && config.discovery.endpoints.length === 0 && config.follow.length === 0;

@@ -1,4 +1,7 @@
-/** One round of a start: surveys the data directory, lets `core/start/start-table.ts` decide, and acts. */
+/**
+ * One round of a start: surveys the data directory, looks up the action in `core/start/start-table.ts`, and carries it
+ * out.
+ */
 import { resolve } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { changing, inlineCommand } from "../../base/text/printed-command.ts";
@@ -24,7 +27,7 @@ export type Step =
   | { readonly kind: "launch"; readonly plan: LaunchPlan }
   | { readonly kind: "changed"; readonly memory: Memory; readonly repaired?: Repaired };
 
-/** Rejects with the refusal, or when the disk, the archive or the cluster fails. */
+/** Rejects if the start is refused, or with an error from the disk, the backup archive or the cluster. */
 export async function startStep(given: RepairEnvironment, ports: StartPorts, memory: Memory): Promise<Step> {
   const isThorough = memory.failure !== undefined && memory.isRemoved !== true;
   const survey = await surveyDataDir(given, { isThorough, entryCheck });
@@ -35,7 +38,7 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
   const inquiry = new Inquiry({ environment, ports, survey, found, memory });
   const known = { ...found, ...startFlags(config, survey, clock.wallNow()) };
   const isRepair = needsRepair(known);
-  // The files of a member that is running look damaged.
+  // The files of a running member can look damaged, so first rule out that another process is using them.
   if (found.problem !== undefined || found.pending !== "none") await requireUnlocked(environment);
   if (isRepair) logger.warn("repairing this member", { damage: found.problem?.text });
   if (isRepair) environment.activity?.begin("repairing", "it has found damaged files");
@@ -60,7 +63,7 @@ export async function startStep(given: RepairEnvironment, ports: StartPorts, mem
     refusal = reasonOf(error);
   }
   if (isRepair) logger.error("this member cannot repair itself", { reason: refusal, hint: repairHint(known, survey) });
-  // If a repair failed with an error, no row may have refused. The damage is then the reason.
+  // If a repair failed with an exception, there may be no refusing row. Report the damage itself in that case.
   const last = decide({ ...known, ...inquiry.answers });
   throw await (last.action === "refuse" ? refusalOf(last.row, inquiry) : unusableFilesError(inquiry));
 }
@@ -92,7 +95,7 @@ function withEffectiveConfig(environment: RepairEnvironment, survey: Survey, mem
   return isRejoining ? { ...environment, config: { ...config, autoBootstrap: true } } : environment;
 }
 
-/** Whether the log is to speak of a repair. */
+/** Returns true if this round attempts a repair, and should be logged as one. */
 function needsRepair({ log, database, origin, standing, pending, repairs, force }: Situation): boolean {
   const isDamaged = log === "short" || log === "lost" || database === "damaged" || database === "unfinished";
   const isOwn = OWN_ORIGINS.includes(origin) && (standing === "member" || standing === "alone") && log !== "misplaced";

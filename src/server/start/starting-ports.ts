@@ -1,24 +1,27 @@
 /**
- * What clients find at the ports of a member that does not serve yet. Waiting is right for a quick restart, and where
- * no other member can serve them. Otherwise their connection must fail: unlike an error response, that makes gRPC
- * clients and load balancers send even a write to another member.
+ * Decides what happens to client connections while a member is not serving yet. They should wait during a quick
+ * restart, and if no other member can serve them. Otherwise the connection must fail. Unlike an error response, a
+ * failed connection makes gRPC clients and load balancers retry even a write on another member.
  *
- * DIVERGES: in etcd they wait for as long as the start takes.
+ * DIVERGES: in etcd, client connections wait for as long as the start takes.
  */
 import { parseUrlsMap } from "../../core/membership/member-urls.ts";
 import { closePorts, type ReservedPorts, reservePorts } from "../cluster/listeners.ts";
 import type { ServerConfig } from "../config/config.ts";
 import type { Outside } from "../member/member-environment.ts";
 
-/** Longer than an ordinary restart, and shorter than the usual request timeouts. */
+/**
+ * How long a client connection may wait. Longer than an ordinary restart, and shorter than the usual request timeouts.
+ */
 const CLIENT_WAIT_MS = 2000;
 
 type ClientUrls = Pick<ServerConfig, "listenClientUrls" | "listenClientHttpUrls">;
 type Surroundings = Pick<Outside, "clock" | "logger">;
 
 /**
- * Returns the function that reserves the ports before each run of the member. One that searches for its cluster or
- * repairs itself leaves its client ports closed until it serves. The first call still proves that they are free.
+ * Returns the function that reserves the ports before each run of the member. A member that searches for its cluster or
+ * repairs itself keeps its client ports closed until it serves. The first call still binds the client ports, to check
+ * that they are free.
  */
 export function portReserver(
   config: ServerConfig,
@@ -43,7 +46,10 @@ export function portReserver(
   };
 }
 
-/** For a member whose peers may be serving. The ports stay open for TCP probes, which pass during a start in etcd. */
+/**
+ * Closes client connections that have waited for CLIENT_WAIT_MS, for a member whose peers may be serving. The ports
+ * stay open for TCP probes, which also succeed while etcd starts.
+ */
 export function limitClientWait(config: ClientUrls, ports: ReservedPorts, { clock }: Surroundings): void {
   for (const port of clientPorts(config, ports).values()) port.limitWait(clock, CLIENT_WAIT_MS);
 }

@@ -1,4 +1,4 @@
-/** What answers on each kind of listener: to clients, to those who read metrics, and to peers. */
+/** Creates the transport for each kind of listener: clients, metrics and peers. */
 import { ACTIVITY_PATH } from "../../base/member-activity.ts";
 import { collectDeadBuffers } from "../../io/node/dead-buffers.ts";
 import type { PeerNetwork } from "../../net/peer/peer-network.ts";
@@ -12,21 +12,24 @@ import { httpSurface } from "./http-surface.ts";
 import type { RunningMember } from "./running-member.ts";
 
 /**
- * None: the body of a watch through the gateway stays open as long as its client likes. The gateway limits those of
- * other calls.
+ * No timeout: the request body of a watch through the gateway stays open for as long as the client wants. The gateway
+ * has its own timeout for the bodies of other calls.
  */
 const CLIENT_REQUEST_TIMEOUT_MS = 0;
 /**
- * None, as in etcd: a client or proxy that sends a POST on a connection that was just closed does not send it again.
+ * No timeout, as in etcd. A client or proxy that sends a POST on a connection that was just closed does not retry it.
  */
 const CLIENT_IDLE_TIMEOUT_MS = 0;
-/** etcd's listeners for peers end connections on which nothing arrives for this long. */
+/** etcd's peer listeners close a connection on which nothing arrives for this long. */
 const PEER_HEADER_TIMEOUT_MS = 5000;
-/** A snapshot takes as long as its database is large; one that no longer moves is ended by the peer network. */
+/**
+ * Very long, because a snapshot transfer takes time in proportion to the database size. The peer network aborts a
+ * transfer that stalls.
+ */
 const PEER_REQUEST_TIMEOUT_MS = 24 * 3600 * 1000;
 
 export interface Transports {
-  /** gRPC, and plain HTTP where it has no listeners of its own. */
+  /** Serves gRPC, and also plain HTTP unless --listen-client-http-urls is set. */
   readonly client: Transport;
   readonly clientHttp: Transport;
   readonly metricsHttp: Transport;
@@ -34,15 +37,15 @@ export interface Transports {
 }
 
 interface ClientConnections {
-  /** On all their addresses together. */
+  /** The connection limit for all client addresses together. */
   readonly connectionsMax: number;
   readonly onAccepted: () => void;
-  /** Whether all their listeners serve. */
+  /** Returns true once all client listeners are serving. */
   readonly areServed: () => boolean;
   readonly activity: ActivityPages;
 }
 
-/** Nothing listens yet. */
+/** Creates the transports. They do not listen yet. */
 export function createTransports(running: RunningMember, peers: PeerNetwork, clients: ClientConnections): Transports {
   const { connectionsMax, onAccepted, areServed, activity } = clients;
   const { clientMemory, clock, config, logger, tracer } = running.member;
@@ -52,9 +55,9 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
     timeoutMs: config.grpcKeepaliveTimeoutMs,
     minTimeMs: config.grpcKeepaliveMinTimeMs,
   };
-  // 0 is no limit, as in grpc-go.
+  // 0 means no limit, as in grpc-go.
   const concurrentStreamsMax = config.maxConcurrentStreams || Number.POSITIVE_INFINITY;
-  // A message counts twice while it is handed over.
+  // Allow twice the message size, because a received message is counted twice while it is passed to its handler.
   const gatheredBytesMax = Math.max(DEFAULT_LIMITS.gatheredBytesMax, 2 * messageBytesMax);
   const limits = { ...requestLimits(messageBytesMax), concurrentStreamsMax, gatheredBytesMax };
   const metrics = new TransportMetrics(config.metrics === "extensive");
@@ -77,15 +80,15 @@ export function createTransports(running: RunningMember, peers: PeerNetwork, cli
     limits: {
       ...limits,
       connectionsMax,
-      // The memory of all clients bounds these.
+      // No separate limit on buffered request bytes: `clientMemory` limits them for all clients together.
       gatheredBytesMax: Number.POSITIVE_INFINITY,
       http1RequestTimeoutMs: CLIENT_REQUEST_TIMEOUT_MS,
       http1IdleTimeoutMs: CLIENT_IDLE_TIMEOUT_MS,
     },
   };
   const splitHttp = config.listenClientHttpUrls.length > 0;
-  // Where etcd serves HTTP over TLS, gRPC passes through Go's HTTP server too, which counts no pings. Clients are set
-  // up accordingly.
+  // On a TLS port that also serves HTTP, etcd passes gRPC through Go's HTTP server, which does not limit the rate of
+  // pings. Existing clients are configured to rely on that.
   const withHttp = { http: http.client, upgrade: http.upgrade, allowsTlsPings: true };
   return {
     client: new Transport({

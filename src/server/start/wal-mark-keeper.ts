@@ -1,6 +1,10 @@
 /**
- * Keeps `member/wal-mark` current (ADR 0061). A failed write leaves the earlier mark, which is still true. Once the
- * member has caught up, this ends any doubt about its WAL, and records in `member/identity` that the files are no copy.
+ * Keeps `member/wal-mark` up to date (ADR 0061). That file, the WAL mark, records how far the WAL has reached, so that
+ * a later start can detect lost entries. A failed write leaves the previous mark, which is still valid.
+ *
+ * Once the member has caught up with a leader, this job also lifts the voting restrictions of a WAL that may have lost
+ * entries. It then "claims" the data directory: it rewrites `member/identity`, so that the files do not count as a
+ * copy.
  */
 import type { DoubtOptions } from "../../core/raft/doubt.ts";
 import { LOST, type WalMark } from "../../core/start/markers.ts";
@@ -9,11 +13,17 @@ import { claimDirectory, type MarkerLocation, overwriteWalMark, writeMarker } fr
 import type { Member } from "../member/member.ts";
 import { type Job, timerJob } from "../member/upkeep/job.ts";
 
-/** A kill loses this much of the mark. */
+/** The interval between writes of the mark. If the process is killed, the mark is at most this much out of date. */
 const WRITE_MS = 1000;
-/** A power failure loses this much. A sync competes with the WAL's. */
+/**
+ * The interval between fsyncs of the mark, and so how far out of date the mark can be after a power failure. It is long
+ * because each fsync competes with the WAL's.
+ */
 const SYNC_MS = 10_000;
-/** An older copy that overwrites the files of a killed member in place is still recognized as one. */
+/**
+ * The interval between rewrites of `member/identity`. They ensure that an older copy is recognized as a copy, even if
+ * it overwrites the files of a killed member in place.
+ */
 const CLAIM_MS = 60_000;
 
 type MarkedMember = Pick<
@@ -35,20 +45,23 @@ export class WalMarkKeeper implements Job {
   readonly #location: MarkerLocation;
   readonly #member: MarkedMember;
   readonly #timer: Job;
-  /** Under --unsafe-no-fsync the file is written only to end a doubt. */
+  /**
+   * True if the mark is not written at all. Under --unsafe-no-fsync it is only written to clear a recorded
+   * `doubtIndex`.
+   */
   readonly #isOff: boolean;
   #mark: WalMark;
-  /** Undefined until this process has written the file. */
+  /** The mark that was written last. Undefined until this process has written the file. */
   #written: WalMark | undefined;
   #synced: WalMark | undefined;
   #syncedMs: number;
-  /** When the directory was last claimed, and with which mark. Undefined until the member has caught up. */
+  /** When `member/identity` was last rewritten, and the mark at that time. Undefined until the member has caught up. */
   #claim: { readonly mark: WalMark | undefined; readonly timeMs: number } | undefined;
-  /** The write that is under way, or the last one. */
+  /** The write in progress, or the most recent write. */
   #saving: Promise<void>;
   #isSaving: boolean;
 
-  /** Before the member takes a message from its peers. */
+  /** Must be called before the member processes any message from its peers. */
   constructor(
     location: MarkerLocation,
     member: MarkedMember,
@@ -72,7 +85,8 @@ export class WalMarkKeeper implements Job {
   start(): void {
     const member = this.#member;
     this.#timer.start();
-    // It has applied an entry that it proposed in this life, so its log has all that the leader had before.
+    // A ready member has applied an entry that it proposed in this run, so its Raft log has every earlier entry of the
+    // leader.
     void member.ready.then(async () => {
       if (member.isStopping) return;
       member.node.doubt(undefined);
@@ -90,14 +104,14 @@ export class WalMarkKeeper implements Job {
     await Promise.all([this.#timer.stop(), this.#save(true)]);
   }
 
-  /** The leader has counted on entries that this log lacks. */
+  /** Records that the WAL lacks entries that this member had acknowledged to the leader. */
   markLost(): Promise<void> {
     this.#mark = { ...this.#mark, heldIndex: LOST };
     return this.#save(true);
   }
 
   #save(syncs: boolean): Promise<void> {
-    // Without syncs the mark could outlast the entries that it names.
+    // Without fsync, the mark could survive a crash that loses the entries it refers to.
     if (!this.#member.config.unsafeNoFsync) this.#advance();
     this.#saving = this.#saving
       .then(() => this.#write(syncs))
@@ -119,11 +133,13 @@ export class WalMarkKeeper implements Job {
     const { appliedIndex, header, stored } = this.#member;
     const lastIndex = stored.storage.lastIndex();
     const index = Math.min(appliedIndex, lastIndex);
-    // A durable entry of an earlier term may be about to be replaced by the one that was applied.
+    // Check the term too: a durable entry of an earlier term may be about to be overwritten by the entry that was
+    // applied at that index.
     const isHeld = index > this.#mark.heldIndex && index >= stored.storage.firstIndex() - 1;
     if (isHeld && stored.storage.term(index) === header.raftTerm) this.#mark = { ...this.#mark, heldIndex: index };
     if (this.#mark.doubtIndex > 0) return;
-    // The leader's snapshot may come with a database that is ahead of it.
+    // The database that comes with the leader's snapshot may be ahead of that snapshot's index, and so ahead of the
+    // WAL.
     const receivedIndex = this.#member.consistentIndex;
     if (receivedIndex > Math.max(lastIndex, this.#mark.receivedIndex)) this.#mark = { ...this.#mark, receivedIndex };
   }

@@ -1,4 +1,7 @@
-/** The transactions that can still be found in a damaged database, each as the leaves and holes of etcd's buckets. */
+/**
+ * Finds the bbolt transactions that can still be read from a damaged database. For each of etcd's buckets, a
+ * transaction has the intact leaf pages, and "holes" for the key ranges that could not be read.
+ */
 import type { NodePage } from "../../codec/bolt/node-page.ts";
 import { type ConsistentIndex, loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { loadAuthRevision } from "../../core/auth/auth-records.ts";
@@ -21,15 +24,15 @@ import {
   WHOLE_RANGE,
 } from "../bolt/salvage-reader.ts";
 
-/** Makes a visitor that throws BoltDamagedError for an entry on which a member would not start. */
+/** Creates a visitor that throws BoltDamagedError for a database entry that would prevent a member from starting. */
 export type EntryCheck = (path: string) => EntryVisitor;
 
 export interface Transaction {
   readonly buckets: ReadonlyMap<Bucket, BucketParts>;
   readonly applied: ConsistentIndex;
-  /** No later transaction can have been in the file. */
+  /** True if the file cannot have contained a later transaction. */
   readonly isNewest: boolean;
-  /** All its leaves are known to belong to one transaction. */
+  /** True if all the leaf pages are known to belong to the same transaction. */
   readonly isConsistent: boolean;
 }
 
@@ -63,21 +66,24 @@ export class DamagedDatabase {
     return await withClosing(file, async () => use(DamagedDatabase.of(file, await file.size(), entryCheck)));
   }
 
-  /** Newest first. There is always one: the last is put together from unlinked pages. `names`: the buckets to read. */
+  /**
+   * Yields the transactions, newest first. There is always at least one: the last is assembled from pages found by
+   * scanning the file, without the meta pages. `names` selects the buckets to read.
+   */
   *transactions(names: readonly Bucket[] = Object.values(Bucket)): Generator<Transaction, void, void> {
     const { metas } = this.#reader;
     for (const [at, { root, rootChecksum: checksum }] of metas.entries()) {
       const parts = this.#reader.walk({ root, checksum, inline: undefined }, isRootLeaf);
       if (parts.some(isHole)) continue;
       const roots = new Map([...pagesOf(parts)].flatMap((page) => [...bucketsIn(page, checksum !== undefined)!]));
-      // The pages of the transaction before may have been reused, which only checksums show.
+      // The pages of the older transaction may have been reused, which only checksums can reveal.
       const isConsistent = at === 0 || checksum !== undefined;
       yield { ...this.#read(names, roots, []), isNewest: at === 0 && metas.length === 2, isConsistent };
     }
     yield this.#fromUnlinkedRoots(names);
   }
 
-  /** Every intact leaf that holds revisions, in use or not. */
+  /** Returns every intact leaf page that contains revisions, whether the page is in use or free. */
   revisionLeaves(): Leaf[] {
     return this.#reader.allLeaves(holdsRevisions);
   }
@@ -122,7 +128,7 @@ export function isWhole({ buckets, isConsistent }: Transaction): boolean {
   return isConsistent && [...buckets.values()].every((parts) => !parts.some(isHole));
 }
 
-/** Those that have data and no hole, newest first. */
+/** Yields the consistent transactions that have data and no unreadable parts, newest first. */
 export function* wholeTransactions(database: DamagedDatabase): Generator<Transaction, void, void> {
   for (const each of database.transactions()) if (isWhole(each) && each.applied.index > 0) yield each;
 }
@@ -135,7 +141,7 @@ export function* recordsOf(parts: BucketParts): Generator<[key: Uint8Array, valu
   for (const page of pagesOf(parts)) for (let i = 0; i < page.count; i++) yield [page.key(i), page.value(i)];
 }
 
-/** For the small buckets: every call reads the whole bucket. */
+/** Returns a reader that is suitable only for small buckets, because every call reads the whole bucket. */
 export function readerOf(buckets: Transaction["buckets"]): BackendReader {
   const all = (bucket: Bucket): [Uint8Array, Uint8Array][] => [...recordsOf(buckets.get(bucket) ?? [])];
   return {
@@ -156,7 +162,7 @@ function holdsRevisions(page: NodePage): boolean {
   for (let i = 0; i < page.count; i++) {
     const [key, value] = [page.key(i), page.value(i)];
     if (page.isBucket(i) || !isRevisionKey(key) || !kv.parse(value)) return false;
-    // A restore that bumps the revision leaves an empty record.
+    // A restore that bumps the revision writes a record with an empty value.
     if (value.length === 0 || isTombstoneKey(key)) continue;
     if (kv.modRevision !== mainOf(key) || kv.createRevision > kv.modRevision || !Number.isSafeInteger(kv.version))
       return false;

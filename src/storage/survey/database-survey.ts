@@ -1,4 +1,7 @@
-/** The facts of a database file. Those of a damaged one come from the newest transaction that can still be read. */
+/**
+ * Reads the facts about a database file. For a damaged file, they come from the newest transaction that can still be
+ * read.
+ */
 import { loadAlarms } from "../../core/alarm/alarm-store.ts";
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import { loadMembers, loadRemovedIds } from "../../core/membership/membership-store.ts";
@@ -16,15 +19,16 @@ import { DamagedDatabase, type EntryCheck, isWhole, readerOf } from "./damaged-d
 
 export interface SurveyOptions {
   /**
-   * Reads every page of the database, and the WAL past the system's cache. Otherwise only the database's small buckets
-   * are read, unless they show a fault: a start verifies the rest while it builds its index.
+   * If true, reads every page of the database, and reads the WAL bypassing the page cache. If false, reads only the
+   * database's small buckets, unless they show damage. A starting member verifies the rest while it builds its key
+   * index.
    */
   readonly isThorough: boolean;
   readonly entryCheck?: EntryCheck | undefined;
 }
 
 const SMALL_BUCKETS = [Bucket.Meta, Bucket.Members, Bucket.MembersRemoved, Bucket.Cluster, Bucket.Alarm];
-/** Both etcd and we create a database with at most this many pages, and transactions 0 and 1. */
+/** Both etcd and etcd-ts create a database with at most this many pages, and with the transaction IDs 0 and 1. */
 const NEW_FILE_PAGES = 4;
 const NO_CONTENTS: DatabaseContents = { index: 0, term: 0, members: [], removedIds: new Set() };
 
@@ -54,7 +58,7 @@ export async function surveyDatabase(
       };
     };
     try {
-      // A start creates it again.
+      // A database file that was never initialized is not damaged. A start creates it again.
       if (await wasNeverCreated(file))
         return database.metas.length > 0
           ? { ...absent, state: "intact" }

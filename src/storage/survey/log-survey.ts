@@ -1,4 +1,7 @@
-/** The facts of a stopped member's WAL: of the segments that a start needs. A torn last write is no fault. */
+/**
+ * Reads the facts about a stopped member's WAL, from the segments that a start needs. A torn last write does not count
+ * as damage.
+ */
 import { decodeSnapshotFile, snapshotFileName } from "../../codec/snap/snapshot-file.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import type { WalSnapshot } from "../../codec/wal/record-data.ts";
@@ -32,7 +35,7 @@ const NO_LOG: LogFacts = {
   hasHole: false,
 };
 
-/** `expected`: the snapshot that the log probably has as its newest. */
+/** `options.expected` is a hint: the position that is probably the WAL's newest snapshot record. */
 export async function surveyLog(
   { fileSystem, dirs }: { readonly fileSystem: FileSystem; readonly dirs: DataDir },
   options: { readonly isThorough: boolean; readonly expected: LogPosition | undefined },
@@ -69,7 +72,10 @@ export async function surveyLog(
   };
 }
 
-/** The raft configuration of a snapshot: etcd 3.4 tells it only in the `.snap` file. Undefined when nobody does. */
+/**
+ * Returns the Raft configuration (ConfState) of a snapshot. etcd 3.4 stores it only in the `.snap` file, not in the
+ * WAL. Returns undefined if neither has it.
+ */
 export async function confStateOfSnapshot(
   fileSystem: FileSystem,
   directory: string,

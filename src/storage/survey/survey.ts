@@ -1,6 +1,7 @@
 /**
- * The one reader of a stopped data directory (ADR 0061): a start, `verify`, `recover` and `--from` all judge its facts.
- * It changes nothing and takes no lock. A file counts as faulty only if a second read agrees.
+ * Surveys a stopped member's data directory: reads the state of the WAL, the database and the marker files (ADR 0061).
+ * A start, `etcdutl verify`, `etcdutl recover` and `--from` all use this survey. It changes nothing and takes no lock.
+ * A file counts as damaged or unreadable only if a second read confirms that.
  */
 import { databaseFileName, parseSnapshotFileName } from "../../codec/snap/snapshot-file.ts";
 import { type DatabaseFacts, type Facts, type FileState, isFaulty, type Markers } from "../../core/start/facts.ts";
@@ -20,11 +21,11 @@ export interface Location {
 }
 
 export interface Survey extends Facts {
-  /** Undefined unless the log is intact. */
+  /** The contents of the WAL. Undefined unless the WAL is intact. */
   readonly readLog: IntactLog | undefined;
 }
 
-/** Rejects with FileError for errors other than EIO on a read, and with BoltUnsupportedError. */
+/** Rejects with BoltUnsupportedError, or with FileError for any file error other than EIO on a read. */
 export async function surveyDataDir(location: Location, options: SurveyOptions): Promise<Survey> {
   const { fileSystem, dirs } = location;
   const snapNames = (await fileSystem.stat(dirs.snap))?.isDirectory ? await fileSystem.list(dirs.snap) : undefined;
@@ -33,8 +34,9 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
   const databaseAt = (path: string): Promise<DatabaseFacts> => confirmed(() => surveyDatabase(location, path, options));
   const isDisplaced = snapNames?.includes(`db${DISPLACED_SUFFIX}`) === true && !snapNames.includes("db");
   let database = await databaseAt(isDisplaced ? dirs.db + DISPLACED_SUFFIX : dirs.db);
-  // A snapshot's installation was interrupted. The index of `db` proves nothing then: etcd writes the new index into
-  // its old database, and a power cut can undo the rename. The log continues the received database in any case.
+  // The installation of a snapshot was interrupted. The index in `db` is unreliable then: etcd writes the new index
+  // into its old database, and a power loss can undo the rename. In either case the WAL continues from the received
+  // database.
   const receivedName = databaseFileName(log.snapshot.index);
   if (snapNames?.includes(receivedName) === true) {
     const received = await databaseAt(`${dirs.snap}/${receivedName}`);
