@@ -22,7 +22,9 @@ interface Changes {
   readonly isCopy?: boolean;
 }
 
-/** A healthy member of two, with a snapshot at entry 10 and all files at entry 20. */
+/**
+ * Returns the facts of a healthy member of a two-member cluster, with a snapshot at entry 10 and all files at entry 20.
+ */
 function factsOf({
   ids = [OWN, OTHER],
   log,
@@ -60,7 +62,7 @@ const found = (changes: Changes) => assess(factsOf(changes), DEFAULT_SETTINGS);
 const BROKEN = { state: "damaged", problem: "a wrong byte" } as const;
 const GONE = { state: "absent", index: 0, term: 0, members: [] } as const;
 
-test("a log counts as whole exactly if no file that is left proves or questions a later entry", () => {
+test("the WAL counts as whole exactly if no other file shows or suggests a later entry", () => {
   const marks = [ABSENT, DAMAGED, ...[0, 15, 20, 25, LOST].map((heldIndex) => markOf({ heldIndex }))];
   for (const ids of [[OWN], [OWN, OTHER]])
     for (const lastIndex of [15, 20, 25])
@@ -77,7 +79,7 @@ test("a log counts as whole exactly if no file that is left proves or questions 
           }
 });
 
-test("a database from a peer may be ahead of the log, and a doubt outlasts its cause", () => {
+test("a database received from a peer may be ahead of the WAL, and a recorded doubtIndex persists after its cause is gone", () => {
   const ahead = { database: { index: 25 } };
   assert.equal(found(ahead).mark?.doubtIndex, 25);
   assert.equal(found({ ...ahead, mark: markOf({ receivedIndex: 25 }) }).log, "whole");
@@ -87,14 +89,14 @@ test("a database from a peer may be ahead of the log, and a doubt outlasts its c
   assert.equal(assess(factsOf({ mark: markOf({ doubtIndex: 25 }) }), forced).log, "lost");
 });
 
-test("the mark of another member, or from before a restore, proves nothing", () => {
+test("a WAL mark of another member, or from before a restore, is ignored", () => {
   assert.equal(found({ mark: markOf({ memberId: OTHER, heldIndex: 99 }) }).log, "whole");
   const restored = { log: { isRestored: true }, mark: markOf({ heldIndex: 99 }) };
   assert.deepEqual([found(restored).log, found(restored).origin], ["whole", "restored"]);
   assert.equal(found({ ...restored, database: GONE }).log, "short");
 });
 
-test("a database that lacks the member is another cluster's once it should have it, damaged or not", () => {
+test("a database is foreign if it should list the member but does not, whether it is damaged or not", () => {
   const members = [createMember({ id: OTHER })];
   assert.match(found({ database: { members } }).problem!.text, /another cluster: its members are b, .* is member a$/);
   assert.equal(found({ database: { members, ...BROKEN } }).origin, "foreign");
@@ -103,14 +105,14 @@ test("a database that lacks the member is another cluster's once it should have 
     assert.equal(found({ database: { members, removedIds: new Set([OWN]), ...state } }).standing, "removed");
 });
 
-test("a database that lacks one entry of the snapshot is damaged", () => {
+test("a database that is one entry behind the WAL's snapshot counts as damaged", () => {
   assert.equal(found({ database: { index: 10 } }).database, "intact");
   assert.match(found({ database: { index: 9 } }).problem!.text, /does not match with snapshot/);
   for (const state of [{}, BROKEN])
     assert.equal(found({ ids: [OWN], database: { index: 9, term: 1, ...state } }).origin, "earlier");
 });
 
-test("without a log and data, any mark shows that the member has run", () => {
+test("without a WAL and data, a WAL mark shows that the member has run, unless it is empty and member/snap is gone", () => {
   const empty = { log: { state: "absent", owner: undefined }, database: GONE } as const;
   const logs = [ABSENT, DAMAGED, markOf({})].map((mark) => found({ ...empty, mark }).log);
   assert.deepEqual(logs, ["none", "erased", "erased"]);
@@ -119,13 +121,13 @@ test("without a log and data, any mark shows that the member has run", () => {
   assert.deepEqual([withoutFolders(0), withoutFolders(5)], ["none", "erased"]);
 });
 
-test("the mark of a restore counts only where there is no log, unless it names a folder", () => {
+test("restore.unfinished counts as an interrupted restore only if there is no WAL, or if the file names a folder", () => {
   const pending = (changes: Changes) => assess({ ...factsOf(changes), isRestoring: true }, DEFAULT_SETTINGS).pending;
   assert.deepEqual([pending({}), pending({ log: { state: "absent" } })], ["none", "restore"]);
   assert.equal(assess({ ...factsOf({}), isRestoring: true, isReplacing: true }, DEFAULT_SETTINGS).pending, "restore");
 });
 
-test("in a copy, a mark or an intact database that is ahead of the log is no damage", () => {
+test("in a copied data directory, a WAL mark or an intact database that is ahead of the WAL is not damage", () => {
   for (const ids of [[OWN], [OWN, OTHER]]) {
     const copy = (changes: Changes) => found({ ids, isCopy: true, ...changes });
     assert.deepEqual([copy({}).log, copy({}).origin], ["whole", "copied"]);
@@ -145,13 +147,13 @@ test("in a copy, a mark or an intact database that is ahead of the log is no dam
   assert.deepEqual([foreign.origin, foreign.log], ["foreign", "doubtful"]);
 });
 
-test("the mark is stale only if etcd wrote both the log and the database last", () => {
+test("the WAL mark is ignored as stale only if etcd was the last to write both the WAL and the database", () => {
   const logOf = (isTermMarked: boolean, isSealed: boolean) =>
     found({ log: { isTermMarked }, database: { isSealed }, mark: markOf({ heldIndex: 99 }) }).log;
   assert.deepEqual([logOf(false, false), logOf(true, false), logOf(false, true)], ["whole", "short", "short"]);
 });
 
-test("--force-new-cluster is spent if the last start had it, and another member has run since", () => {
+test("--force-new-cluster is ignored if the last start had the flag too, and another member has run since", () => {
   const isSpent = (forced: Marker<bigint>, clientURLs: string[], changes: Changes = {}) => {
     const members = [createMember({ id: OWN, clientURLs: ["a"] }), createMember({ id: OTHER, clientURLs })];
     const facts = factsOf({ ...changes, database: { members, ...changes.database } });
@@ -169,14 +171,14 @@ test("--force-new-cluster is spent if the last start had it, and another member 
   );
 });
 
-test("--force-new-cluster is ignored after a restore of several with --member, and not after one with etcd's flags", () => {
+test("--force-new-cluster is ignored after restoring one of several members with --member, but not after a restore with etcd's flags", () => {
   const restored = (clusterId: bigint, ids: bigint[]) =>
     leftoverForce(factsOf({ ids, log: { isRestored: true, owner: { memberId: OWN, clusterId } } }));
   assert.equal(restored(1n, [OWN, OTHER]), "restored");
   assert.deepEqual([restored(1n, [OWN]), restored(clusterIdOf([OWN, OTHER]), [OWN, OTHER])], [undefined, undefined]);
 });
 
-test("the number of voters is unknown only if neither the database nor the log names one", () => {
+test("the number of voters is unknown only if neither the database nor the WAL lists a voter", () => {
   const voters = (changes: Changes) => knownVoters(factsOf(changes), found(changes));
   const noLog = { ...BROKEN, roles: new Map() };
   assert.deepEqual([voters({}), voters({ database: GONE }), voters({ log: noLog })], ["several", "several", "several"]);

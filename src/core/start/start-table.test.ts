@@ -5,7 +5,10 @@ import { type Decision, decide, FLAGS, QUESTIONS, ROWS, type Situation } from ".
 
 type Outcome = Exclude<Decision, { action: "wait" }>;
 
-/** Every combination of findings and flags. `visit` gets one object, which changes after it returns. */
+/**
+ * Visits every combination of findings and flags. `visit` always receives the same object, which is modified between
+ * calls.
+ */
 function forAll(visit: (situation: Situation) => void): void {
   const columns = Object.entries({ ...FINDINGS, ...FLAGS });
   const situation: Record<string, unknown> = Object.fromEntries(
@@ -22,7 +25,7 @@ function forAll(visit: (situation: Situation) => void): void {
   fill(0);
 }
 
-/** Every way in which the questions of a situation can be answered. */
+/** Visits the decision for every combination of answers to the questions that `situation` leads to. */
 function forAllAnswers(situation: Situation, visit: (outcome: Outcome) => void): void {
   const decision = decide(situation);
   if (decision.action !== "wait") {
@@ -38,7 +41,13 @@ function forAllAnswers(situation: Situation, visit: (outcome: Outcome) => void):
   answers[decision.question] = undefined;
 }
 
-/** 3: it votes, or is on its way to. 2: it needs a leader that was elected without it. 1: it gives up its ID. */
+/**
+ * Ranks an outcome by its risk.
+ * - 3: the member votes, or will vote after this action.
+ * - 2: the member needs a leader that was elected without its vote.
+ * - 1: any other action, such as giving up the member's ID.
+ * - 0: the member refuses to start.
+ */
 function boldness({ action }: Outcome, { log }: Situation): number {
   if (action === "repair") return log === "whole" ? 3 : 2;
   const ranks: Partial<Record<Outcome["action"], number>> = {
@@ -70,7 +79,7 @@ function check(condition: boolean, rule: string, situation: Situation, outcome: 
   if (!condition) assert.fail(`${rule}: ${JSON.stringify({ ...situation, ...outcome })}`);
 }
 
-test("every combination of findings, flags and answers has a row, keeps the rules, and every row is reached", () => {
+test("every combination of findings, flags and answers matches a row and obeys the safety rules, and every row is reached", () => {
   const reached = new Set<string>();
   forAll((situation) =>
     forAllAnswers(situation, (outcome) => {
@@ -132,7 +141,7 @@ test("every row lists known findings and flags first, and its questions last", (
   }
 });
 
-test("a member with intact files and no backup to compare asks nobody", () => {
+test("a member with intact files and no backup to compare with restarts without asking any question", () => {
   const healthy = { pending: "none", log: "whole", database: "intact", origin: "own", force: false, restores: false };
   const pairs = Object.entries(healthy) as [keyof Situation, unknown][];
   forAll((situation) => {
@@ -142,7 +151,7 @@ test("a member with intact files and no backup to compare asks nobody", () => {
   });
 });
 
-/** Each value with the next graver one. */
+/** Each entry names a finding or flag, one of its values, and the next more serious value. */
 const FURTHER_FAULTS: readonly (readonly [keyof Situation, string, string])[] = [
   ["log", "none", "erased"],
   ["log", "whole", "doubtful"],
@@ -157,16 +166,17 @@ const FURTHER_FAULTS: readonly (readonly [keyof Situation, string, string])[] = 
   ["repairs", "on", "spent"],
 ];
 
-test("a further fault never makes a member bolder, whatever the peers and the archive say", () => {
+test("an additional fault never leads to a riskier action, whatever the peers and the archive report", () => {
   forAll((situation) => {
-    // Unfinished work is decided first, on nothing else.
+    // Interrupted work is handled first, regardless of other faults.
     if (situation.pending !== "none") return;
     for (const [name, before, after] of FURTHER_FAULTS) {
       if (situation[name] !== before) continue;
       forAllAnswers(situation, (outcome) => {
         const worse = { ...situation, [name]: after };
         const limit = boldness(outcome, situation);
-        // It may still give up its ID where it would have stopped: that is never a risk to a write.
+        // An additional fault may turn a refusal into giving up the member's ID (rank 1), because that never risks a
+        // write.
         forAllAnswers(worse, (next) => {
           if (situation.outrun !== true)
             check(

@@ -7,7 +7,7 @@ import { describeStart } from "./start-text.ts";
 const HEALTHY: Findings = { pending: "none", log: "whole", database: "intact", origin: "own", standing: "member" };
 const WOULD = "with default flags, the member would ";
 
-test("every combination of findings is described, and only a repair is left open", () => {
+test("describeStart() describes every combination of findings, and gives two outcomes only for a repair", () => {
   let all = [HEALTHY];
   for (const [name, values] of Object.entries(FINDINGS))
     all = all.flatMap((findings) => values.map((value) => ({ ...findings, [name]: value })));
@@ -19,14 +19,14 @@ test("every combination of findings is described, and only a repair is left open
     }
 });
 
-test("a member that was restored as a cluster of one restarts", () => {
+test("describeStart() predicts a restart for a member that was restored as a one-member cluster", () => {
   assert.equal(
     describeStart({ ...HEALTHY, origin: "restored", standing: "alone" }, "on"),
     `${WOULD}restart (the WAL continues the database)`,
   );
 });
 
-test("both outcomes of a repair are named", () => {
+test("describeStart() names both possible outcomes of a repair", () => {
   assert.equal(
     describeStart({ ...HEALTHY, database: "damaged" }, "on"),
     `${WOULD}repair the database if its WAL, a peer or the backup has an intact copy, or else refuse (no intact copy fits)`,

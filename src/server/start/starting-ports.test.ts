@@ -13,7 +13,10 @@ import { portReserver } from "./starting-ports.ts";
 
 const PAIR = "a=http://127.0.0.1:1,b=http://127.0.0.1:2";
 
-/** What a client meets within two seconds, in each of two runs of the member. Peers always wait. */
+/**
+ * Returns what happens to a client connection within two seconds, in each of two runs of the member. Asserts that peer
+ * connections always wait.
+ */
 async function outcomes(flags: Partial<ServerConfig>, hasData: boolean): Promise<string> {
   const [client, peer] = [await freePort(), await freePort()];
   const urls = (port: number) => [hostUrl("http", `127.0.0.1:${port}`)];

@@ -25,7 +25,7 @@ async function stoppedMember() {
   return { disk, appliedIndex, run, survey };
 }
 
-test("a survey writes nothing, reads no value unless it is thorough, and keeps what a damaged database proves", async () => {
+test("a survey writes nothing, reads values only if it is thorough, and reports the index and members of a damaged database", async () => {
   const { disk, appliedIndex, survey } = await stoppedMember();
   assert.ok(damageText(disk, "value-30-") > 0);
   disk.inject({ operations: ["write", "rename", "remove"], code: "EROFS", times: Number.POSITIVE_INFINITY });
@@ -38,7 +38,7 @@ test("a survey writes nothing, reads no value unless it is thorough, and keeps w
   );
 });
 
-test("a read error is a fault only if it stays", async () => {
+test("a file counts as unreadable only if the read error persists", async () => {
   const { disk, survey } = await stoppedMember();
   for (const [path, part] of [
     [dirs.db, "database"],
@@ -52,7 +52,7 @@ test("a read error is a fault only if it stays", async () => {
   }
 });
 
-test("the database that came with the log's snapshot counts, whatever index `db` names, unless it is empty", async () => {
+test("the database received with the WAL's snapshot takes precedence over `db`, unless the received file is empty", async () => {
   const { disk, appliedIndex, run, survey } = await stoppedMember();
   const received = `${dirs.snap}/${databaseFileName((await survey(false)).log.snapshot.index)}`;
   await run(disk.open(received, "create").then((file) => file.close()));
