@@ -122,17 +122,18 @@ export const RESTORE_TERM = 1;
 export function assess(facts: Facts, settings: Settings, observed: Observed = {}): Assessment {
   const standing = standingOf(facts, settings, observed);
   const mark = ownMark(facts);
-  const [database, databaseText] = judgeDatabase(facts, observed);
-  const origin = followingOf(facts, settings) ?? (swapOf(facts, settings) ? "swapped" : originOf(facts, settings));
+  const [database, databaseText] = assessDatabase(facts, observed);
+  const origin =
+    followMismatch(facts, settings) ?? (findSwappedMembers(facts, settings) ? "swapped" : originOf(facts, settings));
   const isCopy = origin === "copied" && observed.damage?.part !== "wal";
-  const lack = isCopy ? lackOfCopy(facts, mark, { database, standing }) : undefined;
-  const [log, logText] = lack === undefined ? judgeLog(facts, settings, observed, mark) : (["behind", lack] as const);
+  const lack = isCopy ? entriesMissingFromCopy(facts, mark, { database, standing }) : undefined;
+  const [log, logText] = lack === undefined ? assessLog(facts, settings, observed, mark) : (["behind", lack] as const);
   const databaseProblem = origin === "foreign" ? foreignText(facts) : databaseText;
-  const isLogFirst = log !== "doubtful" && logText !== undefined;
+  const isLogProblemFirst = log !== "doubtful" && logText !== undefined;
   // If there is neither a WAL nor data, the problem is attributed to the database.
-  const isData = log === "erased" || (facts.log.state === "absent" && facts.database.index === 0);
-  const part = isLogFirst && (!isData || observed.damage?.part === "wal") ? "wal" : "database";
-  const text = isLogFirst ? logText : databaseProblem;
+  const hasNoData = log === "erased" || (facts.log.state === "absent" && facts.database.index === 0);
+  const part = isLogProblemFirst && (!hasNoData || observed.damage?.part === "wal") ? "wal" : "database";
+  const text = isLogProblemFirst ? logText : databaseProblem;
   const memberId = facts.log.owner?.memberId;
   const doubtIndex = Math.max(mark?.doubtIndex ?? 0, facts.database.index, 1);
   return {
@@ -163,7 +164,7 @@ export function knownVoters(facts: Facts, { origin }: Pick<Findings, "origin">):
  * (`described`). Both the name and the peer URLs must match, because ordinary procedures change one or the other. The
  * default name never matches, because a restart needs neither flag.
  */
-export function swapOf(
+export function findSwappedMembers(
   { log, database }: Facts,
   { place, forcesNewCluster }: Settings,
 ): { readonly owner: Member; readonly described: Member } | undefined {
@@ -209,7 +210,7 @@ function ownMark({ markers: { walMark }, log, database }: Facts): WalMark | unde
  * For a copied data directory, describes the entries that the other files show but the WAL lacks. This is not damage,
  * because the files were copied at different times. Returns undefined if the WAL lacks nothing.
  */
-function lackOfCopy(
+function entriesMissingFromCopy(
   { dirs, log, database }: Facts,
   mark: WalMark | undefined,
   found: Pick<Findings, "database" | "standing">,
@@ -228,14 +229,14 @@ function lackOfCopy(
   return hasDatabase || isDoubted ? `${ends}; the original may have had later ones` : undefined;
 }
 
-function judgeLog(
+function assessLog(
   facts: Facts,
   settings: Settings,
   { damage }: Observed,
   mark: WalMark | undefined,
 ): [Findings["log"], string?] {
   const { dirs, log, database, markers, hiddenLog } = facts;
-  if (log.state === "absent" && damage?.part !== "wal") return judgeAbsentLog(facts, settings);
+  if (log.state === "absent" && damage?.part !== "wal") return assessAbsentLog(facts, settings);
   if (log.state !== "intact") return ["lost", log.problem ?? damage!.text];
   // DIVERGES: etcd applies the old WAL to the restored data, which undoes the restore.
   const isRestored = database.term === RESTORE_TERM && database.index !== log.snapshot.index;
@@ -273,7 +274,7 @@ function judgeLog(
   return [hasNoPeer ? "short" : "doubtful", text];
 }
 
-function judgeAbsentLog(facts: Facts, settings: Settings): [Findings["log"], string?] {
+function assessAbsentLog(facts: Facts, settings: Settings): [Findings["log"], string?] {
   const { dirs, database, hiddenLog } = facts;
   if (database.index > 0 && hiddenLog !== undefined)
     return [
@@ -287,7 +288,7 @@ function judgeAbsentLog(facts: Facts, settings: Settings): [Findings["log"], str
       `${dirs.root} has no data, but ${dirs.member}/member has: it was restored one level too deep. ` +
         `Move the contents of that folder to ${dirs.member}`,
     ];
-  const trace = traceOfRun(facts);
+  const trace = evidenceOfRun(facts);
   if (isFaulty(database) && !(database.isUnfinished && trace === undefined)) return ["lost", database.problem!];
   if (database.index > 0)
     return [
@@ -303,7 +304,7 @@ function judgeAbsentLog(facts: Facts, settings: Settings): [Findings["log"], str
 }
 
 /** Looks for evidence that a member has run here. Returns the path of a file that is only written once a WAL exists. */
-function traceOfRun({ dirs, markers, snapNames }: Facts): string | undefined {
+function evidenceOfRun({ dirs, markers, snapNames }: Facts): string | undefined {
   const snapshot = snapNames?.find((name) => name.endsWith(".snap"));
   if (snapshot !== undefined) return `${dirs.snap}/${snapshot}`;
   // If the WAL mark records no entry, deleting etcd's two directories (`wal` and `snap`) is enough to reset a member.
@@ -320,7 +321,7 @@ function traceOfRun({ dirs, markers, snapNames }: Facts): string | undefined {
   return name && `${dirs.root}/${MARKERS[name].path}`;
 }
 
-function judgeDatabase({ dirs, log, database }: Facts, { damage }: Observed): [Findings["database"], string?] {
+function assessDatabase({ dirs, log, database }: Facts, { damage }: Observed): [Findings["database"], string?] {
   if (isFaulty(database))
     return [log.state === "absent" && database.isUnfinished ? "unfinished" : "damaged", database.problem!];
   if (database.unsupported !== undefined) return ["unsupported", `cannot open ${dirs.db}: ${database.unsupported}`];
@@ -344,7 +345,7 @@ function judgeDatabase({ dirs, log, database }: Facts, { damage }: Observed): [F
  * Returns the mismatch between the files and --follow, or undefined if they agree. A damaged `follow` marker counts as
  * a standby's marker, unless other members have joined.
  */
-function followingOf(
+function followMismatch(
   { markers: { follow }, log, database }: Facts,
   { follows }: Settings,
 ): Findings["origin"] | undefined {

@@ -48,7 +48,7 @@ function forAllAnswers(situation: Situation, visit: (outcome: Outcome) => void):
  * - 1: any other action, such as giving up the member's ID.
  * - 0: the member refuses to start.
  */
-function boldness({ action }: Outcome, { log }: Situation): number {
+function riskRank({ action }: Outcome, { log }: Situation): number {
   if (action === "repair") return log === "whole" ? 3 : 2;
   const ranks: Partial<Record<Outcome["action"], number>> = {
     found: 3,
@@ -174,13 +174,13 @@ test("an additional fault never leads to a riskier action, whatever the peers an
       if (situation[name] !== before) continue;
       forAllAnswers(situation, (outcome) => {
         const worse = { ...situation, [name]: after };
-        const limit = boldness(outcome, situation);
+        const limit = riskRank(outcome, situation);
         // An additional fault may turn a refusal into giving up the member's ID (rank 1), because that never risks a
         // write.
         forAllAnswers(worse, (next) => {
           if (situation.outrun !== true)
             check(
-              boldness(next, worse) <= Math.max(limit, 1),
+              riskRank(next, worse) <= Math.max(limit, 1),
               `${name} was ${before}, and ${outcome.action}`,
               worse,
               next,

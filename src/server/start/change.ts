@@ -15,7 +15,7 @@ import { finishSettingAside, setDataAside } from "../cluster/join/set-aside.ts";
 import { installStaged, setDatabaseAside } from "../cluster/repair/database-files.ts";
 import { whileListening } from "../cluster/repair/peer-search.ts";
 import { acceptCopy } from "./copied-start.ts";
-import type { Inquiry, Memory } from "./inquiry.ts";
+import type { Inquiry, StartMemory } from "./inquiry.ts";
 import { adoptClusterId } from "./restored-start.ts";
 
 export interface Repaired {
@@ -28,7 +28,7 @@ export async function change(
   action: Change,
   reason: string,
   inquiry: Inquiry,
-): Promise<{ readonly memory: Memory; readonly repaired?: Repaired }> {
+): Promise<{ readonly memory: StartMemory; readonly repaired?: Repaired }> {
   const { environment, survey, found, ports, memory } = inquiry.round;
   const { config, logger } = environment;
   const { identity, cluster, search, replacement } = inquiry;

@@ -18,9 +18,9 @@ import { problemText } from "../../storage/wal/wal-problem.ts";
 import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
 import { skipLogTo } from "../member/bootstrap/bootstrap.ts";
 import { entryCheck } from "../member/entry-check.ts";
-import type { Memory, Round } from "./inquiry.ts";
+import type { Round, StartMemory } from "./inquiry.ts";
 
-export async function acceptCopy({ environment, survey, found, memory }: Round): Promise<Memory> {
+export async function acceptCopy({ environment, survey, found, memory }: Round): Promise<StartMemory> {
   const { fileSystem, dirs, logger } = environment;
   const { log, readLog, database } = survey;
   const isAhead =

@@ -157,7 +157,7 @@ async function configAtStart(settings: ServerConfig, hasData: boolean, { logger 
   return memberConfig({ ...settings, initialCluster }, memoryLimits());
 }
 
-type Opening = Pick<StartParts, "joinPorts" | "activityPorts" | "board" | "rootPassword"> & {
+type ListenerParts = Pick<StartParts, "joinPorts" | "activityPorts" | "board" | "rootPassword"> & {
   readonly ports: ReservedPorts;
 };
 
@@ -171,7 +171,7 @@ class ListeningMember implements Life {
   readonly #transports: Transports;
   readonly #tls: ServerTls;
   readonly #tracing: Tracing | undefined;
-  readonly #opening: Opening;
+  readonly #listenerParts: ListenerParts;
   #hasEnded: boolean;
   #peerListening: readonly Listening[];
   #closing: Promise<void> | undefined;
@@ -184,9 +184,9 @@ class ListeningMember implements Life {
       tls: ServerTls;
       tracing: Tracing | undefined;
     },
-    opening: Opening,
+    listenerParts: ListenerParts,
   ) {
-    this.#opening = opening;
+    this.#listenerParts = listenerParts;
     this.running = parts.running;
     this.ended = parts.ended;
     this.clientPorts = [];
@@ -206,7 +206,7 @@ class ListeningMember implements Life {
    * that joins automatically is `ready` only once it is a voter, because a learner would reject client requests.
    */
   async open(ready: Promise<void>): Promise<void> {
-    const { joinPorts, activityPorts, board, ports, rootPassword } = this.#opening;
+    const { joinPorts, activityPorts, board, ports, rootPassword } = this.#listenerParts;
     const { member, corruption, health, isRestarted } = this.running;
     const { client, clientHttp, metricsHttp, peer } = this.#transports;
     const { config, logger } = member;
@@ -229,7 +229,7 @@ class ListeningMember implements Life {
     const serves = this.#untilReady(
       rootPassword === undefined ? ready : ready.then(() => requireAuth(this.running, rootPassword)),
     );
-    await (member.follower === undefined ? serves : this.#briefly(serves));
+    await (member.follower === undefined ? serves : this.#awaitBriefly(serves));
     await activityPorts.stop();
     const listening = await listenAll(client, config.listenClientUrls, tls.client, options);
     const httpListening = await listenAll(clientHttp, config.listenClientHttpUrls, tls.client, options);
@@ -247,7 +247,7 @@ class ListeningMember implements Life {
    * Waits for `serves`, but at most STANDBY_WAIT_MS. A standby's first copy may take hours, and the standby accepts
    * clients meanwhile to report its progress (`services/standby-calls.ts`).
    */
-  async #briefly(serves: Promise<void>): Promise<void> {
+  async #awaitBriefly(serves: Promise<void>): Promise<void> {
     const waited = settlement();
     const timer = this.running.member.clock.setTimer(STANDBY_WAIT_MS, () => waited.resolve());
     await Promise.race([serves, waited.promise]).finally(() => timer.cancel());
@@ -283,7 +283,7 @@ class ListeningMember implements Life {
       "advertise-client-urls": urlTexts(config.advertiseClientUrls),
     };
     logger.info("closing etcd server", identity);
-    this.#opening.activityPorts.pages.run = undefined;
+    this.#listenerParts.activityPorts.pages.run = undefined;
     // A member that has stopped by itself cannot transfer leadership: peers ignore a removed member, and a member whose
     // disk failed sends no more messages. Client requests could not complete either, so they are rejected.
     if (!this.#hasEnded) await Promise.race([handOverLeadership(member), this.ended]);

@@ -35,13 +35,13 @@ import { type RepairEnvironment, RepairRefusal } from "../cluster/repair/repair-
 import { firstStartTimeoutMs, type MemberConfig } from "../config/member-config.ts";
 import type { MaintenanceAction } from "../member/metrics/maintenance-metrics.ts";
 import { awaitRestoredPeers } from "./restored-start.ts";
-import { isDialedBy, isDialedByQuorum, runsElsewhere, runsWithout } from "./running-quorum.ts";
+import { hasQuorumWithout, isDialedBy, isDialedByQuorum, isRunningElsewhere } from "./running-quorum.ts";
 
 /**
  * Members dial a missing peer every 100 ms. So peers that this member's files do not list will have dialed it within
  * this time.
  */
-const ALONE_PATIENCE_MS = 2000;
+const UNLISTED_PEERS_WAIT_MS = 2000;
 
 /** The ports of a starting member. While the ports are reserved, they accept connections and keep them waiting. */
 export interface StartPorts {
@@ -60,7 +60,7 @@ export interface StartPorts {
 }
 
 /** What earlier rounds of the start loop in this process have learned. */
-export interface Memory extends Observed {
+export interface StartMemory extends Observed {
   /** The error that stopped the previous run of the member, or prevented it from starting. */
   readonly failure?: Error;
   /**
@@ -79,7 +79,7 @@ export interface Round {
   readonly ports: StartPorts;
   readonly survey: Survey;
   readonly found: Assessment;
-  readonly memory: Memory;
+  readonly memory: StartMemory;
 }
 
 export class Inquiry {
@@ -111,10 +111,10 @@ export class Inquiry {
    * disk or the backup archive.
    */
   async ask(question: Question): Promise<void> {
-    const ways: { readonly [Name in Question]: () => Promise<Answers[Name]> } = {
+    const finders: { readonly [Name in Question]: () => Promise<Answers[Name]> } = {
       dialed: () => this.#isDialed(),
       search: () => this.#search(),
-      archived: async () => this.#obstructs(await emptyStartRefusal(this.round.environment)),
+      archived: async () => this.#recordObstacle(await emptyStartRefusal(this.round.environment)),
       founders: () => this.#founders(),
       quorum: () => this.#hasQuorum(),
       cloned: () => this.#isCloned(),
@@ -125,10 +125,10 @@ export class Inquiry {
       copy: () => this.#hasCopy(),
       siblings: () => this.#siblings(),
     };
-    Object.assign(this.answers, { [question]: await ways[question]() });
+    Object.assign(this.answers, { [question]: await finders[question]() });
   }
 
-  #obstructs(obstacle: string | undefined): boolean {
+  #recordObstacle(obstacle: string | undefined): boolean {
     this.obstacle = obstacle;
     return obstacle !== undefined;
   }
@@ -166,19 +166,19 @@ export class Inquiry {
 
   async #hasQuorum(): Promise<boolean> {
     const { environment, ports, found } = this.round;
-    if (found.standing !== "alone") return await runsWithout(environment, this.identity);
+    if (found.standing !== "alone") return await hasQuorumWithout(environment, this.identity);
     // After a restore as a one-member cluster, the files list no peers to probe. But the former peers still dial this
     // member.
     if (!(await ports.isDialed())) return false;
     ports.release();
-    return await isDialedByQuorum(environment, ALONE_PATIENCE_MS);
+    return await isDialedByQuorum(environment, UNLISTED_PEERS_WAIT_MS);
   }
 
   #isCloned(): Promise<boolean> {
     const { environment, ports } = this.round;
     ports.release();
     // Listen while probing: a probe may reach this very process, and must then get an immediate response.
-    return whileListening(environment, () => runsElsewhere(environment, this.identity));
+    return whileListening(environment, () => isRunningElsewhere(environment, this.identity));
   }
 
   async #isOutgrown(): Promise<boolean> {
@@ -186,12 +186,12 @@ export class Inquiry {
     if (!(await ports.isDialed())) return false;
     ports.release();
     const { clusterId, memberId } = this.identity;
-    const isOutgrown = await isDialedBy(environment, ALONE_PATIENCE_MS, (peer) => {
+    const isOutgrown = await isDialedBy(environment, UNLISTED_PEERS_WAIT_MS, (peer) => {
       const hasOtherVoter = peer.members.some(({ id, isLearner }) => id !== memberId && !isLearner);
       return peer.clusterId === clusterId && hasOtherVoter;
     });
     const text = `wal: ${survey.dirs.wal}: this copy is from before the cluster grew, and the members that joined it are running`;
-    return this.#obstructs(isOutgrown ? text : undefined);
+    return this.#recordObstacle(isOutgrown ? text : undefined);
   }
 
   async #siblings(): Promise<Answers["siblings"]> {
@@ -210,7 +210,7 @@ export class Inquiry {
     // Without a WAL the cluster ID is unknown, so recognize the cluster by this member's ID.
     const isOwn = (list: FetchedCluster): boolean =>
       clusterId === 0n ? list.members.some(({ id }) => id === memberId) : list.clusterId === clusterId;
-    const patienceMs = { removed: 0, readmitted: 0, alone: ALONE_PATIENCE_MS, member: PEER_PATIENCE_MS }[
+    const patienceMs = { removed: 0, readmitted: 0, alone: UNLISTED_PEERS_WAIT_MS, member: PEER_PATIENCE_MS }[
       found.standing
     ];
     const kind = environment.activity?.kind === "repairing" ? "repairing" : "joining";
@@ -250,14 +250,14 @@ export class Inquiry {
       return undefined;
     });
     const text = `wal: ${dirs.wal}: the log ends with entry ${log.lastIndex}, but its backup has entry ${end}`;
-    return this.#obstructs(end !== undefined && log.lastIndex < end ? text : undefined);
+    return this.#recordObstacle(end !== undefined && log.lastIndex < end ? text : undefined);
   }
 
   async #isCovered(): Promise<boolean> {
     const { archive, backup, dirs } = this.round.environment;
-    if (archive === undefined || backup === undefined) return !this.#obstructs("--backup-url is not set");
+    if (archive === undefined || backup === undefined) return !this.#recordObstacle("--backup-url is not set");
     // `newestPoint()` rejects unless the archive has exactly one newest state.
-    return !this.#obstructs(await backup.restoreLoss(dirs, await archive.newestPoint()));
+    return !this.#recordObstacle(await backup.restoreLoss(dirs, await archive.newestPoint()));
   }
 
   async #hasCopy(): Promise<boolean> {
@@ -274,7 +274,7 @@ export class Inquiry {
       return true;
     } catch (error) {
       if (!(error instanceof RepairRefusal)) throw error;
-      return !this.#obstructs(error.message);
+      return !this.#recordObstacle(error.message);
     }
   }
 }

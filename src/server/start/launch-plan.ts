@@ -33,10 +33,10 @@ import type { MaintenanceAction } from "../member/metrics/maintenance-metrics.ts
 import type { Inquiry, Round } from "./inquiry.ts";
 import type { RunningMember } from "./running-member.ts";
 import { hasOwnUrl } from "./running-quorum.ts";
-import { searches } from "./start-flags.ts";
+import { searchesForCluster } from "./start-flags.ts";
 
 /** The number of election timeouts for which a member with a copied data directory waits to hear from all voters. */
-const COPY_PATIENCE_TIMEOUTS = 5;
+const COPY_WAIT_ELECTION_TIMEOUTS = 5;
 
 export interface LaunchPlan {
   /** The configuration, with the initial cluster state and cluster token that this start has determined. */
@@ -66,7 +66,7 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag:
     logger.info("starting a new cluster", { reason: "every initial member has confirmed that it is empty" });
     actions.push("bootstrap");
   }
-  if (stored !== undefined && environment.snapshot !== undefined && searches(config) && actions.length === 0)
+  if (stored !== undefined && environment.snapshot !== undefined && searchesForCluster(config) && actions.length === 0)
     logger.warn("ignoring --initial-cluster-from-snapshot", { reason: "this member has data" });
   const erasedId = found.log === "erased" ? markers.walMark.value?.memberId : undefined;
   // An old WAL mark would count as evidence that the new WAL has lost entries.
@@ -84,11 +84,11 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag:
   const follow = await prepareFollowing(inquiry.round, stored === undefined);
   const identity = follow && { initialClusterToken: follow.token };
   return {
-    config: searches(config) ? { ...config, ...state } : { ...config, ...identity },
+    config: searchesForCluster(config) ? { ...config, ...state } : { ...config, ...identity },
     network: (usual) => ({
       ...usual,
       // The search for the cluster has already made the checks of a first start.
-      ...(searches(config) ? { verifyFirstStart: async () => config.initialCluster } : {}),
+      ...(searchesForCluster(config) ? { verifyFirstStart: async () => config.initialCluster } : {}),
       async joinExisting(planned) {
         const cluster = joined ?? (await usual.joinExisting(planned));
         if (cluster.localId === erasedId)
@@ -99,7 +99,7 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag:
     }),
     stored,
     repairs: markers.repairs.value?.repairs ?? [],
-    attach: attachment(environment, { markers, proposal, actions, follow, hasForceFlag }),
+    attach: createAttach(environment, { markers, proposal, actions, follow, hasForceFlag }),
   };
 }
 
@@ -150,7 +150,7 @@ function doubtOf(
   const doubt = { applied: { index, term }, isCopy: isCopy && !isElsewhere };
   if (launch === "catch-up") return { ...doubt, patienceTimeouts: Number.POSITIVE_INFINITY };
   const hasPeers = launch === "restart" && found.standing === "member";
-  return isCopy && hasPeers ? { ...doubt, patienceTimeouts: COPY_PATIENCE_TIMEOUTS } : undefined;
+  return isCopy && hasPeers ? { ...doubt, patienceTimeouts: COPY_WAIT_ELECTION_TIMEOUTS } : undefined;
 }
 
 interface Outcome {
@@ -161,7 +161,7 @@ interface Outcome {
   readonly hasForceFlag: boolean;
 }
 
-function attachment(
+function createAttach(
   environment: RepairEnvironment,
   { markers, proposal, actions, follow, hasForceFlag }: Outcome,
 ): LaunchPlan["attach"] {
@@ -172,8 +172,8 @@ function attachment(
     await dropFaultyMarkers(environment, markers);
     if (hasForceFlag) await writeMarker(environment, "forced", member.memberId).catch(passFileError);
     else if (markers.forced.state === "intact") await removeMarker(environment, "forced").catch(passFileError);
-    member.upkeep.add(follower, rejoinCheck(member, config, searches(config) ? admin : undefined));
-    if (!searches(config)) return { ready: member.ready };
+    member.upkeep.add(follower, rejoinCheck(member, config, searchesForCluster(config) ? admin : undefined));
+    if (!searchesForCluster(config)) return { ready: member.ready };
     for (const action of actions) member.metrics.maintenance.count(action);
     // A learner would reject client requests, so the member is ready only after its promotion to voter.
     const promotion = new SelfPromotion(environment, member, () => corruption.compareWithVoters());

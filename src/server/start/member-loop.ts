@@ -21,7 +21,7 @@ import { RepairJob, RepairStop } from "../cluster/repair/repair-job.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { SnapshotRestart } from "../member/snapshot/snapshot-restart.ts";
 import type { Repaired } from "./change.ts";
-import type { Memory, StartPorts } from "./inquiry.ts";
+import type { StartMemory, StartPorts } from "./inquiry.ts";
 import type { LaunchPlan } from "./launch-plan.ts";
 import { fatalDamage } from "./next-step.ts";
 import type { RunningMember } from "./running-member.ts";
@@ -66,8 +66,8 @@ export interface Host {
  * - `surveying`: no member is running. The next step is a round of `startStep()`.
  * - `launched`: a member has opened its files. The next step is to run it until it stops.
  */
-type LoopState = { readonly kind: "surveying"; readonly memory: Memory } | Launched;
-type Launched = { readonly kind: "launched"; readonly life: Life } & Pick<LaunchPlan, "attach" | "repairs">;
+type LoopState = { readonly kind: "surveying"; readonly memory: StartMemory } | Launched;
+type Launched = { readonly kind: "launched"; readonly run: Life } & Pick<LaunchPlan, "attach" | "repairs">;
 
 /**
  * A read error may be transient. So when one stops the member for the first time, the loop trusts the next survey, and
@@ -95,9 +95,9 @@ export class MemberLoop implements EtcdServer {
   readonly ended: Promise<Error>;
   readonly #environment: RepairEnvironment;
   readonly #host: Host;
-  readonly #firstLife: Settlement<void>;
+  readonly #firstStart: Settlement<void>;
   /** The run of the member that is serving clients, or that served them last. */
-  #life: Life | undefined;
+  #lastRun: Life | undefined;
   /** Resolves when the member serves clients, or when the loop exits. */
   #starting: Settlement<void>;
   /** Completed repairs, to be logged once the member is ready. */
@@ -107,8 +107,8 @@ export class MemberLoop implements EtcdServer {
   private constructor(environment: RepairEnvironment, host: Host) {
     this.#environment = environment;
     this.#host = host;
-    this.#firstLife = this.#starting = settlement();
-    this.#life = undefined;
+    this.#firstStart = this.#starting = settlement();
+    this.#lastRun = undefined;
     this.#repaired = [];
     this.#retry = { kind: "none" };
     this.ended = this.#run().catch((error: unknown) => {
@@ -123,23 +123,23 @@ export class MemberLoop implements EtcdServer {
   /** Resolves once the member is serving clients. */
   static async start(environment: RepairEnvironment, host: Host): Promise<MemberLoop> {
     const loop = new MemberLoop(environment, host);
-    await loop.#firstLife.promise;
-    if (loop.#life === undefined) throw await loop.ended;
+    await loop.#firstStart.promise;
+    if (loop.#lastRun === undefined) throw await loop.ended;
     return loop;
   }
 
   get running(): RunningMember {
-    return this.#life!.running;
+    return this.#lastRun!.running;
   }
 
   get clientPorts(): readonly number[] {
-    return this.#life!.clientPorts;
+    return this.#lastRun!.clientPorts;
   }
 
   async close(): Promise<void> {
     this.#host.closing.abort(new Error("the server is closed"));
     await this.#starting.promise;
-    await this.#life!.close();
+    await this.#lastRun!.close();
   }
 
   /** Runs the loop. Rejects with the error that finally stops the member. */
@@ -149,7 +149,7 @@ export class MemberLoop implements EtcdServer {
       if (state.kind === "surveying") {
         this.#host.closing.signal.throwIfAborted();
         state = await this.#launch(state.memory);
-      } else state = { kind: "surveying", memory: await this.#live(state) };
+      } else state = { kind: "surveying", memory: await this.#runLaunched(state) };
     }
   }
 
@@ -157,7 +157,7 @@ export class MemberLoop implements EtcdServer {
    * Runs one round of the start. A survey keeps the WAL's entries in memory, so no reference to it may outlive this
    * call.
    */
-  async #launch(memory: Memory): Promise<LoopState> {
+  async #launch(memory: StartMemory): Promise<LoopState> {
     await this.#host.ports.hold?.();
     const step = await startStep(this.#environment, this.#host.ports, memory);
     if (step.kind === "changed") {
@@ -166,7 +166,7 @@ export class MemberLoop implements EtcdServer {
     }
     const { attach, repairs } = step.plan;
     try {
-      return { kind: "launched", life: await this.#host.launch(step.plan), attach, repairs };
+      return { kind: "launched", run: await this.#host.launch(step.plan), attach, repairs };
     } catch (error) {
       // The start table chose to launch despite the known damage, and would do so again. Do not loop.
       if (memory.damage !== undefined) throw error;
@@ -174,11 +174,11 @@ export class MemberLoop implements EtcdServer {
     }
   }
 
-  async #live({ life, attach, repairs }: Launched): Promise<Memory> {
+  async #runLaunched({ run, attach, repairs }: Launched): Promise<StartMemory> {
     const environment = this.#environment;
     const { fileSystem, dirs } = environment;
     const { mayRestart, closing } = this.#host;
-    const { member, walMark } = life.running;
+    const { member, walMark } = run.running;
     const { config } = member;
     const repairsItself = config.autoMaintenance && mayRestart;
     const job = new RepairJob(environment, member, async (damage, method, asidePath) => {
@@ -195,27 +195,27 @@ export class MemberLoop implements EtcdServer {
     try {
       closing.signal.throwIfAborted();
       if (config.autoMaintenance) void fileSystem.remove(stagedPath(dirs)).catch(passFileError);
-      const { ready } = await attach(life.running);
-      await life.open(ready.then(() => this.#report()));
+      const { ready } = await attach(run.running);
+      await run.open(ready.then(() => this.#report()));
     } catch (error) {
       failure = error as Error;
     }
     closing.signal.removeEventListener("abort", abort);
     const hasServed = failure === undefined;
     if (failure === undefined) {
-      this.#life = life;
+      this.#lastRun = run;
       if (this.#retry.kind === "restarting") this.#retry = { kind: "serving", sinceMs: environment.clock.now() };
       this.#starting.resolve();
-      failure = await life.ended;
+      failure = await run.ended;
     }
     if (failure instanceof LostEntriesError) await walMark.markLost();
     // If the loop exits after the member has served clients, closing the member is left to the caller of `close()`.
-    const isOver = !repairsItself || config.forceNewCluster || fatalDamage(failure, config) === undefined;
-    if (hasServed && ((isOver && !(failure instanceof SnapshotRestart)) || closing.signal.aborted)) throw failure;
+    const isFinal = !repairsItself || config.forceNewCluster || fatalDamage(failure, config) === undefined;
+    if (hasServed && ((isFinal && !(failure instanceof SnapshotRestart)) || closing.signal.aborted)) throw failure;
     if (hasServed) this.#starting = settlement();
     const ran = identityOf(member);
     environment.activity?.restart();
-    await closeAfterFailure(life);
+    await closeAfterFailure(run);
     this.#host.ports.release();
     await job.idle;
     if (!(failure instanceof SnapshotRestart)) return this.#afterFailure(failure, config, ran);
@@ -224,7 +224,7 @@ export class MemberLoop implements EtcdServer {
   }
 
   /** Returns what the next round must know about `failure`. Throws `failure` if another round could not help. */
-  #afterFailure(failure: Error, config: MemberConfig, ran?: Memory["ran"]): Memory {
+  #afterFailure(failure: Error, config: MemberConfig, ran?: StartMemory["ran"]): StartMemory {
     const { clock } = this.#environment;
     // With --force-new-cluster, the next round would only repeat the same forced start.
     if (config.forceNewCluster) throw failure;

@@ -68,7 +68,7 @@ export async function nextStep(
     return `the WAL holds the whole history: run ${await moveAside(fileSystem, dirs.db)} and start the member again, which restores the database`;
   const voters = survey === undefined ? "unknown" : knownVoters(survey, found!);
   const clusterCase = asked ?? (voters === "one" ? "alone" : voters);
-  const command = (way: Way): string => inlineCommand(rebuildCommand(way, config, clusterCase));
+  const command = (method: RebuildMethod): string => inlineCommand(rebuildCommand(method, config, clusterCase));
   const restore = damage.part === "wal" ? "" : `, or restore a backup with ${command("restore")}`;
   const others = clusterCase === "alone" ? "" : " (add copies of the other members' directories as further arguments)";
   return await stepFor(
@@ -153,14 +153,14 @@ export function recoveryStep(config: Settings): string {
   return `run ${inlineCommand(rebuildCommand("recover", config, "alone"))}, and start the member again`;
 }
 
-type Way = "recover" | "restore";
+type RebuildMethod = "recover" | "restore";
 
 /**
  * Returns the `etcdutl` command that rebuilds the data directory and sets the old data aside. Unless the member is
  * known to be the only voter, the new cluster keeps the member list from the data and needs a majority of those
  * members. So even if the operator runs the command of every member, at most one cluster results.
  */
-function rebuildCommand(way: Way, config: Settings, clusterCase: ClusterCase): PrintedCommand {
+function rebuildCommand(method: RebuildMethod, config: Settings, clusterCase: ClusterCase): PrintedCommand {
   const itself = config.advertisePeerUrls.map(({ text }) => `${config.name}=${text}`).join(",");
   const root = resolve(dataDir(config.dataDir, config.walDir).root);
   const target = [
@@ -172,7 +172,7 @@ function rebuildCommand(way: Way, config: Settings, clusterCase: ClusterCase): P
   const archive = config.backupUrl ? redactUrls(absoluteArchiveUrl(config.backupUrl)) : undefined;
   const keyFile = config.backupIdentityFile ? resolve(config.backupIdentityFile) : "BACKUP_KEY_FILE";
   const key = config.backupIdentityFile || config.backupRecipients?.length ? [`--identity=${keyFile}`] : [];
-  if (way === "recover")
+  if (method === "recover")
     return changing`etcdutl recover ${root} ${archive === undefined ? [] : [`--backup-url=${archive}`, ...key]} ${target}`;
   if (archive !== undefined) return changing`etcdutl backup restore ${archive} ${key} ${target}`;
   return changing`etcdutl snapshot restore SNAPSHOT_FILE ${target}`;

@@ -6,7 +6,7 @@ import { urlTexts } from "../../base/go/go-url.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { type Facts, isFaulty, type Owner } from "../../core/start/facts.ts";
-import { knownVoters, swapOf } from "../../core/start/findings.ts";
+import { findSwappedMembers, knownVoters } from "../../core/start/findings.ts";
 import type { RefusingRow, Situation } from "../../core/start/start-table.ts";
 import { sleep } from "../../io/clock.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
@@ -19,8 +19,8 @@ import { memberLists, whileListening } from "../cluster/repair/peer-search.ts";
 import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
 import type { Inquiry } from "./inquiry.ts";
 import { type ClusterCase, recoveryStep } from "./next-step.ts";
-import { runsElsewhere, runsWithout } from "./running-quorum.ts";
-import { searches, startSettings } from "./start-flags.ts";
+import { hasQuorumWithout, isRunningElsewhere } from "./running-quorum.ts";
+import { searchesForCluster, startSettings } from "./start-flags.ts";
 
 /** How long to collect the URLs of the peers that dial this member. Members dial a missing peer every 100 ms. */
 const DIALER_URLS_WAIT_MS = 300;
@@ -182,7 +182,7 @@ async function foreignDatabaseError(inquiry: Inquiry): Promise<Error> {
 
 async function removedError({ round, identity }: Inquiry): Promise<Error> {
   const { environment, survey, memory } = round;
-  await stayOut(environment, identity);
+  await recordAndLogRemoval(environment, identity);
   const text = `${nameOf(identity)} has been permanently removed from the cluster; its data directory (${survey.dirs.root}) must be removed`;
   return memory.isRemoved === true ? memory.failure! : new RecordedRemovalError(text);
 }
@@ -204,7 +204,7 @@ function nameOf({ memberId }: Owner): string {
 }
 
 function swapText(facts: Facts, config: RepairEnvironment["config"]): string {
-  const { owner, described } = swapOf(facts, startSettings(config))!;
+  const { owner, described } = findSwappedMembers(facts, startSettings(config))!;
   const [ownerName, name] = [owner.name || idHex(owner.id), described.name].map((text) => JSON.stringify(text));
   const folders = config.walDir === "" ? facts.dirs.member : `${facts.dirs.member} and the files in ${facts.dirs.wal}`;
   return (
@@ -224,9 +224,9 @@ export function repairHint({ repairs }: Situation, facts: Facts): string | undef
   return `${past}: replace the disk, or allow more with ${shellCommand(changing`rm ${resolve(markerPath(facts, "repairs"))}`)}`;
 }
 
-async function stayOut(environment: RepairEnvironment, identity: Owner): Promise<void> {
+async function recordAndLogRemoval(environment: RepairEnvironment, identity: Owner): Promise<void> {
   const { config, logger } = environment;
-  if (!searches(config)) return;
+  if (!searchesForCluster(config)) return;
   await recordRemoval(environment, identity);
   const move = (root: string, pattern: string): string => {
     const target = resolve(root, `removed-${idHex(identity.memberId)}`);
@@ -256,13 +256,13 @@ async function findClusterCase({ round, identity }: Inquiry): Promise<ClusterCas
   const own = isForeign ? { ...identity, members: [] } : identity;
   const ownUrls = urlTexts(config.advertisePeerUrls);
   const ask = async (dialers: ReadonlySet<string>): Promise<ClusterCase | undefined> => {
-    if (await runsElsewhere(environment, own)) return "clone";
+    if (await isRunningElsewhere(environment, own)) return "clone";
     await sleep(clock, DIALER_URLS_WAIT_MS);
     const lists = await memberLists(environment, [...otherPeerUrls(own.members, config), ...dialers]);
     for (const list of lists) {
       const holder = list.members.find(({ peerURLs }) => peerURLs.some((url) => ownUrls.includes(url)));
       if (holder === undefined || (own.clusterId !== 0n && list.clusterId !== own.clusterId)) continue;
-      return (await runsWithout(environment, { ...list, memberId: holder.id })) ? "quorum" : "no-quorum";
+      return (await hasQuorumWithout(environment, { ...list, memberId: holder.id })) ? "quorum" : "no-quorum";
     }
     return undefined;
   };

@@ -31,7 +31,7 @@ export class RestoreWatch {
   }
 
   async during(wait: () => Promise<void>): Promise<void> {
-    this.#before = await this.#restores();
+    this.#before = await this.#restoreFolders();
     try {
       await wait();
       await this.#requireUnchanged();
@@ -42,14 +42,14 @@ export class RestoreWatch {
 
   async #requireUnchanged(): Promise<void> {
     const before = this.#before;
-    if (before !== (await this.#restores())) throw new RestoredMeanwhileError("the data directory was restored");
+    if (before !== (await this.#restoreFolders())) throw new RestoredMeanwhileError("the data directory was restored");
   }
 
   /**
    * Lists the folders that restores have created. Every restore moves `member` to a new folder, even if the member has
    * no data.
    */
-  async #restores(): Promise<string> {
+  async #restoreFolders(): Promise<string> {
     const { fileSystem, dirs } = this.environment;
     const folder = `${dirs.root}/${SET_ASIDE_FOLDER}`;
     const names = (await fileSystem.stat(folder))?.isDirectory ? await fileSystem.list(folder) : [];

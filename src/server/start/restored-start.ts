@@ -28,7 +28,7 @@ import { waitLog } from "../member/wait-log.ts";
  * How long a member waits if its cluster ID was derived from the restore's flags, as in etcd. There is no ID to agree
  * on then. The member only needs to notice peers that are already running or are starting at the same time.
  */
-const DERIVED_PATIENCE_MS = 2000;
+const DERIVED_ID_WAIT_MS = 2000;
 const RETRY_MS = 100;
 /**
  * How long to keep responding after a majority is reached, so that the other members see the same majority. This member
@@ -41,7 +41,7 @@ export function awaitRestoredPeers(environment: JoinEnvironment, own: RestoredMe
   const { clock, activity } = environment;
   activity?.noteData("restored");
   activity?.begin("waiting", "it was restored, and starts together with the other restored members");
-  const endMs = clock.now() + (hasDerivedId(own) ? DERIVED_PATIENCE_MS : Number.POSITIVE_INFINITY);
+  const endMs = clock.now() + (hasDerivedId(own) ? DERIVED_ID_WAIT_MS : Number.POSITIVE_INFINITY);
   const others = own.members.filter(({ id, isLearner }) => id !== own.memberId && !isLearner);
   const hint =
     "to restore the cluster, stop each member that has other data or none, and run the line that the restore has printed " +

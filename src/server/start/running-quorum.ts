@@ -16,7 +16,7 @@ const RETRY_MS = 100;
  * How long to wait for a response from this member's old address. If a member has moved and its old address drops
  * packets, its start takes this much longer.
  */
-const ORIGINAL_PATIENCE_MS = 1500;
+const OLD_ADDRESS_TIMEOUT_MS = 1500;
 
 export function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): boolean {
   return urlTexts(config.advertisePeerUrls).some((url) => peerURLs.includes(url));
@@ -26,7 +26,7 @@ export function hasOwnUrl({ config }: JoinEnvironment, { peerURLs }: Member): bo
  * Returns true if a quorum of the other voters is running and lists this member at one of its configured peer URLs. The
  * URL matters because a copy of the data at another address is no danger to the cluster that it was taken from.
  */
-export async function runsWithout(
+export async function hasQuorumWithout(
   environment: JoinEnvironment,
   { clusterId, memberId, members }: FormerIdentity,
 ): Promise<boolean> {
@@ -45,13 +45,13 @@ export async function runsWithout(
 /**
  * Returns true if another process is running as this member, at the peer URLs that the cluster has on record for it.
  */
-export async function runsElsewhere(
+export async function isRunningElsewhere(
   environment: JoinEnvironment,
   { clusterId, memberId, members }: FormerIdentity,
 ): Promise<boolean> {
   const stored = members.find(({ id }) => id === memberId)?.peerURLs ?? [];
   const urls = new Set([...stored, ...urlTexts(environment.config.advertisePeerUrls)]);
-  return [...(await probeAll(environment, urls, ORIGINAL_PATIENCE_MS))].some(
+  return [...(await probeAll(environment, urls, OLD_ADDRESS_TIMEOUT_MS))].some(
     ([url, state]) =>
       state.kind === "member" &&
       (clusterId === 0n || state.clusterId === clusterId) &&
@@ -59,11 +59,11 @@ export async function runsElsewhere(
   );
 }
 
-/** Like `runsWithout()`, but checks the cluster of any peer that dials this member within `patienceMs`. */
+/** Like `hasQuorumWithout()`, but checks the cluster of any peer that dials this member within `patienceMs`. */
 export function isDialedByQuorum(environment: JoinEnvironment, patienceMs: number): Promise<boolean> {
   return isDialedBy(environment, patienceMs, async (peer) => {
     const own = peer.members.find((member) => hasOwnUrl(environment, member));
-    return own !== undefined && (await runsWithout(environment, { ...peer, memberId: own.id }));
+    return own !== undefined && (await hasQuorumWithout(environment, { ...peer, memberId: own.id }));
   });
 }
 

@@ -32,10 +32,10 @@ export function startFlags(config: MemberConfig, { markers }: Facts, nowMs: numb
 
 function stateOf(config: MemberConfig): Flags["state"] {
   if (config.follow.length > 0) return "follow";
-  return searches(config) ? "search" : isLoneFounder(config) ? "lone" : config.initialClusterState;
+  return searchesForCluster(config) ? "search" : isLoneFounder(config) ? "lone" : config.initialClusterState;
 }
 
-export function searches(config: MemberConfig): boolean {
+export function searchesForCluster(config: MemberConfig): boolean {
   return config.join.length > 0 || config.autoBootstrap === true;
 }
 
@@ -45,7 +45,7 @@ export function searches(config: MemberConfig): boolean {
  */
 export function isLoneFounder(config: MemberConfig): boolean {
   const isStatic = config.discoverySrv === "" && config.discovery.endpoints.length === 0 && config.follow.length === 0;
-  const isPlain = config.initialClusterState === "new" && !searches(config) && !config.forceNewCluster;
+  const isPlain = config.initialClusterState === "new" && !searchesForCluster(config) && !config.forceNewCluster;
   return isStatic && isPlain && listsOnlyItself(config) && config.listenPeerUrls.length > 0;
 }
 

@@ -14,7 +14,7 @@ import { type Survey, surveyDataDir } from "../../storage/survey/survey.ts";
 import type { RepairEnvironment } from "../cluster/repair/repair-environment.ts";
 import { entryCheck } from "../member/entry-check.ts";
 import { change, type Repaired } from "./change.ts";
-import { Inquiry, type Memory, type StartPorts } from "./inquiry.ts";
+import { Inquiry, type StartMemory, type StartPorts } from "./inquiry.ts";
 import { type LaunchPlan, planLaunch } from "./launch-plan.ts";
 import { refusalOf, repairHint, unusableFilesError } from "./refusal.ts";
 import { RestoredMeanwhileError, RestoreWatch } from "./restore-watch.ts";
@@ -25,10 +25,10 @@ const OWN_ORIGINS: readonly Situation["origin"][] = ["own", "copied", "restored"
 
 export type Step =
   | { readonly kind: "launch"; readonly plan: LaunchPlan }
-  | { readonly kind: "changed"; readonly memory: Memory; readonly repaired?: Repaired };
+  | { readonly kind: "changed"; readonly memory: StartMemory; readonly repaired?: Repaired };
 
 /** Rejects if the start is refused, or with an error from the disk, the backup archive or the cluster. */
-export async function startStep(given: RepairEnvironment, ports: StartPorts, memory: Memory): Promise<Step> {
+export async function startStep(given: RepairEnvironment, ports: StartPorts, memory: StartMemory): Promise<Step> {
   const isThorough = memory.failure !== undefined && memory.isRemoved !== true;
   const survey = await surveyDataDir(given, { isThorough, entryCheck });
   const watch = new RestoreWatch(withEffectiveConfig(withoutLeftoverForce(given, survey), survey, memory));
@@ -88,7 +88,7 @@ function withoutLeftoverForce(environment: RepairEnvironment, survey: Survey): R
   return { ...environment, config: { ...config, forceNewCluster: false } };
 }
 
-function withEffectiveConfig(environment: RepairEnvironment, survey: Survey, memory: Memory): RepairEnvironment {
+function withEffectiveConfig(environment: RepairEnvironment, survey: Survey, memory: StartMemory): RepairEnvironment {
   const { config } = environment;
   const isRemoved = memory.isRemoved === true || survey.database.removedIds.has(survey.log.owner?.memberId ?? 0n);
   const isRejoining = isLoneFounder(config) && (survey.markers.rejoin.state === "intact" || isRemoved);

@@ -74,7 +74,7 @@ export async function surveyDatabase(
       const isNew = metas.every(({ txid, pageCount }) => txid <= 1 && pageCount <= NEW_FILE_PAGES);
       return {
         ...absent,
-        ...remainsOf(database),
+        ...salvagedContents(database),
         state: isUnreadable(error) ? "unreadable" : "damaged",
         problem: error.message,
         isSealed: database.hasChecksums,
@@ -92,7 +92,7 @@ function contentsOf(reader: BackendReader): DatabaseContents {
   };
 }
 
-function remainsOf(database: DamagedDatabase): DatabaseContents {
+function salvagedContents(database: DamagedDatabase): DatabaseContents {
   for (const { applied, buckets } of database.transactions(SMALL_BUCKETS))
     if (applied.index > 0) return contentsOf(readerOf(buckets));
   return NO_CONTENTS;

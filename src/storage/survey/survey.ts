@@ -30,8 +30,9 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
   const { fileSystem, dirs } = location;
   const snapNames = (await fileSystem.stat(dirs.snap))?.isDirectory ? await fileSystem.list(dirs.snap) : undefined;
   const expected = snapNames?.map(parseSnapshotFileName).findLast((file) => file !== undefined);
-  const { read: readLog, ...log } = await confirmed(() => surveyLog(location, { ...options, expected }));
-  const databaseAt = (path: string): Promise<DatabaseFacts> => confirmed(() => surveyDatabase(location, path, options));
+  const { read: readLog, ...log } = await rereadIfFaulty(() => surveyLog(location, { ...options, expected }));
+  const databaseAt = (path: string): Promise<DatabaseFacts> =>
+    rereadIfFaulty(() => surveyDatabase(location, path, options));
   const isDisplaced = snapNames?.includes(`db${DISPLACED_SUFFIX}`) === true && !snapNames.includes("db");
   let database = await databaseAt(isDisplaced ? dirs.db + DISPLACED_SUFFIX : dirs.db);
   // The installation of a snapshot was interrupted. The index in `db` is unreliable then: etcd writes the new index
@@ -46,7 +47,7 @@ export async function surveyDataDir(location: Location, options: SurveyOptions):
   }
   const markers: Partial<Record<keyof MarkerValues, unknown>> = {};
   for (const name of Object.keys(MARKERS) as (keyof MarkerValues)[])
-    markers[name] = await confirmed(() => readMarker(location, name));
+    markers[name] = await rereadIfFaulty(() => readMarker(location, name));
   const mark = await fileSystem.stat(`${dirs.root}/${RESTORE_MARK}`);
   const restore = { isRestoring: mark !== undefined, isReplacing: mark !== undefined && mark.size > 0 };
   const hiddenLog = await surveyHiddenLog(location);
@@ -75,7 +76,7 @@ async function surveyHiddenLog(location: Location): Promise<Facts["hiddenLog"]> 
   return { path: dirs.wal, snapshotIndex: state === "intact" ? snapshot.index : undefined };
 }
 
-async function confirmed<T extends { readonly state: FileState }>(read: () => Promise<T>): Promise<T> {
+async function rereadIfFaulty<T extends { readonly state: FileState }>(read: () => Promise<T>): Promise<T> {
   const first = await read();
   return isFaulty(first) ? await read() : first;
 }
