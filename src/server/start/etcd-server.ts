@@ -1,6 +1,6 @@
 /**
  * Starts the whole server (etcd server/embed/etcd.go, StartEtcd). It binds the ports first, so that a port in use is
- * reported before any file is changed. It then starts the member, and finally serves clients.
+ * reported before the WAL or the database is opened. It then starts the member, and finally serves clients.
  */
 
 import { idHex } from "../../base/bytes.ts";
