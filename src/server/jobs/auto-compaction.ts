@@ -1,9 +1,9 @@
 /**
- * Automatic compaction, on the leader only (etcd server/etcdserver/api/v3compactor).
+ * Automatic compaction, which runs only on the leader (etcd server/etcdserver/api/v3compactor).
  *
- * - periodic: the revision is sampled ten times per interval (the retention period, at most one hour) and what was
- *   current one retention period ago is compacted once per interval.
- * - revision: every five minutes everything but the newest `retention` revisions is compacted.
+ * - periodic: the interval is the retention period, but at most one hour. The revision is sampled ten times per
+ *   interval. Once per interval, the store is compacted to the revision sampled one retention period ago.
+ * - revision: every five minutes, all but the newest `retention` revisions are compacted.
  */
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { RequestField } from "../../core/apply/raft-request.ts";
@@ -107,7 +107,7 @@ export class AutoCompaction {
   }
 }
 
-/** What the configuration asks of this member; undefined: nothing. */
+/** Returns the member's compaction job, or undefined if automatic compaction is not configured. */
 export function autoCompactionOf(member: MemberHost): AutoCompaction | undefined {
   const { clock, config, logger, proposer, tracer } = member;
   if (config.autoCompaction === undefined) return undefined;

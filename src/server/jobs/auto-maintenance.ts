@@ -1,4 +1,7 @@
-/** The jobs of --auto-maintenance. */
+/**
+ * Builds the background jobs of --auto-maintenance: the quota guard, recovery from NOSPACE, defragmentation, space
+ * warnings and the comparison of compaction hashes.
+ */
 import { NONE } from "../../core/raft/types.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member/member.ts";
@@ -47,7 +50,8 @@ export function maintenanceJobs(
   const keepReserve = (): void => {
     if (defragmentation.isUrgent() && mayMaintain(member)) defragmentation.startIfUrgent();
   };
-  // The wait ends with the run, even a failed one. It includes the wait for a leader.
+  // Returns true while compaction must pause for an urgent defragmentation. The pause includes any wait for a leader,
+  // and ends when the defragmentation finishes, even if it fails.
   const holdsCompaction = (): boolean => {
     guard.prepareSpan();
     keepReserve();
@@ -55,7 +59,7 @@ export function maintenanceJobs(
   };
   const startKeepingReserve = (): void => {
     member.compactions.mustWait = holdsCompaction;
-    // Other members admit writes by the size of their own files.
+    // Check after every apply: other members admit writes based on their own file sizes, not this member's.
     member.onApplied.add(keepReserve);
   };
   const every = (periodMs: number, failureMessage: string, run: () => Promise<void>): Job =>
@@ -73,7 +77,10 @@ export function maintenanceJobs(
   ];
 }
 
-/** Under CORRUPT, or on a damaged disk, the files are evidence, and stay as they are. */
+/**
+ * Returns true if the files must be preserved for diagnosis: the CORRUPT alarm is raised, the disk is damaged, or the
+ * files were moved or deleted.
+ */
 function holdsEvidence({ misplacement, state, damage }: Member): boolean {
   return damage.current !== undefined || misplacement !== undefined || state.alarms.isRaised(AlarmType.CORRUPT);
 }

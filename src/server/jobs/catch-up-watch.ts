@@ -1,5 +1,6 @@
 /**
- * Reports members that are catching up, in the log and the metrics. A leader watches its followers, a follower itself.
+ * Logs and exports metrics about members that are catching up with the Raft log. A leader monitors its followers, and a
+ * follower monitors itself.
  */
 import { idHex } from "../../base/bytes.ts";
 import { CATCH_UP_PROBLEMS, catchUpText } from "../../base/catch-up.ts";
@@ -13,7 +14,9 @@ import { NONE } from "../../core/raft/types.ts";
 import type { MemberHost } from "../member/member-host.ts";
 import { type Job, timerJob } from "../member/upkeep/job.ts";
 
-/** A follower that has ignored this many heartbeats, and at least as many samples, has stopped. */
+/**
+ * A follower counts as down once it has been silent for this many heartbeat intervals, and at least as many samples.
+ */
 const SILENT_BEATS = 3;
 
 interface Watched {
@@ -70,7 +73,8 @@ function log({ logger, memberId }: MemberHost, id: bigint, event: CatchUpEvent):
   const subject = id === memberId ? "this member" : "a follower";
   const named = { [id === memberId ? "local-member-id" : "remote-peer-id"]: idHex(id) };
   if (event.kind === "level") {
-    // Appends that wait in a slow link carry an old commit index, so a follower cannot be sure.
+    // A follower cannot be sure that it has caught up: append messages delayed by a slow link carry an old commit
+    // index.
     logger.info(`${subject} has caught up${id === memberId ? " with the entries that it knows of" : ""}`, named);
     return;
   }

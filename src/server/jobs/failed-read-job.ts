@@ -1,4 +1,4 @@
-/** Reads again where the disk has failed a read, so that an error that passes by itself needs no repair. */
+/** Periodically retries reads of the database or WAL that failed, so that a transient disk error needs no repair. */
 import { isReadable } from "../../io/uncached.ts";
 import { recheckFailedRead } from "../../storage/bolt/failed-reads.ts";
 import type { Wal } from "../../storage/wal/wal.ts";

@@ -1,11 +1,13 @@
 /**
- * Expiry of leases on the leader, and their checkpoints: both through raft (etcd server/etcdserver/server.go,
+ * The leader's lease expiry and lease checkpoints, both proposed through Raft (etcd server/etcdserver/server.go,
  * revokeExpiredLeases).
  *
- * DIVERGES: what one leader found is proposed in its own term or not at all. etcd passes it on to the next leader,
- * which may have renewed the lease. And only while the lease is that one: whoever revokes it and grants the ID again
- * would lose the new one, and its keys. That is judged when the revocation or the checkpoint enters the log, by what is
- * applied and by the entries before it.
+ * DIVERGES: a leader proposes an expiry only in the term in which it detected it. etcd forwards the proposal to the
+ * next leader, which may have renewed the lease.
+ *
+ * DIVERGES: a revocation or checkpoint is dropped if its lease ID has been revoked and granted again. Otherwise the
+ * client would lose the new lease and its keys. This is checked as the proposal enters the Raft log, against the
+ * applied state and the unapplied entries before it.
  */
 import { idHex } from "../../base/bytes.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
@@ -24,12 +26,12 @@ import type { MemberHost } from "../member/member-host.ts";
 import type { PendingRequest } from "../member/raft/pending-requests.ts";
 
 /**
- * Of the leases that one look found. Those found later do not wait for them: the lessor would name them again only
- * after 3 s.
+ * The maximum number of concurrent revocations for the leases found in one tick. Later ticks have their own limit
+ * instead of waiting, because the lessor would report their leases again only after 3 s.
  */
 const REVOKES_IN_FLIGHT_MAX = 16;
 
-/** The expired leases that one look found. */
+/** The expired leases that one tick found. */
 interface Round {
   readonly term: number;
   readonly queue: bigint[];
@@ -38,7 +40,7 @@ interface Round {
 
 export class LeaseExpiry {
   readonly #member: MemberHost;
-  /** Expired leases that wait for the grant at this place of the log. */
+  /** Expired leases whose revocation waits for a pending grant of the same ID, with that grant's term and index. */
   readonly #spared: WeakMap<Lease, { readonly term: number; readonly index: number }>;
 
   constructor(member: MemberHost) {
@@ -68,8 +70,8 @@ export class LeaseExpiry {
   }
 
   /**
-   * If one of their leases is replaced, all are left out: until their next checkpoints, a new leader would only give
-   * them more time.
+   * Proposes checkpoints. If any of their lease IDs has been granted again, the whole batch is dropped. That is safe:
+   * until the next checkpoint, a new leader would merely give these leases more time.
    */
   #checkpoint(checkpoints: readonly LeaseCheckpoint[], term: number, regrants: PendingRegrants): void {
     const member = this.#member;
@@ -90,13 +92,13 @@ export class LeaseExpiry {
     member.proposer.propose(RequestField.LeaseCheckpoint, request, auth.rootInfo(), pending);
   }
 
-  /** The term that this member leads as raft has it now; 0: none. */
+  /** The current Raft term if this member is the leader, or else 0. */
   get #termLed(): number {
     const { hardState, softState } = this.#member.node.basicStatus();
     return softState.raftState === StateType.StateLeader ? hardState.term : 0;
   }
 
-  /** A request that is no longer wanted once the term is over. */
+  /** Wraps a proposal so that it is abandoned once this member is no longer the leader of `term`. */
   #inTerm(term: number, request: PendingRequest): PendingRequest {
     const isOver = (): boolean => this.#termLed !== term;
     return {
@@ -119,13 +121,14 @@ export class LeaseExpiry {
     for (let i = 0; i < REVOKES_IN_FLIGHT_MAX; i++) this.#revokeNext(round);
   }
 
-  /** Whether the lease has expired, and need not wait for entries that would replace it. */
+  /** Returns true if the lease has expired, and no unapplied entries would revoke it and grant its ID again. */
   #isDue(id: bigint, { regrants, term }: Round): boolean {
     const { appliedIndex, clock, leaseClock, state } = this.#member;
     const lease = state.lessor.lookup(id);
     if (lease?.expired(leaseClock.at(clock.now())) !== true) return false;
     const spared = this.#spared.get(lease);
-    // Once: if it outlives those entries they were refused, and whoever sent them could keep it alive with more.
+    // Defer only once per term. If the lease survives those entries, they were rejected, and their sender could
+    // otherwise keep it alive by sending more.
     if (spared?.term === term) return appliedIndex >= spared.index;
     const index = regrants.indexOf(id, appliedIndex);
     if (index !== undefined) this.#spared.set(lease, { term, index });
@@ -163,11 +166,11 @@ export class LeaseExpiry {
 }
 
 /**
- * Leases that a leader's log revokes and then grants again, in entries that are not applied yet. A revocation or a
- * checkpoint behind those would hit the new lease.
+ * Finds leases that unapplied entries in the leader's Raft log revoke and then grant again. A revocation or checkpoint
+ * appended after those entries would affect the new lease.
  *
- * Each entry is read once and nothing is forgotten, so an instance serves one round of expiry or of checkpoints within
- * one term. It may name a lease whose revocation or grant will be refused.
+ * Each entry is decoded once and results are never discarded, so an instance is valid for only one round of expiry or
+ * checkpoints, within one term. It may report a lease whose revocation or grant will be rejected.
  */
 export class PendingRegrants {
   readonly #node: RawNode;
@@ -185,8 +188,8 @@ export class PendingRegrants {
   }
 
   /**
-   * The index of the newest such grant, if there is one. Looks at the log from behind `appliedIndex` to its present
-   * end.
+   * Returns the index of the latest grant of `id` that follows a revocation, if any. Scans the entries after
+   * `appliedIndex`.
    */
   indexOf(id: bigint, appliedIndex: number): number | undefined {
     for (const { index, type, data } of this.#node.entriesAfter(Math.max(appliedIndex, this.#lastReadIndex))) {

@@ -1,4 +1,6 @@
-/** The jobs that every member runs. `running-member.ts` adds those that need the member's services. */
+/**
+ * Builds the background jobs that every member runs. `running-member.ts` adds those that need the member's services.
+ */
 
 import { LEASE_TICK_MS } from "../../core/lease/lease-clock.ts";
 import { MONITOR_VERSION_INTERVAL_MS } from "../../core/version/version-monitor.ts";
@@ -27,7 +29,7 @@ export function memberJobs(
   const checkDataDir = (): Promise<void> => dataDirWatch.look(wal, member.state.backend);
   const freeDiskBytes = async (): Promise<number | undefined> => await fileSystem.availableBytes?.(dirs.snap);
   const leases = new LeaseExpiry(member);
-  // At once, as in etcd: old files may be what fills the disk.
+  // Purge immediately at startup, as etcd does. Old files may be what fills the disk.
   const purging = { periodMs: config.purgeMs, runsAtStart: true, failureMessage: "failed to purge old files" };
   const segmentPurging = { periodMs: SEGMENT_PURGE_MS, failureMessage: purging.failureMessage };
   return [

@@ -1,4 +1,7 @@
-/** Keeps the member's `MemoryGauge` and the bounds that follow it current, and tells the log when memory is low. */
+/**
+ * Periodically updates the member's `MemoryGauge` and the client and watch limits derived from it. Logs a warning when
+ * memory is low.
+ */
 import type { MemberHost } from "../member/member-host.ts";
 import { type Job, timerJob } from "../member/upkeep/job.ts";
 

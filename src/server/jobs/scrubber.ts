@@ -1,7 +1,7 @@
 /**
- * Reads the database and the needed WAL from the disk every `--scrub-interval`, so that damage is found while the other
- * members are intact, and not at the next start. A start verifies both, so the first pass need not come at once,
- * unless the start had a saved index (ADR 0064).
+ * Rereads the database and the live WAL segments from disk every `--scrub-interval`. Damage is then found while the
+ * other members are still intact, instead of at the next restart. Startup verifies both, so the first pass can wait,
+ * unless startup loaded a saved key index and skipped verifying the keys (ADR 0064).
  */
 import { DamageError } from "../../base/errors/damage-error.ts";
 import { sleep } from "../../io/clock.ts";
@@ -13,9 +13,12 @@ import { WalDamagedError, type WalProblem } from "../../storage/wal/wal-problem.
 import type { MemberHost } from "../member/member-host.ts";
 import { type Job, periodicJob } from "../member/upkeep/job.ts";
 
-/** 1 GB takes a minute, and up to seven while the WAL syncs slowly. */
+/** The scrub rate. 1 GB takes one minute, or up to seven while WAL fsyncs are slow. */
 const BYTES_PER_MS = 16 * 1024;
-/** Pages that a pinned transaction holds are not reused, so a long pin would make the file grow. */
+/**
+ * The longest time for which one read transaction is held. Its pages cannot be reused, so a long one would make the
+ * file grow.
+ */
 const PIN_MS_MAX = 5000;
 const CHECK_MS_MAX = 10_000;
 
@@ -25,7 +28,7 @@ type Parts = Pick<
 >;
 type ScrubbedLog = Pick<Wal, "durableSegments">;
 
-/** Undefined if scrubbing is switched off. */
+/** Returns the scrubber job, or undefined if scrubbing is disabled. */
 export function scrubberJob(member: Parts, wal: ScrubbedLog): Job | undefined {
   const { scrubIntervalMs } = member.config;
   if (scrubIntervalMs === 0) return undefined;
@@ -39,7 +42,7 @@ class Scrubber {
   readonly #wal: ScrubbedLog;
   readonly #startedMs: number;
   #lastPassMs: number | undefined;
-  /** The failed reads that cut the last pass short. */
+  /** The read errors that interrupted the last pass. Once one of them clears, a new pass is due. */
   #failedReads: readonly DamageError[];
 
   constructor(member: Parts, wal: ScrubbedLog) {
@@ -60,7 +63,7 @@ class Scrubber {
     const bytesBefore = metrics.disk.scrubbedBytes;
     this.#failedReads = [];
     if (damage.database === undefined && !(await this.#scrubDatabase())) {
-      // The new file is scrubbed at the next check.
+      // The database file was replaced. Scrub the new one at the next check.
       this.#lastPassMs = Number.NEGATIVE_INFINITY;
       return;
     }
@@ -80,11 +83,14 @@ class Scrubber {
     if (damage?.failedRead !== undefined) this.#failedReads = [...this.#failedReads, damage];
   }
 
-  /** Members that start together spread their first passes over the interval. */
+  /**
+   * Returns when the next pass is due. First passes are staggered by member ID, so that members that start together do
+   * not scrub together.
+   */
   #dueMs(): number {
     const { config, memberId, state } = this.#member;
     if (this.#lastPassMs !== undefined) return this.#lastPassMs + config.scrubIntervalMs;
-    // Both read the whole file, and clients wait for the prefetch.
+    // Wait for the startup prefetch. It also reads the whole file, and clients depend on it.
     if (state.backend.file.isPrefetching) return Number.POSITIVE_INFINITY;
     if (state.backend.file.wasMapped) return this.#startedMs;
     const ids = state.cluster.memberIds();
@@ -92,7 +98,7 @@ class Scrubber {
     return this.#startedMs + share * config.scrubIntervalMs;
   }
 
-  /** False if another file has taken its place meanwhile. */
+  /** Scrubs the database. Resolves to false if the file was replaced meanwhile. */
   async #scrubDatabase(): Promise<boolean> {
     const member = this.#member;
     const { backend } = member.state;
@@ -116,7 +122,7 @@ class Scrubber {
   }
 
   async #scrubLog(): Promise<void> {
-    // Only what is wrong at two reads counts.
+    // Report a problem only if a second read finds one too.
     const problem = (await this.#readLog()) && (await this.#readLog());
     if (problem !== undefined && this.#isNeeded(problem.path)) this.#member.damage.wal = new WalDamagedError(problem);
   }
@@ -127,7 +133,7 @@ class Scrubber {
       try {
         return await scrubLog(segments, (bytes) => this.#pause(bytes));
       } catch (error) {
-        // A snapshot has released, and so closed, the oldest segments.
+        // Retry if a Raft snapshot has released, and therefore closed, the oldest WAL segments during the read.
         if (!(error instanceof FileError) || this.#isNeeded(segments[0]!.path)) throw error;
       }
     }

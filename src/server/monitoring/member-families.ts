@@ -1,4 +1,7 @@
-/** Where each metric family of a member gets its value: names, help texts and types are etcd 3.7.1's. */
+/**
+ * Registers all metric families of a member. Those that etcd also has use the names, help texts and types of etcd
+ * 3.7.1.
+ */
 
 import type { HealthCounters } from "../../api/http/health.ts";
 import { MetricFamilies, type Sample } from "../../api/http/metric-families.ts";
@@ -68,8 +71,8 @@ export function memberMetricFamilies(running: MonitoredMember, sources: MetricSo
 }
 
 /**
- * Gates of each stage, as etcd's registry names them. AllAlpha and AllBeta are on when every gate of theirs was turned
- * on together.
+ * The stage of each feature gate, as in etcd's registry. The groups AllAlpha and AllBeta are reported as enabled only
+ * if --feature-gates enables the group itself.
  */
 const FEATURE_STAGES: Readonly<Record<FeatureName, "ALPHA" | "BETA">> = {
   CompactHashCheck: "ALPHA",
@@ -126,7 +129,7 @@ function watchFamilies(f: MetricFamilies, { watches }: ServingMember): void {
   );
 }
 
-/** The old store of API 2 and the proxy's counters: always 0 in a server of etcd 3.7 too. */
+/** The metrics of the v2 store and the gRPC proxy. They are always 0, as in an etcd 3.7 server. */
 function v2Families(f: MetricFamilies): void {
   const zero = (): number => 0;
   f.counter("etcd_debugging_store_expires_total", "Total number of expired keys.", zero);
@@ -209,7 +212,7 @@ function damageFamilies(families: MetricFamilies, member: MemberHost): void {
   );
 }
 
-/** The figures of a member's `MemoryGauge`. etcd has none of these families. */
+/** The metrics of a member's `MemoryGauge`. etcd has none of these families. */
 function memoryFamilies(families: MetricFamilies, member: Pick<MemberHost, "clientMemory" | "config" | "state">): void {
   families.gauge(
     "etcd_ts_memory_limit_bytes",
@@ -268,7 +271,7 @@ const FIGURES: readonly (readonly [name: string, figure: Figure, help: string])[
   ["remaining_seconds", "secondsLeft", "Estimated time until its phase ends. Absent while it does not gain."],
 ];
 
-/** Members that are catching up. These families have samples only meanwhile, and etcd has none of them. */
+/** The metrics of members that are catching up. They have samples only during a catch-up, and etcd has none of them. */
 export function catchUpFamilies(families: MetricFamilies, { members }: CatchUpMetrics): void {
   families.gauge(
     "etcd_ts_catch_up_phase",

@@ -1,6 +1,6 @@
 /**
- * What holds a member's memory, for /debug/pprof/heap. The figures come from counters: asking allocates next to nothing
- * and collects no garbage, so it is safe near the limit.
+ * Breaks down a member's memory usage by component, for /debug/pprof/heap. The numbers come from counters, so a query
+ * allocates almost nothing and triggers no garbage collection. It is safe near the memory limit.
  */
 import { getHeapStatistics } from "node:v8";
 import type { MemoryHolder } from "../../api/http/profiles.ts";
@@ -11,11 +11,11 @@ import { ENTRY_OVERHEAD_BYTES, EVENT_OVERHEAD_BYTES } from "../config/memory-bud
 import type { Member } from "../member/member.ts";
 
 export interface Holding extends MemoryHolder {
-  /** The part of it that is on V8's heap. */
+  /** The part of `bytes` that is on V8's heap. */
   readonly heapBytes: number;
 }
 
-/** Of what a connection counts for. The rest is in OpenSSL, libuv and the kernel. */
+/** The share of a connection's estimated memory that is on V8's heap. The rest is in OpenSSL, libuv and the kernel. */
 const CONNECTION_HEAP_SHARE = 1 / 4;
 
 function clientHoldings({ lasting, transitBytes }: ClientMemory): Holding[] {
@@ -43,7 +43,10 @@ export function memberHoldings({ state, hub, stored, clientMemory }: Member): Ho
   ];
 }
 
-/** The holdings and what else is resident. They add up to the resident size, unless the estimates exceed it. */
+/**
+ * Returns the given components plus the rest of the resident memory. They add up to the resident set size, unless the
+ * estimates exceed it.
+ */
 export function memoryHolders(holdings: readonly Holding[]): MemoryHolder[] {
   const { used_heap_size: usedBytes, total_physical_size: committedBytes } = getHeapStatistics();
   const namedHeapBytes = holdings.reduce((sum, { heapBytes }) => sum + heapBytes, 0);

@@ -1,6 +1,6 @@
 /**
- * Families of the traffic with clients and with peers (etcd server/etcdserver/api/v3rpc/metrics.go,
- * rafthttp/metrics.go, go-grpc-prometheus).
+ * The metrics of client and peer traffic (etcd server/etcdserver/api/v3rpc/metrics.go, rafthttp/metrics.go,
+ * go-grpc-prometheus).
  */
 import type { MetricFamilies, Sample } from "../../api/http/metric-families.ts";
 import { idHex } from "../../base/bytes.ts";
@@ -26,8 +26,8 @@ import type { WithSecondOpinionPolicy } from "../../tls/second-opinion-policy.ts
 import type { Member } from "../member/member.ts";
 
 /**
- * Services whose methods show from the start, with zeros; those of locks and elections show once they were called, as
- * in etcd.
+ * The services whose methods are reported from startup, with zero counts. As in etcd, the lock and election methods
+ * appear only after their first call.
  */
 const SHOWN_SERVICES = [
   AuthService,
@@ -121,7 +121,7 @@ function sorted(transport: TransportMetrics): MethodStats[] {
   );
 }
 
-/** The transport keeps cumulative buckets; the page wants single ones. */
+/** Converts the transport's cumulative bucket counts to the per-bucket counts that `Histogram` stores. */
 function handlingHistogram(method: MethodStats): Histogram {
   const histogram = new Histogram(HANDLING_SECONDS_BUCKETS);
   let below = 0;

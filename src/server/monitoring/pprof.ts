@@ -1,8 +1,8 @@
 /**
- * Profiles of V8 as Go's tools read them: `go tool pprof`, and what collects profiles from many servers.
+ * Converts V8 profiles to the pprof format, for `go tool pprof` and profile collectors.
  *
- * V8 gives a tree of calls, pprof wants samples with their stacks: each call in which something was measured becomes
- * one.
+ * V8 produces a call tree, and pprof expects a list of samples with their stacks. Each tree node that has a measurement
+ * becomes one sample.
  */
 import type { HeapProfiler, Profiler, Runtime } from "node:inspector";
 import type { MemoryHolder } from "../../api/http/profiles.ts";
@@ -10,7 +10,7 @@ import { Profile } from "../../proto/generated/profile.ts";
 
 type Unit = readonly [type: string, unit: string];
 
-/** Time in which nothing ran is no use of the processor. */
+/** V8's name for idle time, which is left out of CPU profiles. */
 const IDLE = "(idle)";
 const NS_PER_US = 1000;
 const NS_PER_MS = 1_000_000;
@@ -35,7 +35,7 @@ export function cpuPprof(profile: Profiler.Profile, startMs: number): Uint8Array
   return builder.encode([["samples", "count"], cpu], { type: cpu, period: NS_PER_MS, startMs, durationNs });
 }
 
-/** `type` is `inuse_space` or `alloc_space`, as in Go's heap profiles. */
+/** Converts a sampling heap profile. `type` is `inuse_space` or `alloc_space`, as in Go's heap profiles. */
 export function heapPprof(
   profile: HeapProfiler.SamplingHeapProfile,
   type: string,
@@ -55,7 +55,10 @@ export function heapPprof(
   });
 }
 
-/** Each holder appears as a function that has allocated its bytes. */
+/**
+ * Converts a memory breakdown to a heap profile, in which each component appears as a function that allocated its
+ * bytes.
+ */
 export function holdersPprof(holders: readonly MemoryHolder[], startMs: number): Uint8Array {
   const builder = new PprofBuilder();
   for (const { name, bytes } of holders)
@@ -65,7 +68,7 @@ export function holdersPprof(holders: readonly MemoryHolder[], startMs: number):
 
 interface Period {
   readonly type: Unit;
-  /** Between two samples, in the unit of the type. */
+  /** The sampling interval, in the unit of `type`. */
   readonly period: number;
   readonly startMs: number;
   readonly durationNs: number;
@@ -73,12 +76,12 @@ interface Period {
 
 class PprofBuilder {
   readonly #texts = new Map<string, number>([["", 0]]);
-  /** By function, file and line. Each is a function and a location of the same number. */
+  /** Maps function name, file and line to an ID, which is used for both the pprof function and its location. */
   readonly #places = new Map<string, number>();
   readonly #functions: { id: bigint; name: number; systemName: number; filename: number; startLine: number }[] = [];
   readonly #samples: { locationId: readonly number[]; value: readonly number[] }[] = [];
 
-  /** The innermost call first. */
+  /** Returns the stack of location IDs for a frame and its callers, innermost first. */
   stack(
     { functionName, url, lineNumber }: Pick<Runtime.CallFrame, "functionName" | "url" | "lineNumber">,
     callers: readonly number[],

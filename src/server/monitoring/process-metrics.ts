@@ -1,4 +1,4 @@
-/** Families about the process itself: etcd's process_* and os_fd_*, and nodejs_* where etcd has go_*. */
+/** The metrics of the process itself: etcd's process_* and os_fd_*, and nodejs_* in place of etcd's go_*. */
 import { readdirSync, readFileSync } from "node:fs";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
@@ -33,7 +33,7 @@ export function processFamilies(f: MetricFamilies): void {
   f.gauge("nodejs_version_info", "Node.js version info.", () => [{ labels: { version: process.version }, value: 1 }]);
   f.gauge("nodejs_heap_size_used_bytes", "Process heap size used from Node.js in bytes.", () => memoryUsage().heapUsed);
   f.gauge("nodejs_external_memory_bytes", "Node.js external memory size in bytes.", () => memoryUsage().external);
-  // Measured from the first scrape on: the monitor is a timer.
+  // The event-loop monitor runs a timer, so it only starts at the first scrape.
   let delay: ReturnType<typeof monitorEventLoopDelay> | undefined;
   f.gauge("nodejs_eventloop_lag_p99_seconds", "The 99th percentile of the recorded event loop delays.", () => {
     if (delay === undefined) {
@@ -42,13 +42,13 @@ export function processFamilies(f: MetricFamilies): void {
       return 0;
     }
     const seconds = delay.percentile(99) / 1e9;
-    // Among the samples of days, a bad hour would not show.
+    // Reset at each scrape. In a histogram that covers days, one bad hour would not show.
     delay.reset();
     return seconds;
   });
 }
 
-/** Where there is no /proc, families that need it show 0. */
+/** Reads a file in /proc/self. Returns "" on systems without /proc, so that the metrics based on it are 0. */
 function procFile(name: string): string {
   try {
     return readFileSync(`/proc/self/${name}`, "utf8");
@@ -67,12 +67,12 @@ function openDescriptors(): number {
   }
 }
 
-/** How many descriptors the process may open; 0 where there is no /proc. */
+/** Returns the limit on open file descriptors, or 0 on systems without /proc. */
 export function descriptorLimit(): number {
   return limitOf("Max open files");
 }
 
-/** A soft limit of this process; "unlimited" is 2^64 as Go's collector prints it. */
+/** Returns a soft resource limit of this process. "unlimited" is 2^64, as in Go's collector. */
 function limitOf(name: string): number {
   const text = new RegExp(`^${name}\\s+(\\S+)`, "m").exec(procFile("limits"))?.[1];
   if (text === undefined) return 0;
@@ -80,8 +80,8 @@ function limitOf(name: string): number {
 }
 
 /**
- * A field of IpExt in net/netstat: counts of the network namespace that the process lives in, as Prometheus' collector
- * shows them.
+ * Returns an IpExt counter from /proc/self/net/netstat. As in Prometheus' process collector, it covers the process's
+ * whole network namespace.
  */
 function networkBytes(field: "InOctets" | "OutOctets"): number {
   const lines = procFile("net/netstat")
@@ -92,7 +92,10 @@ function networkBytes(field: "InOctets" | "OutOctets"): number {
   return at < 0 ? 0 : Number(values?.[at] ?? 0);
 }
 
-/** Node's counts under the names of Go's runtime.MemStats that have a counterpart here. Bytes. */
+/**
+ * Returns Node's memory statistics in bytes, under the field names of Go's runtime.MemStats where there is an
+ * equivalent.
+ */
 export function memoryStatistics(): Readonly<Record<string, number>> {
   const { rss, heapTotal, heapUsed, external, arrayBuffers } = memoryUsage();
   return {

@@ -1,4 +1,4 @@
-/** Looks into this process with Node's inspector, without a port: nothing listens, the session is local. */
+/** Profiles this process through an in-process session of Node's inspector. No debugging port is opened. */
 import type { Session } from "node:inspector/promises";
 import { promisify } from "node:util";
 import { getHeapSnapshot } from "node:v8";
@@ -10,7 +10,7 @@ import { Pauses } from "../../io/pauses.ts";
 import { type Holding, memoryHolders } from "./memory-holders.ts";
 import { cpuPprof, heapPprof, holdersPprof } from "./pprof.ts";
 
-/** Bytes allocated per sample on average. */
+/** The average number of allocated bytes between two heap samples. */
 const HEAP_SAMPLE_BYTES = 32_768;
 
 export class NodeProfiler implements Profiler {
@@ -87,5 +87,5 @@ function jsonBytes(profile: object): Uint8Array {
   return Buffer.from(JSON.stringify(profile));
 }
 
-/** As Go's tools expect it. */
+/** Compresses a profile with gzip, as Go's tools expect. */
 const packed: (profile: Uint8Array) => Promise<Uint8Array> = promisify(gzip);

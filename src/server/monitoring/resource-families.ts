@@ -1,4 +1,7 @@
-/** Metrics of the space that each resource uses, of the quota guard and of prefix quotas. etcd has none of them. */
+/**
+ * The metrics of space usage per resource (a Kubernetes resource type or other key prefix), of the quota guard and of
+ * prefix quotas. etcd has none of them.
+ */
 import type { CallGate } from "../../api/grpc/call-gate.ts";
 import { unaryMethod } from "../../api/grpc/unary-method.ts";
 import { MetricFamilies, type Sample } from "../../api/http/metric-families.ts";
@@ -14,7 +17,10 @@ import type { Member } from "../member/member.ts";
 import { guardOffReason, mayRescueByCompaction } from "../member/upkeep/guard-status.ts";
 import { countedUsage } from "../member/upkeep/space-usage.ts";
 
-/** The label `resource` names at most so many resources of each kind, and `(other)`. */
+/**
+ * The `resource` label names at most this many of the largest, fastest-growing and rejected resources. The rest are
+ * summed as `(other)`.
+ */
 const LARGEST_NAMED = 20;
 const GROWING_NAMED = 5;
 const REFUSED_NAMED = 5;
@@ -27,7 +33,7 @@ export function resourceFamilies(f: MetricFamilies, member: Parts): void {
   prefixQuotaFamilies(f, member);
 }
 
-/** The RPC through which root reads these families with all resource names. */
+/** Returns the RPC through which an administrator reads these metrics with no resource names hidden. */
 export function resourceMetricsMethod(gate: CallGate, member: Parts): [path: string, method: GrpcMethod] {
   return unaryMethod(gate, { ...RESOURCE_METRICS, learnerMay: true }, (_request, identity) => {
     gate.requireAdmin(identity);
@@ -35,7 +41,7 @@ export function resourceMetricsMethod(gate: CallGate, member: Parts): [path: str
   });
 }
 
-/** The same families without hidden names, in Prometheus' format. */
+/** Renders the resource metrics in Prometheus text format, with no resource names hidden. */
 function resourceMetricsForRoot({ clock, config, state, follower }: Parts): string {
   const families = new MetricFamilies();
   resourceFamilies(families, { clock, config, state, follower, isForRoot: true });
@@ -79,7 +85,7 @@ function usageFamilies(f: MetricFamilies, member: Parts): void {
     "Storage prefixes of Kubernetes API servers that the member has found in its keys.",
     () => member.state.store.usage.layout.roots.size,
   );
-  // Without (other), whose sum would fall whenever a resource leaves it.
+  // This counter omits `(other)`, whose sum would decrease whenever a resource gets its own label.
   f.counter("etcd_ts_resource_written_bytes_total", "Bytes that puts have written to a resource.", () =>
     samplesOf(namedResources(member), ({ writtenBytes }) => writtenBytes),
   );
@@ -181,7 +187,10 @@ function namedResources(member: Parts): Set<Resource> {
   ]);
 }
 
-/** A follower copies every resource. Its guard only lends it the reserve. */
+/**
+ * Returns the quota guard if it can reject writes. A standby (--follow) copies every resource, and uses its guard only
+ * for the extra space above the quota.
+ */
 function refusingGuard({ follower, state }: Parts): QuotaGuard | undefined {
   return follower === undefined ? state.admission?.guard : undefined;
 }
@@ -191,7 +200,10 @@ function refusedResources(member: Parts): Resource[] {
   return culprits.filter((resource) => mayName(member, resource)).slice(0, REFUSED_NAMED);
 }
 
-/** /metrics needs no login, so under authentication it shows no part of a key except the resources of Kubernetes. */
+/**
+ * Returns true if the resource's name may appear in a label. /metrics is unauthenticated, so with authentication on it
+ * shows no key prefixes except those of Kubernetes resources.
+ */
 function mayName({ state, isForRoot }: Parts, { prefix }: Pick<Resource, "prefix">): boolean {
   return prefix !== undefined && (isForRoot === true || !state.auth.enabled || isKubernetesPrefix(prefix));
 }

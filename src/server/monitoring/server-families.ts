@@ -1,4 +1,4 @@
-/** The families of a member's own work: etcd's `etcd_server_*`, and what goes with them. */
+/** The metrics of Raft, requests, replicated state and versions: etcd's `etcd_server_*` and related families. */
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import { idHex } from "../../base/bytes.ts";
 import { RELEASE } from "../../base/release.ts";
@@ -9,7 +9,7 @@ import { toldAlarms } from "../member/apply/no-space-alarm.ts";
 import { REQUEST_TYPE_NAMES } from "../member/metrics/request-types.ts";
 import type { ServingMember } from "../services/member-services.ts";
 
-/** Who leads, and how proposals and reads get on. */
+/** The metrics of leadership, proposals, read indexes and learner promotions. */
 export function raftFamilies(f: MetricFamilies, { member }: ServingMember): void {
   const { metrics } = member;
   f.gauge("etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.", () =>
@@ -78,7 +78,7 @@ export function raftFamilies(f: MetricFamilies, { member }: ServingMember): void
   );
 }
 
-/** What clients asked for, and how long it took. */
+/** The metrics of client request counts and latencies. */
 export function requestFamilies(f: MetricFamilies, { member, gate }: ServingMember): void {
   const { metrics } = member;
   f.counter("etcd_server_client_requests_total", "The total number of client requests per client version.", () =>
@@ -116,7 +116,7 @@ const ALARM_NAMES: ReadonlyMap<number, string> = new Map(
   Object.entries(AlarmType).map(([name, value]) => [value, name]),
 );
 
-/** What all members hold alike. */
+/** The metrics of the quota, alarms, the auth revision and leases. */
 export function stateFamilies(f: MetricFamilies, { member }: ServingMember): void {
   const { metrics } = member;
   f.gauge(
@@ -161,7 +161,7 @@ export function stateFamilies(f: MetricFamilies, { member }: ServingMember): voi
   );
 }
 
-/** Who this is, and what it runs. */
+/** The metrics that identify the member and its versions. */
 export function versionFamilies(f: MetricFamilies, { member }: ServingMember): void {
   f.gauge(
     "etcd_server_id",

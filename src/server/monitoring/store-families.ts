@@ -1,4 +1,7 @@
-/** Metric families of what a member keeps: the mvcc store with its watchers and leases, and the files under it. */
+/**
+ * The metrics of a member's storage: the MVCC store, its watchers and compactions, and the WAL, database and snapshot
+ * files.
+ */
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import type { StoreCounts } from "../../core/mvcc/store-counts.ts";
 import type { ServingMember } from "../services/member-services.ts";

@@ -1,7 +1,7 @@
 /**
- * Distributed tracing (flags --enable-distributed-tracing, --distributed-tracing-*): a tracer and the exporter behind
- * it (etcd server/embed/config_tracing.go). As the Go SDK does, the environment adds attributes of the resource, sets
- * the batching, and names headers and an HTTP proxy.
+ * Sets up distributed tracing (--enable-distributed-tracing, --distributed-tracing-*): a tracer and its span exporter
+ * (etcd server/embed/config_tracing.go). As in the OpenTelemetry Go SDK, environment variables add resource attributes,
+ * and configure batching, request headers and an HTTP proxy.
  */
 
 import type { AttributeValue } from "../../net/tracing/span.ts";
@@ -13,11 +13,11 @@ import type { Outside } from "../member/member-environment.ts";
 
 export interface Tracing {
   readonly tracer: Tracer;
-  /** Sends what waits, for three seconds at most. */
+  /** Exports the queued spans, waiting at most three seconds. */
   close(): Promise<void>;
 }
 
-/** Undefined while tracing is off. */
+/** Starts tracing, or returns undefined if it is disabled. */
 export function startTracing(
   config: TracingConfig,
   { clock, random, logger }: Pick<Outside, "clock" | "random" | "logger">,
@@ -56,7 +56,7 @@ export function startTracing(
   return { tracer, close: () => exporter.close() };
 }
 
-/** The attributes of the member, sorted by name: those of the flags win over those of the environment. */
+/** Returns the OpenTelemetry resource attributes, sorted by name. Flags override environment variables. */
 function tracingResource(
   { serviceName, instanceId }: Pick<TracingConfig, "serviceName" | "instanceId">,
   environment: Readonly<Record<string, string | undefined>>,
@@ -67,13 +67,13 @@ function tracingResource(
   return [...attributes].sort(([a], [b]) => (a < b ? -1 : 1)).flat();
 }
 
-/** Without those that HTTP/2 could not carry. */
+/** Parses a header list, and drops the headers that are not valid in HTTP/2. */
 function headersOf(list: string | undefined): Record<string, string> {
   const fit = pairsOf(list).filter(([name, value]) => /^[\w.-]+$/.test(name) && /^[ -~]*$/.test(value));
   return Object.fromEntries(fit.map(([name, value]) => [name.toLowerCase(), value.trim()]));
 }
 
-/** `name=value,name=value`, the values percent-encoded. */
+/** Parses `name=value,name=value`, where the values are percent-encoded. */
 function pairsOf(list = ""): [string, string][] {
   return list.split(",").flatMap((pair) => {
     const equals = pair.indexOf("=");
@@ -85,7 +85,7 @@ function unescaped(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch (error) {
-    // What is no percent-encoding stands for itself.
+    // Text that is not valid percent-encoding is used literally.
     if (error instanceof URIError) return text;
     throw error;
   }

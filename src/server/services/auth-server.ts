@@ -1,4 +1,4 @@
-/** The Auth service's view of a member. */
+/** Implements `AuthServer`, the backend of the Auth service, on a member. */
 import type { AuthServer } from "../../api/grpc/auth.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { type AuthOutcome, type AuthResponse, authRequest } from "../../core/apply/auth-requests.ts";
@@ -46,7 +46,7 @@ export class MemberAuthServer implements AuthServer {
   }
 }
 
-/** What logins ask of the member. */
+/** Adapts a member to the `LoginServer` interface that `Authenticator` needs. */
 export function loginServer(member: Member): LoginServer {
   return {
     linearizableRead: (asker) => member.linearizableRead(asker),

@@ -1,4 +1,7 @@
-/** The Cluster service's view of a member: strict reconfiguration checks, then changes through raft. */
+/**
+ * Implements `ClusterServer` on a member: applies the checks of --strict-reconfig-check, then proposes membership
+ * changes through Raft.
+ */
 import type { ClusterServer } from "../../api/grpc/cluster.ts";
 import { idHex } from "../../base/bytes.ts";
 import { EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
@@ -71,12 +74,13 @@ export class MemberClusterServer implements ClusterServer {
   async removeMember(id: bigint, call?: AskingCall): Promise<readonly ClusterMember[]> {
     await this.#checkRemoval(id);
     await this.#takeLeadershipFrom(id);
-    // Meanwhile another member may have been removed, or have failed.
+    // Check again: another member may have been removed, or have failed, during the leader transfer.
     await this.#checkRemoval(id);
     try {
       return await this.#change(removeChange(id), call);
     } catch (error) {
-      // The next leader may let go of this member before it has told it that the change is committed.
+      // When this member removes itself, the new leader may disconnect it before it learns that the change is
+      // committed. The removal has then succeeded despite the error.
       if (id !== this.#member.memberId || !this.#member.isRemoved) throw error;
       return this.members().filter((member) => member.id !== id);
     }
@@ -92,8 +96,9 @@ export class MemberClusterServer implements ClusterServer {
   }
 
   /**
-   * DIVERGES: etcd removes a leader as it is. What others have sent on to it is lost then, they miss it for an election
-   * timeout, and who is left of two may never hear that it was removed.
+   * Transfers leadership away from a member before it is removed.
+   * DIVERGES: etcd removes a leader directly. Proposals that were forwarded to it are then lost, the cluster has no
+   * leader for an election timeout, and the remaining member of a two-member cluster may never learn of the removal.
    */
   async #takeLeadershipFrom(id: bigint): Promise<void> {
     const member = this.#member;
@@ -114,21 +119,23 @@ export class MemberClusterServer implements ClusterServer {
   async #replaceLeader(leader: bigint): Promise<void> {
     const member = this.#member;
     const { clock, config, memberId } = member;
-    // No write is taken until the successor has caught up. A follower does not know how far the others are.
+    // A transfer blocks writes until the successor has caught up. A follower does not know the other followers'
+    // progress, so it prefers itself if it is up to date.
     const takesOver = leader !== memberId && (await this.#isUpToDate());
     const other = takesOver ? NONE : successorOf(member, new Set([leader]));
     const successors = [other, memberId].filter((id) => id !== NONE && id !== leader);
     if (successors.length === 0) return;
     for (const successor of successors) {
-      // Raft gives it up by then.
+      // Raft aborts a leader transfer after one election timeout.
       const endMs = clock.now() + config.electionTicks * config.heartbeatIntervalMs;
       if (member.leader === leader) await transferTo(member, successor, endMs);
     }
-    // What waited there meanwhile goes on to the successor, which takes nothing from a member that was removed.
+    // Give the old leader time to forward the proposals that queued up during the transfer. The new leader ignores
+    // messages from a removed member.
     await sleep(clock, 3 * config.heartbeatIntervalMs);
   }
 
-  /** Whether this member applies what is committed now within a few heartbeats. */
+  /** Resolves to true if this member completes a linearizable read within three heartbeat intervals. */
   #isUpToDate(): Promise<boolean> {
     const { clock, config, reads } = this.#member;
     return new Promise((resolve) => {
@@ -161,9 +168,9 @@ export class MemberClusterServer implements ClusterServer {
             call?.metadata("token") ?? call?.metadata("authorization"),
           );
         } catch (error) {
-          // The leader's other refusals have status 500; the rest is what a proxy says in its place.
+          // The leader reports its other errors with HTTP status 500. Any other status comes from a proxy in between.
           if (error instanceof EtcdError || (error instanceof PeerResponseError && error.status === 500)) throw error;
-          // It could not be asked: it may have gone, and the next leader can be.
+          // The leader was unreachable. Retry, possibly with a new leader.
         }
       }
       if (clock.now() > endMs) throw etcdError(leader === undefined ? "NoLeader" : "Timeout");
@@ -172,7 +179,7 @@ export class MemberClusterServer implements ClusterServer {
     throw etcdError("Stopped");
   }
 
-  /** On the leader: promotes a learner that is in sync, and counts how that ended. */
+  /** Promotes a learner on the leader, and counts the success or failure in the metrics. */
   async #promoteHere(id: bigint, call: AskingCall | undefined): Promise<readonly ClusterMember[]> {
     const { metrics } = this.#member;
     try {
@@ -196,7 +203,7 @@ export class MemberClusterServer implements ClusterServer {
       if (progress.id === memberId) leaderMatch = progress.match;
       if (progress.id === id) match = progress.match;
     });
-    // Voters come this far too: they are refused when the change is applied.
+    // A member that is already a voter passes this check. It is rejected when the change is applied.
     const unready = refusePromotion(match, leaderMatch);
     if (unready === "LearnerNotReady")
       logger.error("rejecting promote learner: learner is not ready", {
@@ -214,7 +221,7 @@ export class MemberClusterServer implements ClusterServer {
     return { localId: memberId, activeSinceMs: (id) => peers.activeSinceMs(id) };
   }
 
-  /** Tells of a request that --strict-reconfig-check refuses, in etcd's lines; returns the answer. */
+  /** Logs a rejection by --strict-reconfig-check with etcd's message, and returns the error for the client. */
   #refused(request: "add" | "remove" | "promote", refusal: EtcdErrorName, fields: LogFields): EtcdError {
     const { logger, memberId } = this.#member;
     const error = etcdError(refusal);
@@ -229,16 +236,17 @@ export class MemberClusterServer implements ClusterServer {
   }
 
   /**
-   * A leader whose disk is slower than the others' has yet to apply a change that they have answered. DIVERGES: the
-   * next one waits for that; etcd checks it against the members before, raft passes over it, and its client hears of a
-   * timeout.
+   * Waits until the previous membership change is applied. A leader with a slow disk may not have applied a change that
+   * a follower has already acknowledged to its client.
+   * DIVERGES: etcd does not wait. It checks the next change against the old member list, Raft drops that change, and
+   * the client times out.
    */
   #lastChangeApplied(): Promise<void> {
     const { node } = this.#member;
     return this.#until(() => node.confChangeObstacle !== "unapplied change");
   }
 
-  /** Or until the member stops. Rejects with Timeout. */
+  /** Polls until the condition holds or the member stops. Rejects with Timeout after the request timeout. */
   async #until(condition: () => boolean): Promise<void> {
     const { clock, config } = this.#member;
     const endMs = clock.now() + requestTimeoutMs(config);

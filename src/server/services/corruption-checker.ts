@@ -1,10 +1,10 @@
 /**
- * The comparisons of this member's key space with those of the others, and the CORRUPT alarm that follows from them
- * (etcd server/etcdserver/corrupt.go). Who is named is decided in `core/corruption`; here are the questions, the timing
- * and the log.
+ * Compares the hash of this member's key space with its peers' hashes, and raises the CORRUPT alarm on a mismatch (etcd
+ * server/etcdserver/corrupt.go). `core/corruption` decides which member is corrupt. This file has the peer requests,
+ * the scheduling and the logging.
  *
- * DIVERGES: hashes that differ at a revision without keys prove nothing ({@link KeyValueHash.isAmbiguous}). etcd takes
- * them for damage.
+ * DIVERGES: a mismatch at a revision without keys proves nothing ({@link KeyValueHash.isAmbiguous}). etcd treats it as
+ * corruption.
  */
 import { idHex } from "../../base/bytes.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
@@ -33,8 +33,8 @@ import type { PeerRequests } from "../member/peer-transport.ts";
 import { type AskedPeer, findingLine, initialComplaint, initialFields } from "./corruption-log.ts";
 
 /**
- * How often, and how long after the last time, members are asked again when hashes differ and a missing answer may tell
- * whose is wrong.
+ * The number of retries, and the delay between them, if hashes differ and a missing response could show which member is
+ * wrong.
  */
 const MORE_ATTEMPTS = 8;
 const RETRY_MS = 500;
@@ -42,10 +42,10 @@ const RETRY_MS = 500;
 export class CorruptionChecker {
   readonly #member: Member;
   readonly #requests: PeerRequests;
-  /** The local key space's hash at a revision; 0: the newest. Rejects with EtcdError. */
+  /** Computes the local hash at a revision, or at the current one for 0. Rejects with EtcdError. */
   readonly #localHash: (revision: number) => Promise<HashKv>;
   readonly #timers: Timer[];
-  /** The newest compaction whose hash every member had. */
+  /** The newest compaction revision at which all members had the same hash. */
   #checkedRevision: number;
   #isStopped: boolean;
 
@@ -58,7 +58,7 @@ export class CorruptionChecker {
     this.#isStopped = false;
   }
 
-  /** Begins the checks that the configuration asks for. */
+  /** Starts the periodic checks that are enabled in the configuration. */
   start(): void {
     const { config, logger, memberId } = this.#member;
     if (config.corruptCheckTimeMs > 0) {
@@ -78,7 +78,7 @@ export class CorruptionChecker {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  /** Before a restarted member serves anyone. Rejects with BootstrapError when a peer holds something else. */
+  /** Runs before a restarted member serves clients. Rejects with BootstrapError if a peer's hash differs. */
   async initialCheck(): Promise<void> {
     const { config, logger, memberId } = this.#member;
     const localId = idHex(memberId);
@@ -108,7 +108,10 @@ export class CorruptionChecker {
     logger.info("initial corruption checking passed; no corruption", { "local-member-id": localId });
   }
 
-  /** For a learner, before it asks for promotion. An outvoted one counts as damaged. Rejects if its own hash fails. */
+  /**
+   * Compares a learner's hash with the voters' before it requests promotion. If a majority of the voters disagrees, the
+   * learner is marked as damaged. Rejects if the local hash cannot be computed.
+   */
   async compareWithVoters(): Promise<HashStanding> {
     const { clusterId, config, damage, memberId, state } = this.#member;
     const own = hashOf(await this.#localHash(0));
@@ -121,7 +124,10 @@ export class CorruptionChecker {
     return standing;
   }
 
-  /** On the leader. Rejects when a hash or the linearizable read between the two hashes fails. */
+  /**
+   * The leader's periodic check. It hashes the local store before and after a linearizable read, and rejects if either
+   * hash or the read fails.
+   */
   async periodicCheck(): Promise<void> {
     const { logger, memberId } = this.#member;
     const compare = async () => {
@@ -141,7 +147,7 @@ export class CorruptionChecker {
     logger.info("finished peer corruption check", { "number-of-peers-checked": checkedCount });
   }
 
-  /** On the leader: compares the newest compaction hash that all members can give. */
+  /** The leader's compaction hash check. It compares the newest compaction hash that all members have. */
   async compactHashCheck(): Promise<void> {
     const { config, logger, memberId, state } = this.#member;
     logger.info("starting compact hash check", {
@@ -165,8 +171,8 @@ export class CorruptionChecker {
   }
 
   /**
-   * Compares again as long as members differ and one that has not answered, or not compacted yet, may tell which of
-   * them is wrong. etcd names the whole cluster at once.
+   * Repeats a comparison while hashes differ and a member that has not responded, or not compacted yet, could show
+   * which side is wrong. etcd instead raises the alarm for the whole cluster immediately.
    */
   async #untilDecided<Result>(compare: () => Promise<Result>, isDecided: (result: Result) => boolean): Promise<Result> {
     for (let attempts = MORE_ATTEMPTS; ; attempts--) {
@@ -176,7 +182,7 @@ export class CorruptionChecker {
     }
   }
 
-  /** Logs and raises what a comparison told; true when no older hash needs to be looked at. */
+  /** Logs a comparison's result and raises alarms. Returns true if older hashes need not be checked. */
   #settle(own: KeyValueHash, peerCount: number, { skipped, verdict }: CompactHashJudgement): boolean {
     const { logger, memberId } = this.#member;
     for (const { memberId: peerId, reason } of skipped) {
@@ -244,7 +250,7 @@ export class CorruptionChecker {
     });
   }
 
-  /** The others' hashes at a revision, in the order of their IDs. */
+  /** Fetches all peers' hashes at a revision, in order of member ID. */
   #peerHashes(revision: number): Promise<AskedPeer[]> {
     const { memberId, state } = this.#member;
     const others = state.cluster.members().filter(({ id, peerURLs }) => id !== memberId && peerURLs.length > 0);
@@ -269,7 +275,7 @@ export class CorruptionChecker {
     }
   }
 
-  /** One check at a time, only while this member leads. */
+  /** Runs `check` periodically while this member is the leader. Runs never overlap. */
   #repeat(periodMs: number, complaint: string, check: () => Promise<void>): void {
     const { clock, logger } = this.#member;
     let isRunning = false;

@@ -1,4 +1,6 @@
-/** What the log says of compared hashes: etcd's messages and fields (server/etcdserver/corrupt.go). */
+/**
+ * The log messages and fields of the corruption checks, which are the same as etcd's (server/etcdserver/corrupt.go).
+ */
 import { idHex } from "../../base/bytes.ts";
 import type { InitialVerdict } from "../../core/corruption/initial-check.ts";
 import type { PeerHash } from "../../core/corruption/peer-hash.ts";
@@ -11,7 +13,7 @@ export interface AskedPeer extends PeerHash {
   readonly error: string | undefined;
 }
 
-/** What the log says of a peer before a restarted member serves; undefined: nothing. */
+/** Returns the warning for one peer's result in the initial corruption check, or undefined if there is none. */
 export function initialComplaint(verdict: InitialVerdict): string | undefined {
   switch (verdict) {
     case "different hash":
@@ -50,7 +52,7 @@ export function initialFields(localId: string, local: KeyValueHash, peer: AskedP
   };
 }
 
-/** Message and fields of what the periodic check found. */
+/** Returns the log message and fields for a finding of the periodic check. */
 export function findingLine(finding: PeriodicFinding, leader: LeaderHashes): [string, LogFields] {
   const { first, second } = leader;
   const peerId = idHex(finding.memberId);

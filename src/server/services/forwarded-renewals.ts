@@ -1,7 +1,7 @@
 /**
- * Renewals of leases on their way from a follower to one leader. DIVERGES: etcd makes a request for each, on as many
- * connections. Here those that come together go together (ADR 0051). One goes alone if the leader cannot renew it at
- * once, or knows no batches.
+ * Forwards lease renewals from a follower to one leader.
+ * DIVERGES: etcd sends one request per renewal, each on its own connection. Here concurrent renewals are batched (ADR
+ * 0051). A renewal is sent alone if the leader cannot perform it immediately, or does not support batches.
  */
 
 import { BATCH_LEASES_MAX, NOT_RENEWED } from "../../codec/lease-batch.ts";
@@ -11,7 +11,7 @@ import { type Pace, type Question, RequestQueue } from "./request-queue.ts";
 
 const BATCHES: Pace = { questionsMax: BATCH_LEASES_MAX, requestsAtOnce: 4, growthMs: 250 };
 const SINGLES: Pace = { questionsMax: 1, requestsAtOnce: 16, growthMs: 50 };
-/** A leader that knew no batches is asked again after so long: its program may have been replaced. */
+/** How long batching stays off for a leader that does not support it. The leader may be upgraded meanwhile. */
 const WITHOUT_BATCHES_MS = 60_000;
 
 type LeaseRequests = Pick<PeerRequests, "renewLease" | "renewLeases">;
@@ -39,7 +39,10 @@ export class ForwardedRenewals {
     this.#withoutBatchesUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** As `PeerRequests.renewLease`. Undefined: it was not sent, since it was no longer wanted when its turn came. */
+  /**
+   * Like `PeerRequests.renewLease`. Resolves to undefined, without sending, if `isWanted` returns false when the
+   * renewal is dequeued.
+   */
   renew(id: bigint, isWanted: () => boolean): Promise<number | undefined> {
     const queue = this.#clock.now() < this.#withoutBatchesUntilMs ? this.#singles : this.#batches;
     return new Promise((settle, reject) => queue.add({ id, isWanted, settle, reject }));

@@ -1,6 +1,6 @@
 /**
- * Questions for the time to live of leases, on their way from a follower to one leader. Each is a request, as in etcd,
- * but not all begin at once.
+ * Forwards LeaseTimeToLive requests from a follower to one leader. As in etcd, each is a separate HTTP request, but
+ * their concurrency is limited.
  */
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -9,7 +9,8 @@ import type { PeerRequests } from "../member/peer-transport.ts";
 import { type Pace, type Question, RequestQueue } from "./request-queue.ts";
 
 /**
- * With a leader 100 ms away, a thousand questions a second need a hundred requests at once, and before their deadlines.
+ * Concurrency grows quickly: with 100 ms to the leader, 1,000 requests per second need 100 in flight, and must reach
+ * that before their deadlines.
  */
 const PACE: Pace = { questionsMax: 1, requestsAtOnce: 16, growthMs: 5 };
 
@@ -23,7 +24,8 @@ export class ForwardedTimes {
   }
 
   /**
-   * As `PeerRequests.leaseTimeToLive`. Undefined: it was not sent, since it was no longer wanted when its turn came.
+   * Like `PeerRequests.leaseTimeToLive`. Resolves to undefined, without sending, if `isWanted` returns false when the
+   * request is dequeued.
    */
   ask({ id, keys }: LeaseTimeToLiveRequest, isWanted: () => boolean): Promise<LeaseTime | undefined> {
     return new Promise((settle, reject) => this.#queue.add({ id, keys, isWanted, settle, reject }));

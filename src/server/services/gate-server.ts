@@ -1,4 +1,4 @@
-/** The gate of calls over a member: admission, identity, administrator checks. */
+/** Implements `CallGate` on a member: admits calls, identifies callers and checks administrator rights. */
 import { CallAdmission, type CallGate, type UnaryTiming } from "../../api/grpc/call-gate.ts";
 import { type EtcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
 import type { AuthInfo } from "../../core/auth/auth-info.ts";
@@ -10,9 +10,9 @@ import type { Member } from "../member/member.ts";
 import type { Authenticator } from "./auth/authenticator.ts";
 import { refuseWithoutCopy } from "./standby-calls.ts";
 
-/** Election timeouts without a leader after which streams that insist on one are ended. */
+/** After this many election timeouts without a leader, streams that require a leader are failed. */
 const NO_LEADER_TIMEOUTS = 3;
-/** The one write that is no proposal. */
+/** The only write that is not a Raft proposal, so a read-only standby must reject it here. */
 const KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";
 
 export class GateServer implements CallGate {
@@ -22,9 +22,12 @@ export class GateServer implements CallGate {
   readonly #authenticator: Authenticator;
   readonly #timer: Timer;
   #withoutLeader: number;
-  /** Election timeouts for which a full disk has kept this follower at one committed entry. */
+  /**
+   * The number of consecutive election timeouts in which a full disk kept this follower from applying committed
+   * entries.
+   */
   #stuckTimeouts: number;
-  /** At the last look. */
+  /** The applied index at the previous timer tick. */
   #appliedIndex: number;
 
   constructor(member: Member, authenticator: Authenticator) {
@@ -38,7 +41,7 @@ export class GateServer implements CallGate {
         (method === KEEP_ALIVE ? member.follower?.refusal : undefined) ??
         refuseOnDamage(member, method),
     });
-    // A watch that has nowhere else to go is not interrupted.
+    // Do not interrupt streams on a damaged member until it is known that another voter can serve them.
     const failRefusedStreams = (): void => {
       if (member.damage.isOutvoted || !member.voterDisks.isAwaitingResponse) this.admission.failRefusedStreams();
     };
@@ -57,15 +60,16 @@ export class GateServer implements CallGate {
       this.#withoutLeader = member.leader === NONE ? this.#withoutLeader + 1 : 0;
       this.#stuckTimeouts = this.#isStuck() ? this.#stuckTimeouts + 1 : 0;
       this.#appliedIndex = member.appliedIndex;
-      // Notices that a damaged database was replaced.
+      // Refresh the damage state, in case a damaged database has been replaced.
       member.damage.refresh();
       if (Math.max(this.#withoutLeader, this.#stuckTimeouts) >= NO_LEADER_TIMEOUTS) this.admission.failLeaderStreams();
     });
   }
 
   /**
-   * The others go on without it, and its watches hear as little as without a leader.
-   * DIVERGES: etcd's member has exited by now, and its clients have moved (ADR 0032).
+   * Returns true if a full disk keeps this follower from applying entries. The cluster continues without it, so its
+   * watches receive no events, as if there were no leader.
+   * DIVERGES: an etcd member would have exited, and its clients would have moved to another member (ADR 0032).
    */
   #isStuck(): boolean {
     const { outOfSpace, isLeader, appliedIndex, node } = this.#member;

@@ -1,7 +1,8 @@
 /**
- * Compares this member's newest compaction hash with the others', and reports a difference without raising an alarm.
- * A member that a majority of the voters outvotes counts as damaged, unless etcd's own checks are switched on.
- * Every member does so, since the leader may be an etcd that does not. The alarm is `corruption-checker.ts`'s.
+ * Compares this member's newest compaction hash with its peers', and reports a mismatch without raising an alarm. If a
+ * majority of the voters disagrees with this member, it is marked as damaged, unless etcd's own corruption checks are
+ * enabled. Every member runs this, because the leader may be a Go etcd that does not. Only `corruption-checker.ts`
+ * raises the CORRUPT alarm.
  */
 import { idHex } from "../../base/bytes.ts";
 import { judgeCompactHash, uncheckedHashes } from "../../core/corruption/compact-hash-check.ts";
@@ -11,7 +12,10 @@ import type { Member as ClusterMember } from "../../core/membership/member.ts";
 import type { Member } from "../member/member.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
 
-/** For one compaction. A peer that has restarted since then reads its whole database for each request. */
+/**
+ * The maximum number of attempts per compaction. A peer that has restarted since the compaction must read its whole
+ * database for each request.
+ */
 const ATTEMPTS_MAX = 3;
 
 type Parts = Pick<Member, "logger" | "metrics" | "memberId" | "clusterId" | "state" | "config" | "damage">;

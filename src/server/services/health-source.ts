@@ -1,4 +1,4 @@
-/** What the health pages ask of a member. */
+/** Adapts a member to the `HealthSource` interface of the HTTP health endpoints. */
 import { rangeAttributes } from "../../api/grpc/call-spans.ts";
 import type { HealthSource } from "../../api/http/health.ts";
 import { executeRange } from "../../core/kv/range.ts";
@@ -20,11 +20,12 @@ export function healthSource(member: Member): HealthSource {
 }
 
 const PROBE = RangeRequest.create({ key: new Uint8Array(1), keysOnly: true, limit: 1 });
-/** etcd asks for an empty key, which its store takes for the smallest one. */
+/** The span attributes match etcd's probe, which requests the empty key. Its store treats that as the smallest key. */
 const PROBE_ATTRIBUTES = rangeAttributes({ ...PROBE, key: new Uint8Array(0) });
 
 /**
- * Resolves to the error's text. Ends after a while even when the disk stands still: health checks must get an answer.
+ * Reads one key. Resolves with the error message, or undefined on success. It times out even if the disk hangs, because
+ * a health check must get a response.
  */
 export function probeRead(member: Member, serializable: boolean): Promise<string | undefined> {
   return new Promise((resolve) => {
@@ -44,13 +45,14 @@ export function probeRead(member: Member, serializable: boolean): Promise<string
       metrics.requestSeconds.observe("Range", error === undefined, (clock.now() - startMs) / 1000);
       resolve(error?.message);
     };
-    // A member without its files is not ready. But it is alive: a restart would end the last chance of a backup.
+    // A member whose files were moved or deleted is not ready. It still reports itself as live, because a restart would
+    // destroy the last chance to take a backup.
     if (serializable || member.misplacement !== undefined) {
       serve(serializable ? undefined : member.misplacement);
       return;
     }
-    // The same holds for a standby: a restart would begin its first copy again, and cannot decide for one that has
-    // stopped.
+    // A standby with a problem is likewise live but not ready. A restart would only restart its initial copy, and would
+    // not help a standby that has stopped following.
     const problem = standbyProblem(member);
     if (problem !== undefined) {
       serve({ message: problem });

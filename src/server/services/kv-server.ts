@@ -1,4 +1,4 @@
-/** The KV service's view of a member: proposals, reads, quotas, big ranges in slices. */
+/** Implements `KvServer` on a member: proposes writes, schedules reads, checks the quota and streams large ranges. */
 
 import { wireError } from "../../api/grpc/call-gate.ts";
 import { DrainSignal } from "../../api/grpc/drain-signal.ts";
@@ -42,15 +42,24 @@ import { mayDropRanges, needsPrecheck, precheck } from "./txn-precheck.ts";
 import { WriteAdmission } from "./write-admission.ts";
 
 const COMPACTION_POLL_MS = 5;
-/** Quicker reads are not counted: for single keys the count would cost more than it brings. */
+/**
+ * Reads faster than this are not charged to the read time budget. For single keys the accounting would cost more than
+ * it saves.
+ */
 const NOTED_MS = 0.05;
-/** Of a turn that has little else to do: a write takes several turns, and waits for the lists of each. */
+/**
+ * The minimum time budget for reads per event-loop iteration, which applies when the loop has little else to do. It is
+ * small because a write takes several iterations, and waits for the range reads in each.
+ */
 const READS_MS_MIN = 1;
-/** Half a slice, so that the last piece of a slice does not double it. */
+/**
+ * The target time for encoding one chunk of a large response. It is half a time slice, so that the last chunk of a
+ * slice does not double the slice.
+ */
 const PIECE_MS = 0.5;
 /**
- * How long a slow client may hold an old transaction. Meanwhile its pages are not used again, so the file grows by all
- * of them that are replaced.
+ * How long a slow client may pin an old read transaction. Pinned pages cannot be reused, so the database file grows by
+ * every page that is replaced meanwhile.
  */
 const PINNED_MS_MAX = 20_000;
 
@@ -58,12 +67,12 @@ export class MemberKvServer implements KvServer {
   readonly txnOpsMax: number;
   readonly admission: WriteAdmission;
   readonly #member: Member;
-  /** For reads that are answered at once. They do not wait behind the pieces of long ones. */
+  /** The time budget for reads that are served in one step. They do not queue up with the chunks of streamed reads. */
   readonly #reads: TurnBudget;
-  /** For reads of a few keys, while that is spent. */
+  /** A second time budget, with which reads of a few keys skip the queue while `#reads` is used up. */
   readonly #overtaking: TurnBudget;
   readonly #longReads: LongJobs;
-  /** For RangeStream and the member's own reads, if they are of a few keys. */
+  /** Schedules RangeStream calls and in-process reads that cover only a few keys. */
   readonly #shortReads: LongJobs;
   readonly #responses: ResponseCheck;
 
@@ -97,7 +106,7 @@ export class MemberKvServer implements KvServer {
       this.#propose(field, request, identity, waiting);
       return;
     }
-    // The check may outlast the receive buffer.
+    // Copy the request, because the check may still run after the receive buffer is reused.
     const bytes = new Uint8Array(request);
     const txn =
       field === RequestField.Txn
@@ -151,7 +160,10 @@ export class MemberKvServer implements KvServer {
     return earlyIfCancelled(call, () => this.#withRoom(waiter, error, call, request));
   }
 
-  /** The last wait of a read: only now is it known what the reads before it have left for their client to take. */
+  /**
+   * The last wait of a read: a large read waits while its connection is congested. This check comes last, because only
+   * then is it known how much unsent data the earlier reads have left.
+   */
   #withRoom<E>(waiter: (error: E) => void, error: E, call: ServerCall, request: RangeRequest | TxnRequest): void {
     if (!call.isCongested || call.finished || error !== undefined || hasShortAnswer(this.store, request)) {
       waiter(error);
@@ -161,8 +173,8 @@ export class MemberKvServer implements KvServer {
   }
 
   /**
-   * For reads that the member makes itself: of a thousand clients that wait for one lock, each makes it look at the
-   * whole queue.
+   * Schedules an in-process read. These can be expensive: if a thousand clients wait for one lock, each of them scans
+   * all of the lock's keys.
    */
   readInTurn<T>(request: RangeRequest, read: () => T): Promise<T> {
     return this.#jobsFor(request).run(read);
@@ -173,7 +185,7 @@ export class MemberKvServer implements KvServer {
   }
 
   hasRoomForPut(request: Uint8Array): boolean {
-    // The whole message stands for key and value at first: only near the quota is the exact sum worth decoding.
+    // Estimate the key and value size by the message size. Decode for the exact size only near the quota.
     if (fits(this.#member, KEY_VALUE_OVERHEAD_BYTES + request.length)) return true;
     return this.hasRoomForTxn(txnOf(PutRequest.decode(request)));
   }
@@ -188,7 +200,7 @@ export class MemberKvServer implements KvServer {
 
   checkRange(identity: AuthInfo | undefined, request: RangeRequest): void {
     const { auth } = this.#member.state;
-    // First, since etcdctl takes "permission denied" for health.
+    // Check this before permissions, because `etcdctl endpoint health` treats "permission denied" as healthy.
     const unhealthy = this.#member.follower && refuseHealthRead(this.#member, request);
     if (unhealthy !== undefined) throw unhealthy;
     if (auth.enabled) throwRefusal(refuseRange(auth.access, identity ?? NO_AUTH_INFO, request));
@@ -219,7 +231,7 @@ export class MemberKvServer implements KvServer {
     const job = applied?.compaction;
     const { state } = member;
     if (request.physical && job !== undefined) {
-      // A snapshot of the leader may replace the database: its own compaction goes on there.
+      // Stop waiting if a snapshot from the leader replaces the database. The compaction continues in the new database.
       while (!job.isDone && member.state === state) {
         if (member.isStopping) throw etcdError("Stopped");
         if (call?.cancelled) throw etcdError("Canceled");
@@ -227,8 +239,8 @@ export class MemberKvServer implements KvServer {
         await sleep(member.clock, COMPACTION_POLL_MS);
         member.compactions.awaiting--;
       }
-      // The deletions are done, but may not be durable: a crash now would bring the entries back until the compaction
-      // is resumed.
+      // The deletions are done but may not be durable. Without this commit, a crash would bring the deleted revisions
+      // back until the compaction resumes.
       await member.state.backend.commit();
     }
     return member.header.response(member.state.store.revision);
@@ -242,11 +254,12 @@ export class MemberKvServer implements KvServer {
     let reader: PinnedReader | undefined;
     let pinned: Timer | undefined;
     try {
-      // Pinning may have to wait for a commit.
+      // Pin the database only if the response needs it, because pinning may have to wait for a commit.
       if (!large.isFromIndex) reader = await state.backend.pinWithBuffers();
       const prepare = (): boolean => {
         const now = this.#member.state;
-        // A list from the index may read some leases. Its revision is held, but not in a database from the leader.
+        // A response built from the key index may still read lease IDs from the database. Its revision is protected
+        // from compaction, but not in a new database that a leader's snapshot has installed.
         if (reader === undefined && now !== state && large.atRevision < now.store.compactRevision)
           throw etcdError("Compacted");
         const isPrepared = large.prepare(reader ?? now.backend);
@@ -266,7 +279,8 @@ export class MemberKvServer implements KvServer {
       const pace = new PiecePace(PIECE_BYTES, PIECE_MS);
       const sendPiece = (): boolean => {
         if (call.cancelled) return true;
-        // In the turn of the first piece: in a later one a new term may have made the header in it longer.
+        // Declare the message length in the same event-loop iteration as the first chunk. Later, a new term could have
+        // made the response header longer.
         if (!isBegun) call.beginMessage(large.messageBytes(header));
         isBegun = true;
         const startMs = clock.now();
@@ -293,8 +307,10 @@ export class MemberKvServer implements KvServer {
   }
 
   /**
-   * The database as it is now, maybe another one than at the beginning. DIVERGES: it has the revision until that is
-   * compacted; etcd has the whole answer in memory (ADR 0005).
+   * Returns the current database, for a response that has no pinned transaction. A snapshot may have replaced the
+   * database since the read began.
+   * DIVERGES: the response fails if its revision is compacted meanwhile. etcd holds the whole response in memory (ADR
+   * 0005).
    */
   #unpinned(large: LargeAnswer): BackendReader {
     const { store, backend } = this.#member.state;
@@ -308,11 +324,11 @@ export class MemberKvServer implements KvServer {
     const stream = new RangeStream(this.store, request, config.maxRequestBytes);
     const jobs = this.#jobsFor(request);
     const sendChunk = (): boolean => {
-      // Without a leader the gate has ended the call, if its client asked for that.
+      // The gate may have failed the call, if its client requires a leader and there is none.
       if (call.finished) return true;
-      // A snapshot of the leader may have replaced the database.
+      // A snapshot from the leader may have replaced the store.
       stream.store = this.store;
-      // A chunk is copied once more to be sent.
+      // Allow half the limit, because sending copies each chunk once.
       stream.heldBytesMax = this.#member.state.memory.responseBytesMax / 2;
       const chunk = stream.step(header, call);
       call.charge.set("list", stream.heldBytes);
@@ -335,7 +351,7 @@ export class MemberKvServer implements KvServer {
     const nowMs = clock.now();
     const tookMs = nowMs - read.startMs;
     const executionMs = read.executedMs < 0 ? 0 : nowMs - read.executedMs;
-    // Long answers came in pieces, which have counted.
+    // Streamed responses have no `response` here. Their time was already accounted for chunk by chunk.
     if (response !== undefined && executionMs > NOTED_MS) this.#reads.spend(executionMs);
     const success = error === undefined;
     metrics.requestSeconds.observe(read.type, success, tookMs / 1000);

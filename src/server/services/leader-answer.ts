@@ -1,4 +1,4 @@
-/** Questions that only the leader of the cluster can answer, asked of whoever that is. */
+/** Runs a request that only the leader can serve: locally on the leader, or else by forwarding it, with retries. */
 import { EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Member as ClusterMember } from "../../core/membership/member.ts";
@@ -10,17 +10,20 @@ import type { AskingCall } from "../member/raft/pending-requests.ts";
 const RETRY_MS = 50;
 
 export interface LeaderRequest<T> {
-  /** Undefined: this member does not lead any more. */
+  /** Serves the request locally. Resolves to undefined if this member is no longer the leader. */
   readonly here: () => Promise<T | undefined>;
-  /** Throws when the caller may not ask, which can change while there is no leader. */
+  /**
+   * Throws if the caller lacks permission. It runs before each forwarding, because permissions can change while waiting
+   * for a leader.
+   */
   readonly check: () => void;
-  /** Once it is cancelled, nobody is asked any more. */
+  /** The client's call. Retries stop once it is cancelled. */
   readonly call?: AskingCall | undefined;
-  /** Undefined: it had to wait, and by then `isWanted` was false. */
+  /** Forwards the request to the leader. Resolves to undefined if it was queued and `isWanted` then returned false. */
   readonly ask: (peerUrls: readonly string[], isWanted: () => boolean) => Promise<T | undefined>;
 }
 
-/** The answer of whoever leads. One who gives none is asked again, or its successor. */
+/** Returns the leader's response. If the leader does not respond, retries with the same or the next leader. */
 export async function answerOfLeader<T>(member: MemberHost, { here, check, call, ask }: LeaderRequest<T>): Promise<T> {
   const endMs = member.clock.now() + requestTimeoutMs(member.config);
   while (!member.isStopping) {
@@ -28,7 +31,7 @@ export async function answerOfLeader<T>(member: MemberHost, { here, check, call,
     if (member.isLeader) answer = await here();
     else {
       const { id, peerURLs } = await waitForLeader(member, endMs);
-      // Elected meanwhile.
+      // This member became the leader while it waited.
       if (member.isLeader) continue;
       check();
       const isWanted = (): boolean =>
@@ -54,9 +57,10 @@ async function waitForLeader(member: MemberHost, endMs: number): Promise<Cluster
 }
 
 /**
- * The leader's answer; undefined when it could not be asked. LeaseNotFound is an answer, and so is a list that does not
- * fit. DIVERGES: etcd waits for one that stands still until the request has timed out, and leases of a few seconds end
- * meanwhile; here the next leader is asked as soon as there is one.
+ * Returns the leader's response, or undefined if the leader is unreachable or changes. LeaseNotFound and
+ * ResourceExhausted (a key list that is too large) are final, and are thrown.
+ * DIVERGES: etcd waits for a hung leader until the request times out, while leases of a few seconds expire. Here the
+ * request is retried as soon as there is a new leader.
  */
 async function unlessReplaced<T>({ onLeaderChange }: MemberHost, ask: () => Promise<T>): Promise<T | undefined> {
   let giveUp = (): void => undefined;

@@ -1,6 +1,6 @@
 /**
- * What clients ask about leases: the time to live, with the keys, and the list of all. Long answers are made in slices,
- * a few at a time.
+ * Serves the lease queries: a lease's TTL and attached keys, and the list of all leases. Large responses are built in
+ * time slices, and only a few at a time.
  */
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { type EtcdError, etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
@@ -17,16 +17,20 @@ import type { Member } from "../member/member.ts";
 import type { ForwardedTimes } from "./forwarded-times.ts";
 import { answerOfLeader } from "./leader-answer.ts";
 
-/** Of a list: a few milliseconds. */
+/** The number of leases that are listed per time slice, which takes a few milliseconds. */
 const LEASES_PER_SLICE = 5000;
-/** Lists of more leases or keys wait in line. */
+/** A response with more leases or keys than this must wait for one of the `LISTS_AT_ONCE` slots. */
 const SHORT_LIST_MAX = 32;
 const LISTS_AT_ONCE = 2;
 /**
- * With their garbage: a follower grew by 81 MiB for lists of 14 MB that it passed on over TLS, and checked for a user.
+ * The memory that a key list needs, as a multiple of its size and including garbage. A follower grew by 81 MiB for 14
+ * MB lists that it forwarded over TLS and checked permissions for.
  */
 const KEY_LIST_COPIES = 6;
-/** Permission checks in one turn, for each key that a write handles in one: a check costs a tenth as much. */
+/**
+ * Multiplies `keysPerStep`, a write's limit per event-loop iteration, for permission checks. A check costs a tenth as
+ * much as writing a key.
+ */
 const CHECKS_PER_KEY = 10;
 
 export class LeaseReads {
@@ -55,20 +59,23 @@ export class LeaseReads {
     const response = await this.timeToLive(request, call);
     if (request.keys && auth.enabled) {
       this.#refuseChanged(revision);
-      // DIVERGES: etcd's answer may name keys that were attached after it had checked, or that this member has yet to
-      // hear of (ADR 0020).
+      // DIVERGES: check the keys in the response too. etcd can reveal keys that were attached after its permission
+      // check, or that this member has not applied yet (ADR 0020).
       await check(() => decodeLeaseKeys(response.keys));
       this.#refuseChanged(revision);
     }
     return response;
   }
 
-  /** Rejects with LeaseNotFound, or because the keys do not fit into memory. Permissions were checked. */
+  /**
+   * Returns a lease's TTL without checking permissions. Rejects with LeaseNotFound, or if the keys do not fit in
+   * memory.
+   */
   timeToLive(request: LeaseTimeToLiveRequest, call?: ServerCall): Promise<LeaseTime> {
     return answerOfLeader(this.#member, {
       here: async () => {
         await committedApplied(this.#member);
-        // DIVERGES: as for a renewal, a successor may have granted it.
+        // DIVERGES: confirm that the lease is missing with a linearizable read. A newer leader may have granted it.
         if (!this.#member.state.lessor.has(request.id)) await this.#member.linearizableRead(call);
         return this.#inLine(this.#listedKeys(request), call, () => this.#timeToLiveHere(request));
       },
@@ -82,7 +89,8 @@ export class LeaseReads {
   }
 
   /**
-   * The leader may have more memory, or be etcd. This member may lag, so only a linearizable read confirms a refusal.
+   * Rejects if the lease's keys would not fit in this member's memory. The leader may have more memory, or be a Go etcd
+   * without this check. This member may lag, so it measures again after a linearizable read before rejecting.
    */
   async #checkOwnMemory(request: LeaseTimeToLiveRequest, call: ServerCall | undefined): Promise<void> {
     const measure = async (): Promise<EtcdError | undefined> => {
@@ -109,10 +117,12 @@ export class LeaseReads {
     return inTurns(this.#member.clock, encodeLeaseKeys(keys, size));
   }
 
-  /** Undefined: not the primary, or not yet. */
+  /**
+   * Serves the request from the local lessor. Resolves to undefined unless that is the primary (the leader's) lessor.
+   */
   async #timeToLiveHere(request: LeaseTimeToLiveRequest): Promise<LeaseTime | undefined> {
     const member = this.#member;
-    // DIVERGES: etcd looks for the lease first. A new leader may not know yet that its grant is committed.
+    // DIVERGES: etcd looks up the lease before this check. A new leader may not know yet that the grant is committed.
     if (!member.state.lessor.isPrimary) return undefined;
     const lease = member.state.lessor.lookup(request.id);
     if (lease === undefined) throw etcdError("LeaseNotFound");
@@ -135,17 +145,18 @@ export class LeaseReads {
   }
 
   /**
-   * Each long list takes a slice of every turn, so only a few are made at once, and each begins in a turn of its own.
+   * Builds a response with `entries` items. A long list takes a time slice of every event-loop iteration, so only a few
+   * are built concurrently, and each starts in a new iteration.
    */
   #inLine<T>(entries: number, call: ServerCall | undefined, make: () => Promise<T>): Promise<T> {
     if (entries <= SHORT_LIST_MAX) return make();
     return this.#lists.run(() => yieldTurn(this.#member.clock).then(make), call);
   }
 
-  /** All but the header of a LeaseLeasesResponse. */
+  /** Returns an encoded LeaseLeasesResponse without its header. */
   list(identity: AuthInfo | undefined, call?: ServerCall): Promise<Uint8Array> {
     const { lessor, auth } = this.#member.state;
-    // With permissions, the keys of all of them are looked at.
+    // With authentication on, the keys of every lease are checked, so the list always counts as long.
     return this.#inLine(auth.enabled ? Number.POSITIVE_INFINITY : lessor.size, call, () => this.#listLeases(identity));
   }
 

@@ -1,6 +1,6 @@
 /**
- * The Lease service's view of a member: grants and revocations through raft, renewals and times on the leader or by
- * asking it.
+ * Implements `LeaseServer` on a member. Grants and revocations go through Raft. Renewals and TTL queries are served by
+ * the leader, to which followers forward them.
  */
 import type { LeaseServer, RenewSettle } from "../../api/grpc/lease-server.ts";
 import { EtcdError, etcdError, textError, throwRefusal } from "../../base/errors/etcd-error.ts";
@@ -35,18 +35,21 @@ import { ForwardedTimes } from "./forwarded-times.ts";
 import { answerOfLeader } from "./leader-answer.ts";
 import { LeaseReads } from "./lease-reads.ts";
 
-/** Each takes some kilobytes, and looks for a leader again and again while there is none. */
+/** The soft limit on pending renewals. Each takes a few kilobytes, and keeps polling while there is no leader. */
 const WAITING_RENEWALS_MAX = 4096;
 /**
- * How often a renewal of an expired lease looks whether its client is still there. Under the alarm CORRUPT no lease is
- * revoked, maybe for hours.
+ * How often a renewal of an expired lease checks whether its client is still connected. While the CORRUPT alarm is
+ * raised, no lease is revoked, possibly for hours.
  */
 const REVOCATION_WAIT_MS = 1000;
 
-/** A call, or what stands for one: which trace it belongs to, and whether anybody still waits. */
+/** The parts of a call that a grant or revocation needs: its tracing span and its cancellation state. */
 export type LeaseCall = Pick<ServerCall, "span"> & AskingCall;
 
-/** What waits to be asked of one leader. Requests that hang at its predecessor hold up none of it. */
+/**
+ * The queues of requests forwarded to one leader. Each leader gets its own, so that requests that hang on the previous
+ * leader do not block them.
+ */
 interface Forwarded {
   readonly renewals: ForwardedRenewals;
   readonly times: ForwardedTimes;
@@ -58,7 +61,7 @@ export class MemberLeaseServer implements LeaseServer {
   readonly #attachedKeys: AttachedKeys;
   readonly #reads: LeaseReads;
   readonly #revocations: CommittedRevocations;
-  /** To the leader that was asked last. */
+  /** The queues for the leader to which a request was most recently forwarded. */
   #forwarded: Forwarded | undefined;
   #waitingRenewals: number;
 
@@ -136,8 +139,8 @@ export class MemberLeaseServer implements LeaseServer {
   }
 
   /**
-   * The common case, which needs no promise: the leader, ticking, knows the lease and renews it. False when it is
-   * another one.
+   * The fast path, which needs no promise: this member is the leader, its Raft ticks are on time, and it knows the
+   * lease. Returns false if the renewal needs the slow path.
    */
   #renewAtOnce(id: bigint, identity: AuthInfo | undefined, settle: RenewSettle): boolean {
     const member = this.#member;
@@ -155,12 +158,15 @@ export class MemberLeaseServer implements LeaseServer {
     return true;
   }
 
-  /** DIVERGES: with FastLeaseKeepAlive, etcd renews every lease that it has, even one whose revocation is committed. */
+  /**
+   * Returns true if committed entries must be applied before the lease is renewed.
+   * DIVERGES: with FastLeaseKeepAlive, etcd renews any lease that it has, even one whose revocation is committed.
+   */
   #waitsForApply(id: bigint): boolean {
     return !this.#member.config.features.FastLeaseKeepAlive || this.#revocations.has(id);
   }
 
-  /** Renews here when this member leads, else asks the leader. Rejects with EtcdError. */
+  /** Renews a lease locally on the leader, or else forwards the renewal to the leader. Rejects with EtcdError. */
   renew(id: bigint, identity: AuthInfo | undefined, call?: ServerCall): Promise<number> {
     this.#waitingRenewals++;
     return this.#renew(id, () => this.#checkRenew(id, identity), call).finally(() => this.#waitingRenewals--);
@@ -170,14 +176,14 @@ export class MemberLeaseServer implements LeaseServer {
     return this.#waitingRenewals < WAITING_RENEWALS_MAX;
   }
 
-  /** For another member, which has checked its caller. */
+  /** Renews a lease for a peer, which has already checked its caller's permissions. */
   renewForPeer(id: bigint): Promise<number> {
     return this.#renew(id, () => undefined);
   }
 
-  /** Likewise, as `PeerServer.renewLeases`. */
+  /** Renews several leases for a peer, without permission checks. Implements `PeerServer.renewLeases`. */
   async renewBatch(ids: readonly bigint[]): Promise<number[]> {
-    // Any member answers this: it is how the others tell etcd-ts from etcd (`upkeep/space/member-kinds.ts`).
+    // Even a follower responds to an empty batch. Peers use that to tell etcd-ts from Go etcd (`member-kinds.ts`).
     if (ids.length === 0) return [];
     const member = this.#member;
     if (!member.config.features.FastLeaseKeepAlive) await committedApplied(member);
@@ -215,14 +221,15 @@ export class MemberLeaseServer implements LeaseServer {
   }
 
   /**
-   * Undefined: no longer the primary, or the lease has expired and is still there. Only an open call waits for its
-   * revocation however long that takes.
+   * Renews a lease on the leader. Resolves to undefined if the lessor is no longer the primary, or if the lease has
+   * expired but is not revoked yet. While `call` is open, it waits for that revocation indefinitely.
    */
   async #renewHere(id: bigint, check: () => void, call: ServerCall | undefined): Promise<number | undefined> {
     const member = this.#member;
     const { lessor } = member.state;
     if (!lessor.has(id) || this.#waitsForApply(id)) await committedApplied(member);
-    // DIVERGES: etcd's leader denies at once. One that is cut off knows nothing of what its successor has granted.
+    // DIVERGES: confirm that the lease is missing with a linearizable read, which etcd does not. A partitioned leader
+    // does not know the leases that its successor has granted.
     if (!lessor.has(id)) await member.linearizableRead();
     check();
     for (;;) {
@@ -246,7 +253,7 @@ export class MemberLeaseServer implements LeaseServer {
     }
   }
 
-  /** Undefined: not within {@link REVOCATION_WAIT_MS}. */
+  /** Waits for the lease's revocation. Resolves to undefined after {@link REVOCATION_WAIT_MS}. */
   #revocation(id: bigint): Promise<RevocationOutcome | undefined> {
     const { clock, state } = this.#member;
     return new Promise((resolve) => {
@@ -260,7 +267,7 @@ export class MemberLeaseServer implements LeaseServer {
     });
   }
 
-  /** Before a lease is prolonged for good, the followers must forget its remaining time. */
+  /** Clears the lease's checkpointed remaining TTL on all members, which must happen before the lease is renewed. */
   async #clear(clearing: CheckpointClearing): Promise<void> {
     const { proposer, state } = this.#member;
     const request = LeaseCheckpointRequest.encode({ checkpoints: [clearing.checkpoint] });
@@ -276,7 +283,9 @@ export class MemberLeaseServer implements LeaseServer {
     return this.#reads.checkedTimeToLive(request, identity, call);
   }
 
-  /** For another member, which has checked its caller. Rejects with LeaseNotFound. */
+  /**
+   * Returns a lease's TTL for a peer, which has already checked its caller's permissions. Rejects with LeaseNotFound.
+   */
   timeToLive(request: LeaseTimeToLiveRequest): Promise<LeaseTime> {
     return this.#reads.timeToLive(request);
   }
@@ -295,14 +304,14 @@ export class MemberLeaseServer implements LeaseServer {
 }
 
 /**
- * Revocations of leases that are committed, but not applied here. The others' disks may have committed, and they
- * applied and answered, what a leader still writes. Each entry is read once, and only if somebody asks before it is
- * applied. A revocation that will be refused counts too.
+ * Finds lease revocations that are committed but not yet applied on this member. Followers can commit, apply and
+ * acknowledge an entry that the leader is still writing to its own disk. Each entry is decoded at most once, and only
+ * if `has()` is called before it is applied. A revocation that will be rejected counts too.
  */
 export class CommittedRevocations {
   readonly #member: MemberHost;
   readonly #reader: RaftRequestReader;
-  /** By lease, the index of its newest one. */
+  /** Maps a lease ID to the Raft index of its latest revocation. */
   readonly #indexes: Map<bigint, number>;
   #lastReadIndex: number;
 

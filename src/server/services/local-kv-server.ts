@@ -1,4 +1,7 @@
-/** The key space for the lock and election services: the same paths as for clients, without a connection. */
+/**
+ * Implements `LocalKv` for the lock and election services. It uses the same code paths as client requests, but
+ * in-process.
+ */
 import type { LocalKv, LocalWatch, LocalWatchRange } from "../../api/grpc/local-kv.ts";
 import { HubWatch } from "../../api/grpc/local-watch.ts";
 import type { WatchService } from "../../api/grpc/watch.ts";

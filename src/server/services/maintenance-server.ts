@@ -1,4 +1,4 @@
-/** The Maintenance service's view of a member. */
+/** Implements `MaintenanceServer`, the backend of the Maintenance service, on a member. */
 import { createHash, type Hash } from "node:crypto";
 import type { HealthService } from "../../api/grpc/health.ts";
 import type { MaintenanceServer } from "../../api/grpc/maintenance.ts";
@@ -43,11 +43,11 @@ import { lacksCopy } from "./standby-calls.ts";
 
 const HASH_KEYS_PER_STEP = 1000;
 /**
- * Hashed and sent in one turn. Without SHA instructions, 512 KiB made turns of 7 ms at p99.9, and this makes 3
- * (bench/stalls.ts).
+ * The size of the snapshot chunk that is hashed and sent in one event-loop iteration. Without SHA instructions, the
+ * p99.9 iteration takes 3 ms with this size and 7 ms with 512 KiB (bench/stalls.ts).
  */
 const BACKUP_PIECE_BYTES = 128 * 1024;
-/** Left out of Hash: they differ between members that hold the same. */
+/** The keys of the meta bucket that Hash skips, because they can differ between members with the same data. */
 const UNHASHED_META: ReadonlySet<string> = new Set(["consistent_index", "term", "storageVersion"]);
 
 export class MemberMaintenanceServer implements MaintenanceServer {
@@ -96,8 +96,8 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const member = this.#member;
     const propose = () => member.proposer.request(RequestField.Alarm, AlarmRequest.encode(request), { identity, call });
     if (request.action !== AlarmAction.GET) return AlarmResponse.decode((await propose()).response);
-    // As in etcd the question goes through the log. DIVERGES: not on a full disk, which may not take it
-    // (docs/reference/compat/failures.md).
+    // As in etcd, listing alarms goes through the Raft log.
+    // DIVERGES: not on a full disk, where the entry may not be writable (docs/reference/compat/failures.md).
     if (!member.outOfSpace) await propose();
     return AlarmResponse.create({ alarms: [...toldAlarms(member, request.alarm)] });
   }
@@ -176,7 +176,8 @@ export class MemberMaintenanceServer implements MaintenanceServer {
   }
 
   /**
-   * DIVERGES: etcd signs whatever the disk gives, and that a backup is of no use shows when it is needed
+   * Yields the snapshot's chunks, and verifies the database while reading it.
+   * DIVERGES: etcd checksums whatever the disk returns, so a damaged backup is only discovered on restore
    * (docs/reference/compat/failures.md).
    */
   async *#checkedPieces(snapshot: BoltSnapshot, digest: Hash): AsyncGenerator<Uint8Array, void, void> {
@@ -246,7 +247,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
   }
 }
 
-/** Runs a hash of the member's store in slices, and closes it. */
+/** Runs a hash job over the member's store in time slices, and closes the job. */
 export async function runHash({ clock, state }: Member, job: HashJob): Promise<KeyValueHash> {
   try {
     const reader = await state.backend.pin();
@@ -263,8 +264,8 @@ export async function runHash({ clock, state }: Member, job: HashJob): Promise<K
 }
 
 /**
- * An AlarmMember as Go's protobuf prints it in Status.errors: zero fields are left out, and a second space may stand
- * behind the ID by build.
+ * Formats an AlarmMember as Go's protobuf does in Status.errors, with zero fields omitted. Some Go builds print two
+ * spaces after the ID.
  */
 function alarmText(memberId: bigint, alarm: number): string {
   const name = alarm === AlarmType.NOSPACE ? "NOSPACE" : alarm === AlarmType.CORRUPT ? "CORRUPT" : String(alarm);

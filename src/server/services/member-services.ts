@@ -1,4 +1,4 @@
-/** What answers the clients of a member: the gRPC services, their gate, and the checker of corruption. */
+/** Builds the parts of a member that serve clients: the gRPC services, their call gate and the corruption checker. */
 
 import { authMethods } from "../../api/grpc/auth.ts";
 import { clusterMethods } from "../../api/grpc/cluster.ts";
@@ -37,7 +37,7 @@ export interface MemberServices {
   readonly maintenance: MemberMaintenanceServer;
   readonly corruption: CorruptionChecker;
   readonly methods: ReadonlyMap<string, GrpcMethod>;
-  /** Ends the calls that only their clients would end; other calls go on. */
+  /** Fails the long-lived streams that normally only the client closes. Other calls continue. */
   endStreams(): void;
 }
 
@@ -49,7 +49,7 @@ export interface ServiceParts {
   readonly passwords: PasswordHasher;
   readonly tokens: TokenProvider;
   readonly requests: PeerRequests;
-  /** The RPCs that etcd does not have. */
+  /** Returns the RPCs that etcd-ts adds to etcd's API. */
   ownMethods(gate: GateServer): [path: string, method: GrpcMethod][];
 }
 

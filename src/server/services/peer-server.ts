@@ -1,4 +1,4 @@
-/** What the other members may ask of this one, and tell it. */
+/** Implements `PeerServer` on a member: handles the messages and requests that it receives from its peers. */
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { tokenClaim } from "../../core/membership/cluster-recognition.ts";
 import { NONE } from "../../core/raft/types.ts";
@@ -8,7 +8,7 @@ import { LeaseTimeToLiveRequest } from "../../proto/generated/rpc.ts";
 import { openDatabaseCopy } from "../member/snapshot/database-copy.ts";
 import type { ServingMember } from "./member-services.ts";
 
-/** `running`: known by the time that anybody can ask. */
+/** `running` is called lazily. The member exists by the time that the first peer request arrives. */
 export function peerServer(running: () => ServingMember): PeerServer {
   return {
     step: (message) => running().member.raft.step(message),
@@ -26,15 +26,15 @@ export function peerServer(running: () => ServingMember): PeerServer {
       return damage.isOutvoted ? "outvoted" : damage.current === undefined ? "intact" : "damaged";
     },
     versions: () => running().member.state.versions(),
-    // DIVERGES: with authentication on, etcd wants an administrator's token here. One who is known by a certificate has
-    // none, and a follower could not pass his request on. The token would protect nothing either: whoever is let in at
-    // this port can propose anything.
+    // DIVERGES: with authentication on, etcd requires an administrator's token here. An administrator who is identified
+    // by a certificate has no token, so a follower could not forward the request. The token would add no protection
+    // either: any client that can use the peer port can propose anything.
     promoteMember: (id) => running().cluster.promoteMember(id, undefined),
     hashKv: (revision) => running().maintenance.hashKv(revision),
     downgradeEnabled: async () => {
       const { member } = running();
-      // DIVERGES: without a leader the answer comes at once. The member that asks wants to join, and may be the one
-      // that is missing for a leader; etcd lets it wait for seven seconds.
+      // DIVERGES: respond immediately if there is no leader. The requesting member is joining, and may be the one that
+      // is needed for a quorum. etcd makes it wait for seven seconds.
       if (member.leader !== NONE) await member.linearizableRead();
       return member.state.cluster.downgradeInfo.enabled;
     },

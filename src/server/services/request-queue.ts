@@ -1,27 +1,31 @@
 /**
- * Questions to the leader that wait for one of a limited number of requests. If a request fails, so do its questions.
+ * A queue of queries that a follower forwards to the leader, in a limited number of concurrent requests. One request
+ * can carry several queries. If it fails, all of its queries fail.
  */
 import { Fifo } from "../../base/collections/fifo.ts";
 import type { Clock, Timer } from "../../io/clock.ts";
 
 /**
- * How requests are made. Each that is under way takes a connection, and hundreds of TLS handshakes at once would take
- * longer than leases live.
+ * The limits on batching and concurrency. Each request in flight needs a connection, and hundreds of simultaneous TLS
+ * handshakes would take longer than a lease's TTL.
  */
 export interface Pace {
-  /** In one request. */
+  /** The maximum number of queries in one request. */
   readonly questionsMax: number;
   readonly requestsAtOnce: number;
-  /** While questions wait, one more request begins so often: the leader may be far away, or a connection dead. */
+  /**
+   * While queries are queued, one more concurrent request starts at this interval. The leader may be far away, or a
+   * connection may be dead.
+   */
   readonly growthMs: number;
 }
 
-/** Of each queue. */
+/** The hard limit on concurrent requests per queue. */
 const REQUESTS_MAX = 256;
 
 export interface Question<Answer> {
   readonly isWanted: () => boolean;
-  /** Undefined: it was no longer wanted when its turn came. */
+  /** Receives the response, or undefined if `isWanted` returned false when the query was dequeued. */
   readonly settle: (answer: Answer | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -49,11 +53,11 @@ export class RequestQueue<Q extends Question<never>> {
     else this.#growth ??= this.#clock.setRepeating(this.#pace.growthMs, () => void this.#sendAll());
   }
 
-  /** One request after the other, until nothing waits. */
+  /** Sends requests one after another until the queue is empty. */
   async #sendAll(): Promise<void> {
     if (this.#requests >= REQUESTS_MAX) return;
     this.#requests++;
-    // Those that were read with this one are about to be added.
+    // Wait for one microtask, so that the other queries from the same socket read can join the batch.
     await Promise.resolve();
     for (let taken = this.#take(); taken.length > 0; taken = this.#take()) {
       try {

@@ -1,8 +1,8 @@
 /**
- * Refuses a write before it is proposed if its response would not fit into the member's free memory (ADR 0063). The
- * member may lag, so a first estimate only raises the suspicion, and a second one after a linearizable read decides.
+ * Rejects a write before it is proposed if its response would not fit in the member's free memory (ADR 0063). The
+ * member may lag, so the first estimate is only a filter. A second estimate, after a linearizable read, decides.
  *
- * DIVERGES: etcd builds every response, also where that gets it killed.
+ * DIVERGES: etcd builds every response, even if it then runs out of memory.
  */
 
 import { etcdError, throwRefusal } from "../../base/errors/etcd-error.ts";
@@ -19,7 +19,7 @@ import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member/member.ts";
 import type { AskingCall } from "../member/raft/pending-requests.ts";
 
-/** A KeyValue's tag and length, at most. */
+/** The maximum size of the protobuf tag and length before each KeyValue. */
 const FIELD_BYTES_MAX = 6;
 
 export class ResponseCheck {
@@ -31,13 +31,16 @@ export class ResponseCheck {
     this.#jobs = jobs;
   }
 
-  /** Undefined if the write may be proposed at once. Otherwise it may once the promise resolves. */
+  /**
+   * Returns undefined if the write may be proposed immediately. Otherwise returns a promise that resolves when it may
+   * be proposed, or rejects if it may not.
+   */
   check(txn: TxnRequest, identity: AuthInfo | undefined, call: AskingCall | undefined): Promise<void> | undefined {
     const { store, memory } = this.#member.state;
     const branches = [allOps(txn.success), allOps(txn.failure)];
     const storeBytes = store.usage.liveBytes + FIELD_BYTES_MAX * store.index.liveKeys;
     const suspects = branches.filter((ops) => ops.filter(asksForValues).length * storeBytes > memory.responseBytesMax);
-    // Applying it will refuse a caller without permission, who is to learn no sizes.
+    // Skip the check for a caller without permission, who must not learn any sizes. Applying the write will reject it.
     if (suspects.length === 0 || this.#refusePermission(txn, identity) !== undefined) return undefined;
     const steps = this.#anyExceeds(suspects);
     const first = steps.next();
@@ -92,7 +95,7 @@ export class ResponseCheck {
   }
 }
 
-/** With both branches of each nested transaction. */
+/** Flattens operations, including both branches of every nested transaction. */
 function allOps(ops: readonly RequestOp[]): RequestOp[] {
   return ops.flatMap((op) => (op.requestTxn ? allOps([...op.requestTxn.success, ...op.requestTxn.failure]) : op));
 }

@@ -1,6 +1,6 @@
 /**
- * Which calls a standby refuses although they only read: all before its first copy, and health checks once it has
- * stopped.
+ * Decides which reads a standby (a member with --follow) rejects: almost all of them until its initial copy is
+ * complete, and health checks once it has stopped following.
  */
 import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -10,34 +10,40 @@ import { FOLLOW_STATUS, NO_COPY, STOPPED_PREFIX } from "../../proto/follow-metho
 import { AuthService, ClusterService, MaintenanceService, RangeRequest } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member/member.ts";
 
-/** What `follow status` and `doctor` need. */
+/** The methods that are served before the initial copy is complete, because `follow status` and `doctor` need them. */
 const SERVED_WITHOUT_COPY: ReadonlySet<string> = new Set(
   [FOLLOW_STATUS, MaintenanceService.status, ClusterService.memberList, AuthService.authenticate].map(
     ({ path }) => path,
   ),
 );
 const HEALTH_KEY = utf8("health");
-/** Without the reason, which may name keys: health checks need no login. */
+/** This message omits the cause, which may contain key names, because health checks are unauthenticated. */
 const STOPPED = `${STOPPED_PREFIX}etcdctl follow status says why`;
 
 export function lacksCopy({ follower, isPublished }: Pick<Member, "follower" | "isPublished">): boolean {
   return follower !== undefined && !isPublished;
 }
 
-/** Nobody may take the empty store for the source's, or promote it. */
+/**
+ * Rejects calls until the initial copy is complete, so that no client mistakes the empty store for the source cluster's
+ * data, or promotes it.
+ */
 export function refuseWithoutCopy(member: Member, method: string): EtcdError | undefined {
   return lacksCopy(member) && !SERVED_WITHOUT_COPY.has(method) ? textError(GrpcCode.Unavailable, NO_COPY) : undefined;
 }
 
-/** Why a standby is unhealthy. One that has only lost its source is not: that is when its copy is needed. */
+/**
+ * Returns why a standby is unhealthy, or undefined. A standby that has only lost contact with its source is healthy,
+ * because that is exactly when its copy is needed.
+ */
 export function standbyProblem(member: Member): string | undefined {
   if (lacksCopy(member)) return NO_COPY;
   return member.follower?.status().state === "stopped" ? STOPPED : undefined;
 }
 
 /**
- * `etcdctl endpoint health`, etcd's too, is a linearizable read of the key "health". If that key exists it is served,
- * since all data of a stopped copy must stay readable.
+ * Rejects the health probe on an unhealthy standby. `etcdctl endpoint health`, including Go etcd's, is a linearizable
+ * read of the key "health". If that key exists, the read is served, because all data must stay readable.
  */
 export function refuseHealthRead(member: Member, request: RangeRequest): EtcdError | undefined {
   const { key, rangeEnd, serializable, countOnly, revision } = request;

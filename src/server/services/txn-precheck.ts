@@ -1,10 +1,10 @@
 /**
- * Before 3.7, a member of etcd drops the top-level ranges of a transaction that another member proposed
- * (etcdserver/server.go, removeNeedlessRangeReqs). If such a range fails the transaction, by its revision or for lack
- * of permission, those members still apply its writes.
+ * Before 3.7, an etcd member drops the top-level range operations of a transaction that another member proposed
+ * (etcdserver/server.go, removeNeedlessRangeReqs). If such a range fails the transaction, because of its revision or a
+ * missing permission, those members still apply the transaction's writes.
  *
- * DIVERGES: while the cluster may have such members, these transactions fail after a linearizable read and never reach
- * the log. A change that is committed between that read and the proposal can still make a range fail.
+ * DIVERGES: while the cluster may have such members, these transactions are checked after a linearizable read, and fail
+ * without reaching the Raft log. A change that commits between that read and the proposal can still make a range fail.
  */
 
 import type { KvServer } from "../../api/grpc/kv-server.ts";
@@ -35,7 +35,7 @@ export function needsPrecheck(server: Checker, identity: AuthInfo | undefined, t
   }
 }
 
-/** Throws the EtcdError that applying the transaction now would give. */
+/** Throws the EtcdError, if any, that applying the transaction to the current store would produce. */
 export function precheck(server: Checker, identity: AuthInfo | undefined, txn: TxnRequest): void {
   server.checkTxn(identity, txn);
   checkOps(server.store, flatOps(txn, pathOf(server.store, txn)));

@@ -1,5 +1,6 @@
 /**
- * Asks the member's admission step (`core/space/admission.ts`) about a write, and logs writes beyond a prefix quota.
+ * Checks a write against the quota guard and the prefix quotas (`core/space/admission.ts`) before it is proposed, and
+ * logs writes that exceed a prefix quota.
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { RequestField } from "../../core/apply/raft-request.ts";
@@ -21,12 +22,15 @@ export class WriteAdmission {
     this.#member = member;
   }
 
-  /** Throws the refusal. */
+  /** Throws an EtcdError if the write is rejected. */
   admit(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined): void {
     if (this.#member.state.admission?.concerns(field, request.length) === true) this.#decide(field, request, identity);
   }
 
-  /** Whether {@link admit} will refuse a write that does not fit, so that it need not raise the alarm. */
+  /**
+   * Returns true if {@link admit} will reject this write. It then need not raise the NOSPACE alarm for exceeding the
+   * quota.
+   */
   willRefuse(txn: TxnRequest): boolean {
     const { clock, outOfSpace, state } = this.#member;
     return !outOfSpace && state.admission?.willRefuse(txn, clock.now()) === true;

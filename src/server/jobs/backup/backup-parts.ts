@@ -1,4 +1,4 @@
-/** What the parts of a member's backup share. */
+/** The dependencies that the classes of a member's continuous backup share, and their failure log. */
 import type { ArchiveWriter } from "../../../backup/writer/archive-writer.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { Member } from "../../member/member.ts";
@@ -26,30 +26,32 @@ type Task =
   | "compare the histories"
   | "record the origin";
 
-/** Counts every failure, and logs that of each task once a minute. */
+/** Counts every backup failure, and logs each task's failures at most once a minute. */
 export class FailureLog {
   total = 0;
   readonly #member: Member;
   readonly #loggedMs: Map<Task, number> = new Map();
-  /** The first and the last failure of each task since its last success. */
+  /** The times of each task's first and last failure since its last success. */
   readonly #streaks: Map<Task, { readonly firstMs: number; readonly lastMs: number }> = new Map();
 
   constructor(member: Member) {
     this.#member = member;
   }
 
-  /** For how long every attempt at this task has failed. A single failure counts as 0. */
+  /** Returns how long every attempt at this task has failed. A single failure counts as 0. */
   failingMs(task: Task): number {
     const streak = this.#streaks.get(task);
     return streak === undefined ? 0 : streak.lastMs - streak.firstMs;
   }
 
-  /** The task has succeeded, or is no longer needed. */
+  /** Resets the task's failure period, because the task has succeeded or is no longer needed. */
   endStreak(task: Task): void {
     this.#streaks.delete(task);
   }
 
-  /** Resolves to whether the work succeeded. Never rejects: no failure of the backup may stop the member. */
+  /**
+   * Runs `work` and resolves to whether it succeeded. Never rejects, because a backup failure must not stop the member.
+   */
   async attempt(task: Task, work: () => Promise<void>): Promise<boolean> {
     const { logger } = this.#member;
     try {

@@ -1,25 +1,31 @@
-/** The intervals and limits of continuous backup. */
+/**
+ * The intervals and limits of continuous backup. A base is a database snapshot in the backup archive, and a segment is
+ * a batch of Raft entries in it (docs/internals/backup-format.md).
+ */
 import type { MemberConfig } from "../../config/member-config.ts";
 
 export interface BackupTuning {
-  /** Polls and takeovers wait for multiples of it. */
+  /** The base interval. Polling the archive and taking over from another shipper wait for multiples of it. */
   readonly intervalMs: number;
-  /** Between segments while entries arrive. */
+  /** The time between segments while entries are being applied. */
   readonly shipMs: number;
-  /** Between segments while no entries arrive. */
+  /** The time between empty segments (heartbeats) while no entries are applied. */
   readonly heartbeatMs: number;
-  /** Searches for other histories, and checks that the newest base still exists, wait for multiples of it. */
+  /**
+   * The base interval of the slower checks: searching for other backup histories, and confirming that the newest base
+   * still exists.
+   */
   readonly surveyMs: number;
-  /** Also between searches for lost segments. */
+  /** The time between retention runs, and between searches for lost segments. */
   readonly retentionCheckMs: number;
-  /** How long a stopping member tries to ship its last entries. */
+  /** How long a stopping member tries to upload its last entries. */
   readonly stopMs: number;
   readonly segmentBytes: number;
   readonly queueBytes: number;
-  /** The limits of a merged segment. */
+  /** The maximum number of segments, and of bytes, that are combined into one merged segment. */
   readonly mergeSegments: number;
   readonly mergeBytes: number;
-  /** A base is due when any of these three is reached. */
+  /** A new base is due when the age, entry count or log size since the last base reaches one of these three limits. */
   readonly baseMs: number;
   readonly baseEntries: number;
   readonly baseLogBytes: number;
@@ -41,12 +47,12 @@ export const BACKUP_TUNING: BackupTuning = {
   baseLogBytes: 2 ** 30,
 };
 
-/** Only tests pass `changes`. */
+/** Derives the tuning from the member's configuration. Only tests pass `changes`. */
 export function tuningOf(config: MemberConfig, changes: Partial<BackupTuning> = {}): BackupTuning {
   const shipMs = changes.intervalMs ?? config.backupIntervalMs;
-  // The cache size follows the container's memory limit.
+  // Scale the queue with the page cache, whose size is derived from the container's memory limit.
   const queueBytes = Math.min(BACKUP_TUNING.queueBytes, config.backendCacheBytes / 4);
-  // A merged segment expires as a whole, so it spans about a hundredth of a short retention.
+  // A merged segment expires as a whole, so limit it to about a hundredth of a short retention period.
   const fitting = Math.max(10, Math.floor((config.backupRetentionMs || Number.POSITIVE_INFINITY) / 100 / shipMs));
   const mergeSegments = Math.min(BACKUP_TUNING.mergeSegments, fitting);
   const mergeBytes = Math.min(BACKUP_TUNING.mergeBytes, queueBytes / 2);

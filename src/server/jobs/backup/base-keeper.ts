@@ -1,4 +1,7 @@
-/** Uploads bases and applies retention in the background, so that neither delays the log. */
+/**
+ * Uploads bases (database snapshots) to the backup archive and removes expired objects. Both run in the background, so
+ * that they do not delay the upload of log segments.
+ */
 import type { BaseManifest } from "../../../backup/archive/envelope.ts";
 import { nextTimeMs } from "../../../backup/archive/object-names.ts";
 import { loadConsistentIndex } from "../../../core/apply/consistent-index.ts";
@@ -13,11 +16,11 @@ import type { Tip } from "./history-tracker.ts";
 import { KeyRotation } from "./key-rotation.ts";
 import type { RunningTime } from "./running-time.ts";
 
-/** The pause after a failed base doubles up to this many intervals. */
+/** The retry delay after a failed base upload doubles, up to this multiple of `intervalMs`. */
 const RETRY_INTERVALS_MAX = 256;
 
 export class BaseKeeper {
-  /** The bytes of log that this member has shipped since its last base. */
+  /** The bytes of Raft entries that this member has uploaded since its last base. */
   logBytes = 0;
   readonly #parts: BackupParts;
   readonly #runningTime: RunningTime;
@@ -30,7 +33,7 @@ export class BaseKeeper {
   #retryMs = Number.NEGATIVE_INFINITY;
   #expiryMs = Number.NEGATIVE_INFINITY;
   #logCheckMs = Number.NEGATIVE_INFINITY;
-  /** By history, the last entry that is known to be in a lost or damaged object. */
+  /** For each backup history, the highest Raft index that is known to be in a lost or damaged archive object. */
   readonly #damagedIndexes: Map<string, number> = new Map();
 
   constructor(parts: BackupParts, runningTime: RunningTime, onBase: () => void) {
@@ -40,18 +43,24 @@ export class BaseKeeper {
     this.#rotation = new KeyRotation(parts);
   }
 
-  /** Resolves when no base is being uploaded. */
+  /** Resolves when no base upload is in progress. */
   get idle(): Promise<void> {
     return this.#upload ?? Promise.resolve();
   }
 
-  /** Whether a base leads to `index` through the unbroken log that `tip` belongs to. */
+  /**
+   * Returns true if the state at `index` can be restored from a base plus the gap-free run of segments that includes
+   * `tip`.
+   */
   leadsTo(tip: Tip, index: number): boolean {
     const base = this.#baseOf(tip);
     return base !== undefined && !this.#isCutOff(tip, base) && (tip.isRestorable || base.index <= index);
   }
 
-  /** No replay gets past this entry, so later states need a base that includes it. */
+  /**
+   * Records that the archived entry at `index` is lost or damaged. A restore cannot replay past it, so later states
+   * need a base that includes it.
+   */
   noteDamage(history: string, index: number): void {
     this.#damagedIndexes.set(history, Math.max(index, this.#damagedIndexes.get(history) ?? 0));
   }
@@ -65,7 +74,10 @@ export class BaseKeeper {
     return base !== undefined && base.index >= startIndex ? base : undefined;
   }
 
-  /** Looks up the newest base, unless that was done lately. Another member may have added one, or a user removed it. */
+  /**
+   * Looks up the newest base in the archive, unless that was done recently. Another member may have added a base, or a
+   * user may have deleted one.
+   */
   async refresh({ history }: Tip, force: boolean): Promise<void> {
     const { member, writer, tuning } = this.#parts;
     const known = this.#newest;
@@ -74,12 +86,17 @@ export class BaseKeeper {
     if (this.#newest === known) this.#newest = { history, base, seenMs: member.clock.now() };
   }
 
-  /** Another member may have shipped since this one last did. */
+  /**
+   * Called when this member becomes the shipper. Another member may have uploaded with other encryption keys meanwhile.
+   */
   tookOver(): void {
     this.#rotation.checkSoon();
   }
 
-  /** Starts what is due, without waiting for it. The running time must follow this tip. */
+  /**
+   * Starts any due base upload, retention run or check in the background. `RunningTime.follow()` must have been called
+   * with this tip.
+   */
   maintain(tip: Tip): void {
     const nowMs = this.#parts.member.clock.now();
     if (!this.#isDue(tip)) this.#parts.failures.endStreak("upload a base");
@@ -93,16 +110,20 @@ export class BaseKeeper {
     const { member, tuning } = this.#parts;
     const base = this.#baseOf(tip);
     if (base === undefined) return true;
-    // A base from a corrupt member would in time replace the good ones.
+    // Upload no base while the CORRUPT alarm is raised. Corrupt bases would eventually replace the good ones.
     if (member.state.alarms.isRaised(AlarmType.CORRUPT)) return false;
     if (this.#isCutOff(tip, base) || this.#rotation.isBaseDue(base)) return true;
-    // A base from a clock that was ahead would otherwise never grow old.
+    // Also measure the age in monotonic running time. A base stamped by a clock that was ahead would otherwise never
+    // age.
     const ageMs = Math.max(tip.timeMs - base.timeMs, this.#runningTime.ms - (base.runMs ?? 0));
     const isOld = ageMs >= Math.min(tuning.baseMs, member.config.backupRetentionMs || tuning.baseMs);
     return isOld || tip.index - base.index >= tuning.baseEntries || this.logBytes >= tuning.baseLogBytes;
   }
 
-  /** Releases the pinned snapshot at once. The upload fails at its next step. */
+  /**
+   * Cancels the base upload. The pinned database snapshot is released immediately, and the upload fails at its next
+   * step.
+   */
   cancel(reason: string): void {
     if (this.#pinned === undefined) return;
     this.#pinned.cancelled = reason;
@@ -115,7 +136,7 @@ export class BaseKeeper {
       this.#retryIntervals = 1;
       this.#onBase();
     } else {
-      // The first failure was reported, and this one would have the same cause.
+      // Ignore a failure to abort. It would have the same cause as the upload failure, which is already reported.
       await writer.abortBase().catch(() => undefined);
       this.#retryIntervals = Math.min(2 * this.#retryIntervals, RETRY_INTERVALS_MAX);
       this.#retryMs = member.clock.now() + this.#retryIntervals * tuning.intervalMs;
@@ -123,7 +144,10 @@ export class BaseKeeper {
     this.#upload = undefined;
   }
 
-  /** Index and revision come from the pinned copy: the member has moved on by the time it is pinned. */
+  /**
+   * Uploads a base. Its index and revision are read from the pinned snapshot, because the member keeps applying entries
+   * while the snapshot is being taken.
+   */
   async #uploadBase(tip: Tip): Promise<void> {
     const { history } = tip;
     const { member, log, writer, writerId } = this.#parts;
@@ -160,7 +184,7 @@ export class BaseKeeper {
     if (base !== undefined)
       await failures.attempt("check the log", async () => {
         const loss = await writer.lastLoss(tip.history, base).catch((error: unknown) => {
-          // A stop closes the archive.
+          // Ignore errors during shutdown, which closes the archive.
           if (!member.isStopping) throw error;
         });
         if (loss === undefined) return;

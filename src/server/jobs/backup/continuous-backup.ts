@@ -1,4 +1,8 @@
-/** Continuous backup of one member (docs/internals/backup-format.md): carries out what `shipping-step.ts` decides. */
+/**
+ * One member's continuous backup (docs/internals/backup-format.md). One member at a time, the shipper, uploads Raft
+ * entries to the archive as segments. The others stand by to take over. `shipping-step.ts` decides what to do next, and
+ * this file performs the I/O.
+ */
 
 import { isStepBack, memberOfWriter, newWriterId } from "../../../backup/archive/object-names.ts";
 import type { ArchiveWriter } from "../../../backup/writer/archive-writer.ts";
@@ -29,7 +33,10 @@ import { MergeKeeper } from "./merge-keeper.ts";
 import { RunningTime } from "./running-time.ts";
 import { SegmentShipper } from "./segment-shipper.ts";
 
-/** In intervals. */
+/**
+ * Multiples of `intervalMs`. A gap of STALL between rounds counts as a stall of this member. A round that takes
+ * SLOW_STEP is reported as a failure.
+ */
 const STALL = 3;
 const SLOW_STEP = 15;
 
@@ -49,7 +56,7 @@ export class ContinuousBackup implements Job {
   readonly #runningTime: RunningTime;
   #timer: Timer | undefined;
   #step: { readonly startMs: number; readonly ended: Promise<void> } | undefined;
-  /** The newest restorable time, and when it was first seen, by the monotonic clock. */
+  /** The newest restorable time in the archive, and the monotonic time at which this member first saw it. */
   #restorable: { readonly timeMs: number; readonly seenMs: number } | undefined;
   readonly #backlog: Backlog = new Backlog();
   #state: ShippingState = SHIPPING_START;
@@ -83,8 +90,8 @@ export class ContinuousBackup implements Job {
   }
 
   /**
-   * The newest restorable time that this member has seen in the archive, in Unix milliseconds; 0 before any. A time in
-   * the future would hide a stale backup, so the time at which it was first seen stands in for it.
+   * The newest restorable time that this member has seen in the archive, in Unix milliseconds, or 0 if it has seen
+   * none. A time in the future would hide a stale backup, so it is replaced by the time at which it was first seen.
    */
   get restorableMs(): number {
     this.#noteRestorable();
@@ -101,7 +108,10 @@ export class ContinuousBackup implements Job {
       this.#restorable = { timeMs: tip.timeMs, seenMs: this.#parts.member.clock.now() };
   }
 
-  /** The history that holds this member's log, and the heads of the archive that it does not continue. */
+  /**
+   * The ID of the backup history that holds this member's Raft log, and the IDs of its rivals: other backup histories
+   * that nothing supersedes and that this one does not continue.
+   */
   get lineage(): { readonly history: string | undefined; readonly rivals: readonly string[] } {
     return { history: this.#tracker.tip?.history, rivals: this.#lineage.rivals };
   }
@@ -126,7 +136,7 @@ export class ContinuousBackup implements Job {
     return this.#parts.failures.total;
   }
 
-  /** For how long this member has been unable to ship the log, or to upload a base that is due. */
+  /** How long this member has been failing to upload segments, or a base that is due. */
   get failingMs(): number {
     const { failures } = this.#parts;
     return Math.max(failures.failingMs("ship the log"), this.isShipping ? failures.failingMs("upload a base") : 0);
@@ -139,7 +149,7 @@ export class ContinuousBackup implements Job {
     void member.ready.then(() => this.#tick());
   }
 
-  /** Ships the last entries, unless the store takes too long. */
+  /** Uploads the last entries and closes the archive. Gives up if the backup store is too slow. */
   async stop(): Promise<void> {
     const { member, tuning, writer } = this.#parts;
     this.#timer?.cancel();
@@ -151,7 +161,10 @@ export class ContinuousBackup implements Job {
     await writer.close();
   }
 
-  /** A standby ships too: the shipper may have stopped just before it. */
+  /**
+   * Uploads the remaining entries. A member that is not the shipper does so too, because the shipper may have just
+   * stopped.
+   */
   async #flush(): Promise<void> {
     const { log, failures } = this.#parts;
     const tracker = this.#tracker;
@@ -196,8 +209,9 @@ export class ContinuousBackup implements Job {
   }
 
   /**
-   * A follower that is cut off from its source has shipped all its revisions. Any further object would claim that the
-   * source was unchanged until now, and retention would in time remove the last good history.
+   * True if this member runs with --follow, has lost contact with its source cluster, and has archived all its
+   * revisions. Any further upload would claim that the source was unchanged until then, and retention would eventually
+   * remove the last good backup history.
    */
   get #holdsStaleCopy(): boolean {
     const { follower, state } = this.#parts.member;
@@ -265,7 +279,7 @@ export class ContinuousBackup implements Job {
   async #ship(tip: Tip): Promise<void> {
     await this.#bases.refresh(tip, false);
     await this.#runningTime.follow(tip);
-    // Before the log, so that retention can make room in a full store.
+    // Do this before uploading entries, so that retention can free space in a full backup store.
     this.#bases.maintain(tip);
     const { kind } = shippingStep(this.#state, this.#view());
     if (kind === "heartbeat") await this.#segments.heartbeat();
@@ -285,8 +299,9 @@ export class ContinuousBackup implements Job {
 }
 
 /**
- * Warns a member without --backup-recipient whose history is encrypted, also while it only stands by. It still ships:
- * the operator may have turned encryption off, and must not be left without a backup.
+ * Warns if the backup history is encrypted but this member has no --backup-recipient, even while it is not the shipper.
+ * The member still uploads, in plaintext: the operator may have turned encryption off, and must not be left without a
+ * backup.
  */
 class RecipientCheck {
   isLacking = false;
@@ -297,7 +312,7 @@ class RecipientCheck {
     this.#parts = parts;
   }
 
-  /** Reads the archive once for each other process that ships. */
+  /** Checks whether the newest segment is encrypted. Reads the archive only once for each other shipping process. */
   async check(tip: Tip | undefined): Promise<void> {
     const { member, writer, writerId } = this.#parts;
     if (this.isLacking || member.config.backupRecipients.length > 0) return;

@@ -1,6 +1,6 @@
 /**
- * The newest applied entries, bounded in bytes. They are copied into blocks, because an entry's data can be a view that
- * keeps a much larger buffer alive.
+ * A size-limited queue of the most recently applied Raft entries, for the backup. Entries are copied into blocks,
+ * because an entry's data can be a view that keeps a much larger buffer alive.
  */
 import { decodeEntries, entryBytes, writeEntry } from "../../../backup/archive/entries.ts";
 import type { Entry } from "../../../core/raft/types.ts";
@@ -27,7 +27,9 @@ export class EntryQueue {
     return 2 * this.#bytes > this.#bytesMax;
   }
 
-  /** Drops the oldest entries when it is full. Indexes may jump, as they do after a leader's snapshot. */
+  /**
+   * Appends an entry, and evicts the oldest ones if the queue is full. Indexes may jump, as after a leader's snapshot.
+   */
   add(entry: Entry): void {
     let block = this.#blocks.at(-1);
     if (block?.lastIndex !== entry.index - 1 || block.length + entryBytes(entry) > block.bytes.length) {
@@ -41,7 +43,7 @@ export class EntryQueue {
     block.lastIndex = entry.index;
   }
 
-  /** The consecutive entries from `firstIndex` on, decoded as they are consumed. */
+  /** Yields the consecutive entries from `firstIndex` on, decoding them lazily. */
   *from(firstIndex: number): Generator<Entry> {
     let next = firstIndex;
     for (const { afterIndex, lastIndex, bytes, length } of this.#blocks) {

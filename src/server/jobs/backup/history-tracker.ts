@@ -1,6 +1,7 @@
 /**
- * Finds the history that holds this member's log, and follows its end. Cluster ID, term and index repeat after a
- * restore, so only a matching anchor identifies a history. If several match, all members settle on the newest.
+ * Finds the backup history that holds this member's Raft log, and tracks its newest segment. Cluster ID, term and index
+ * can repeat after a restore, so a backup history is identified by its anchor, a hash of the Raft entry at a given
+ * index. If several backup histories match, all members choose the newest.
  */
 
 import { UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";
@@ -8,20 +9,23 @@ import type { SegmentName } from "../../../backup/archive/object-names.ts";
 import { assert } from "../../../base/assert.ts";
 import type { BackupParts } from "./backup-parts.ts";
 
-/** In a calm cluster, the pause between searches for a newer history grows to this many surveys. */
+/**
+ * While the shipper does not change, the delay between searches for a newer backup history grows to this multiple of
+ * `surveyMs`.
+ */
 const SEARCH_SURVEYS_MAX = 10;
 
-/** The last segment of a history. */
+/** The newest segment of a backup history. */
 export interface Tip extends SegmentName {
   readonly history: string;
 }
 
 export class HistoryTracker {
-  /** Undefined until a matching history is found or begun. */
+  /** The newest known segment. Undefined until a matching backup history is found or started. */
   tip: Tip | undefined;
   readonly #parts: BackupParts;
   readonly #rejected: Set<string> = new Set();
-  /** The histories that could not be compared with the local log. */
+  /** The backup histories that could not be compared with the local Raft log. */
   readonly #undecided: Set<string> = new Set();
   #surveyedMs: number | undefined;
 
@@ -34,17 +38,23 @@ export class HistoryTracker {
     return this.tip;
   }
 
-  /** Another member may be able to continue a history that this one cannot judge. */
+  /**
+   * True if some backup history could not be compared with the local Raft log. Another member may be able to continue
+   * it.
+   */
   get hasUndecided(): boolean {
     return this.#undecided.size > 0;
   }
 
-  /** The history is known, or suspected, to go on with another log. */
+  /** Returns true if the backup history is known or suspected to continue with a different Raft log. */
   isRejected(history: string): boolean {
     return this.#rejected.has(history);
   }
 
-  /** Resolves to whether another writer has made progress. */
+  /**
+   * Checks the archive for newer segments. Resolves to true if another writer has made progress. `calmMs` is how long
+   * the shipper has been unchanged.
+   */
   async poll(calmMs: number): Promise<boolean> {
     const { member, writer, tuning } = this.#parts;
     const sinceMs = member.clock.now() - (this.#surveyedMs ?? 0);
@@ -55,13 +65,14 @@ export class HistoryTracker {
     const { history } = this.tip;
     const newer = await writer.newestSegment(history, this.tip);
     if (newer === undefined) return false;
-    // A copy of this cluster that keeps writing here would otherwise pass for our shipper for ever.
+    // Verify the segment now and then. A clone of this cluster that writes to the same backup history would otherwise
+    // be mistaken for this cluster's shipper forever.
     if (isSurveyDue && (await this.compare(newer)) === "different") {
       this.abandon();
       return true;
     }
     this.advance({ ...newer, history });
-    // One of our own is a put that took effect although it failed.
+    // A newer segment from this process is an upload that succeeded although it reported a failure.
     return newer.writer !== this.#parts.writerId;
   }
 
@@ -70,7 +81,7 @@ export class HistoryTracker {
     this.#parts.log.archived(tip.index);
   }
 
-  /** The history has diverged from the local log. It is never written again. */
+  /** Leaves a backup history that has diverged from the local Raft log. This member never writes to it again. */
   abandon(): void {
     const { history } = this.knownTip;
     this.#parts.member.logger.warn("another cluster writes to the backup history; leaving it", { history });
@@ -78,7 +89,10 @@ export class HistoryTracker {
     this.tip = undefined;
   }
 
-  /** Whether a segment ends in the local log. Judging one that is ahead of this member needs a quorum. */
+  /**
+   * Compares a segment's last entry with the local Raft log. If the segment is ahead of this member, a linearizable
+   * read comes first, which needs a quorum.
+   */
   async compare(segment: SegmentName): Promise<"same" | "different" | "unknown"> {
     const { member, log } = this.#parts;
     if (segment.index > log.lastIndex) await member.linearizableRead();
@@ -88,11 +102,14 @@ export class HistoryTracker {
     return own === segment.anchor ? "same" : "different";
   }
 
-  /** Resolves to whether it switched to a newer history. */
+  /**
+   * Searches the archive for a newer backup history that matches the local Raft log. Resolves to true if it switched to
+   * one.
+   */
   async #survey(): Promise<boolean> {
     const { member, writer } = this.#parts;
     const histories = await writer.histories(member.clusterId, "log");
-    // The old majority may still be running, and writing to its history.
+    // After --force-new-cluster, reject all existing backup histories. The old majority may still be writing to one.
     if (member.config.forceNewCluster && this.#surveyedMs === undefined)
       for (const id of histories) this.#rejected.add(id);
     this.#surveyedMs = member.clock.now();

@@ -1,19 +1,20 @@
 /**
- * Asks for a base when the shipper's own keys cannot restore the newest state: the newest base, or a segment after it,
- * was written for other recipients or in plaintext. Segments count because a member that still has the old recipients
- * ships its last entries when it stops, possibly after the base for the new ones.
+ * Requests a new base (database snapshot) if the shipper's own encryption keys cannot restore the newest backup. That
+ * is so if the newest base, or a later segment, is in plaintext or encrypted for other recipients. Segments matter
+ * because a member that still has the old recipients uploads its last entries when it stops, possibly after the base
+ * for the new recipients.
  */
 import type { BaseManifest } from "../../../backup/archive/envelope.ts";
 import type { BackupParts } from "./backup-parts.ts";
 
-/** In intervals. */
+/** The minimum delay between checks, and the range of the delay between bases, as multiples of `intervalMs`. */
 const CHECK_PAUSE_MIN = 10;
 const BASE_PAUSE_MIN = 30;
 const BASE_PAUSE_MAX = 3600;
 
 export class KeyRotation {
   readonly #parts: BackupParts;
-  /** The key of the base that was found not to suffice. */
+  /** The archive key (object name) of the base that must be replaced, if any. */
   #outdatedKey: string | undefined;
   #checked: { readonly circumstances: string; readonly atMs: number } | undefined;
   #takeovers = 0;
@@ -29,7 +30,10 @@ export class KeyRotation {
     return newest.key === this.#outdatedKey && this.#parts.member.clock.now() >= this.#nextBaseMs;
   }
 
-  /** The pause keeps members that disagree about the recipients from replacing each other's bases without end. */
+  /**
+   * Doubles the delay before the next such base. Members that disagree about the recipients would otherwise keep
+   * replacing each other's bases.
+   */
   baseUploaded(): void {
     if (this.#outdatedKey === undefined) return;
     const { member, tuning } = this.#parts;
@@ -42,11 +46,12 @@ export class KeyRotation {
     this.#takeovers++;
   }
 
-  /** Starts a check if one is due, without waiting for it. */
+  /** Starts a check in the background if one is due. */
   maintain(history: string, newest: BaseManifest | undefined): void {
     const { member, tuning } = this.#parts;
     if (this.#isChecking || newest === undefined || newest.key === this.#outdatedKey) return;
-    // A poll misses the last segment of a stopping peer if it sorts before the shipper's own, so restarts count too.
+    // Check again when a peer reconnects, too. Polling misses the last segment of a stopping peer if its name sorts
+    // before the shipper's own newest segment.
     const connections = member.state.cluster.members().map(({ id }) => member.peers.activeSinceMs(id));
     const circumstances = [newest.key, this.#takeovers, ...connections].join();
     const isUnchanged = circumstances === this.#checked?.circumstances;
@@ -60,7 +65,7 @@ export class KeyRotation {
     this.#isChecking = true;
     const succeeded = await failures.attempt("compare the recipients", async () => {
       const isOutdated = await writer.hasOtherRecipients(history, base).catch((error: unknown) => {
-        // A stop closes the archive.
+        // Ignore errors during shutdown, which closes the archive.
         if (!member.isStopping) throw error;
       });
       this.#outdatedKey = isOutdated === true ? base.key : undefined;

@@ -1,6 +1,7 @@
 /**
- * A member's part in the archive's lineage (ADR 0055). It records where a new history comes from, remembers the history
- * in the data directory, and reports when a restore would not give this cluster's data.
+ * Maintains the archive's lineage, which records which backup history continues which (ADR 0055). This class records
+ * the origin of a new backup history, saves the current one's ID in the data directory, and reports when a restore
+ * would not produce this cluster's data.
  */
 
 import { newHistoryId, type Point } from "../../../backup/archive/object-names.ts";
@@ -23,23 +24,29 @@ import type { FileSystem } from "../../../io/file-system.ts";
 import type { BackupParts } from "./backup-parts.ts";
 import type { HistoryTracker } from "./history-tracker.ts";
 
-/** While nothing changes, the pause between checks doubles up to this many surveys. */
+/** While nothing changes, the delay between lineage checks doubles, up to this multiple of `surveyMs`. */
 const CHECK_SURVEYS_MAX = 10;
-/** The same for a member that follows a shipper, which checks too. A check lists every history. */
+/**
+ * The higher limit for a member that is not the shipper. The shipper checks too, and each check lists every backup
+ * history.
+ */
 const FOLLOWER_CHECK_SURVEYS_MAX = 120;
 
 export class LineageKeeper {
-  /** The other heads, as last seen. While there is one, restores without --history refuse or give other data. */
+  /**
+   * The IDs of the other backup histories that nothing supersedes, as of the last check. While there is one, a restore
+   * without --history fails or produces other data.
+   */
   rivals: readonly string[] = [];
   readonly #parts: BackupParts;
   readonly #tracker: HistoryTracker;
   readonly #fileSystem: FileSystem;
-  /** What the database showed before the member started. */
+  /** How this member started, as inferred from its database before it applied any entry. */
   readonly #start: "founder" | "joiner" | "restored" | "restarted";
   #origin: { readonly value: Origin | undefined } | undefined;
-  /** A history whose note is stored, and whose first segment may not be. */
+  /** The ID of a new backup history whose origin note is stored, but whose first segment may not be yet. */
   #begun: string | undefined;
-  /** That history, until {@link confirm} has looked for others. */
+  /** The ID of a new backup history, until {@link confirm} has checked for duplicates of it. */
   #unconfirmed: string | undefined;
   #checked: { readonly history: string; readonly atMs: number; readonly surveys: number } | undefined;
   #isChecking = false;
@@ -51,11 +58,14 @@ export class LineageKeeper {
     this.#tracker = tracker;
     this.#fileSystem = fileSystem;
     if (index === 0) this.#start = config.initialClusterState === "new" ? "founder" : "joiner";
-    // No leader has term 1, so only a restore leaves keys there.
+    // No leader ever has term 1, so keys in a database at term 1 can only come from a restore.
     else this.#start = term === 1 && state.store.revision > 1 ? "restored" : "restarted";
   }
 
-  /** Call it before the store is used: a cluster must know that it began empty even if the store is away for long. */
+  /**
+   * Returns the origin of this member's data, and saves it if it is new. Call this before accessing the backup store: a
+   * cluster must record that it started empty even if the store is unreachable for a long time.
+   */
   async origin(): Promise<Origin | undefined> {
     if (this.#origin !== undefined) return this.#origin.value;
     const hasData = this.#start === "restored" || this.#start === "restarted";
@@ -67,7 +77,10 @@ export class LineageKeeper {
     return value;
   }
 
-  /** A full disk must not stop the shipping. The origin then lasts as long as this process. */
+  /**
+   * Saves the origin in the data directory. A failure, such as a full disk, must not stop the backup. The origin is
+   * then kept only in memory.
+   */
   async #remember(origin: Origin): Promise<Origin> {
     const { member, failures } = this.#parts;
     this.#origin = { value: origin };
@@ -75,7 +88,7 @@ export class LineageKeeper {
     return origin;
   }
 
-  /** Stores the origin of a history that starts at this point, and returns its ID. */
+  /** Creates a backup history that starts at `point`: stores its origin note and returns its ID. */
   async beginHistory(point: Point): Promise<string> {
     const { member, writer } = this.#parts;
     const outlines = await writer.outlines();
@@ -102,8 +115,9 @@ export class LineageKeeper {
   }
 
   /**
-   * Call it between a new history's first segment and its base. Of two members that begin one at the same time, at
-   * least one sees the other's here, however slow the store is, and records that they are no rivals.
+   * Call this between a new backup history's first segment and its first base. If two members start backup histories
+   * concurrently, at least one sees the other's here, however slow the store is, and records that both hold the same
+   * log.
    */
   async confirm(history: string): Promise<void> {
     if (this.#unconfirmed !== history) return;
@@ -131,12 +145,15 @@ export class LineageKeeper {
     return this.#parts.writer.putNote(history, newNoteName(note, this.#parts.member.random), note);
   }
 
-  /** Call it when the archive may be another one than before, as after a late mount. */
+  /** Makes the next lineage check due. Call this when the archive may have been swapped, as after a late mount. */
   checkSoon(): void {
     this.#checked = undefined;
   }
 
-  /** Starts a check if one is due, without waiting for it. A change of history is checked at once. */
+  /**
+   * Starts a lineage check in the background if one is due. A switch to another backup history makes it due
+   * immediately.
+   */
   async maintain(isFollowing: boolean): Promise<void> {
     const { member, failures, tuning } = this.#parts;
     const history = this.#tracker.tip?.history;
@@ -167,7 +184,7 @@ export class LineageKeeper {
     const own = withTwins(lineage, history);
     const others = outlines.filter(({ id }) => lineage.heads.includes(id) && !own.includes(id));
     const comparisons = await this.#compare(others);
-    // Members that began at the same time move to the newest of their histories, which then supersedes the others.
+    // Members that started backup histories concurrently all move to the newest one, which then supersedes the others.
     const duplicates = others.filter(({ id }) => comparisons.get(id) === "same");
     const reachedIndex = outlines.find(({ id }) => id === history)?.end.index ?? 0;
     const contained = duplicates.filter(({ id, end }) => id < history && end.index <= reachedIndex);

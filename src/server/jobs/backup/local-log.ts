@@ -1,4 +1,6 @@
-/** A member's applied entries as the shipper reads them: from a bounded queue, or else from the WAL. */
+/**
+ * Provides a member's applied Raft entries to the backup: from a size-limited queue in memory, or else from the WAL.
+ */
 import { anchorAfter, entryBytes, UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";
 import type { Mark } from "../../../backup/archive/envelope.ts";
 import { loadConsistentIndex } from "../../../core/apply/consistent-index.ts";
@@ -13,9 +15,15 @@ import { TimeMarks } from "./time-marks.ts";
 import { readCommittedEntries } from "./wal-entries.ts";
 import { WallClock } from "./wall-clock.ts";
 
-/** How many empty entries an anchor may span. Each election adds one. */
+/**
+ * How far back the search for a non-empty entry goes when computing an anchor (the hash that identifies the Raft log at
+ * an index). Each election adds one empty entry.
+ */
 const ANCHOR_ENTRIES_MAX = 32;
-/** A follower counts as catching up for this long after it finds a leader, or with so many entries to apply. */
+/**
+ * A follower counts as catching up for CATCH_UP_MS after a leader change, or while it has more than CATCH_UP_ENTRIES
+ * left to apply. Its apply times are then marked as late.
+ */
 const CATCH_UP_MS = 1000;
 const CATCH_UP_ENTRIES = 5000;
 
@@ -26,7 +34,9 @@ export class LocalLog {
   readonly #fileSystem: FileSystem;
   readonly #tuning: BackupTuning;
   readonly #queue: EntryQueue;
-  /** Read ahead, because each read of the WAL starts at the beginning of a file. */
+  /**
+   * Entries read ahead from the WAL. Every WAL read starts at the beginning of a file, so small reads are expensive.
+   */
   #fromWal: Entry[] = [];
   #state: MemberState | undefined;
   #leaderChangeMs = 0;
@@ -45,17 +55,23 @@ export class LocalLog {
     });
   }
 
-  /** The last index that can be shipped. */
+  /** The highest Raft index that can be uploaded. */
   get lastIndex(): number {
     return this.marks.last!.index;
   }
 
-  /** Unshipped entries may soon be only in the WAL, which does not keep them for the backup. */
+  /**
+   * True if entries that are not uploaded yet may soon be evicted from the queue. They are then only in the WAL, which
+   * is not retained for the backup.
+   */
   get isQueueFilling(): boolean {
     return this.#queue.isHalfFull;
   }
 
-  /** A database from before the start, or from the leader, holds entries whose times are not known. */
+  /**
+   * Adds a late time mark when the database is opened or replaced by a leader's snapshot, because the apply times of
+   * its entries are unknown.
+   */
   #noteDatabase(): void {
     const { state } = this.#member;
     if (state === this.#state) return;
@@ -83,7 +99,10 @@ export class LocalLog {
     this.wallClock.recorded(reading);
   }
 
-  /** Consecutive entries from `firstIndex` on, until they exceed `bytesMax`. Empty if that entry is gone. */
+  /**
+   * Returns consecutive entries from `firstIndex` on, until their size reaches `bytesMax`. Returns none if that entry
+   * is no longer available.
+   */
   async read(firstIndex: number, bytesMax: number): Promise<Entry[]> {
     const queued = this.#take(this.#queue.from(firstIndex), bytesMax);
     if (queued.length > 0) {
@@ -123,7 +142,7 @@ export class LocalLog {
     return anchorAfter(UNKNOWN_ANCHOR, entries);
   }
 
-  /** Frees what the archive holds. */
+  /** Frees the entries and time marks that the archive already holds, up to `index`. */
   archived(index: number): void {
     this.#queue.dropBefore(Math.min(index, this.lastIndex) - ANCHOR_ENTRIES_MAX);
     this.marks.dropBefore(index);

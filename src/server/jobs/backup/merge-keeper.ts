@@ -1,4 +1,7 @@
-/** Lets the shipper merge old segments in the background: after a takeover, and whenever it has shipped enough. */
+/**
+ * Merges old backup segments into larger ones in the background. The shipper (the member that uploads the backup) does
+ * this when it takes over, and after every `mergeSegments` uploads.
+ */
 import type { Position } from "../../../backup/archive/object-names.ts";
 import type { BackupParts } from "./backup-parts.ts";
 import type { BaseKeeper } from "./base-keeper.ts";
@@ -7,7 +10,7 @@ export class MergeKeeper {
   readonly #parts: BackupParts;
   readonly #bases: BaseKeeper;
   #progress: { readonly history: string; readonly next: Position } | undefined;
-  /** To ship before the next pass. */
+  /** The number of segments still to upload before the next merge pass. */
   #segmentsLeft = 0;
   #isRunning = false;
 
@@ -16,7 +19,7 @@ export class MergeKeeper {
     this.#bases = bases;
   }
 
-  /** The previous shipper may have left a merge unfinished. */
+  /** Makes a full merge pass due, because the previous shipper may have left a merge unfinished. */
   tookOver(): void {
     this.#progress = undefined;
     this.#segmentsLeft = 0;
@@ -26,7 +29,7 @@ export class MergeKeeper {
     this.#segmentsLeft--;
   }
 
-  /** Starts a pass if one is due, without waiting for it. */
+  /** Starts a merge pass in the background if one is due. */
   maintain(history: string): void {
     if (this.#parts.member.config.backupMerge && !this.#isRunning && this.#segmentsLeft <= 0) void this.#merge(history);
   }
@@ -39,7 +42,7 @@ export class MergeKeeper {
     const request = { history, from, writer: writerId, segmentsMax: tuning.mergeSegments, bytesMax: tuning.mergeBytes };
     await failures.attempt("merge segments", async () => {
       const result = await writer.merge(request).catch((error: unknown) => {
-        // A stop closes the archive, and the next shipper finishes the pass.
+        // Ignore errors during shutdown, which closes the archive. The next shipper finishes the pass.
         if (!member.isStopping) throw error;
       });
       if (result === undefined) return;

@@ -1,4 +1,7 @@
-/** Connects a member to a real archive. The libraries for that are loaded in a worker. */
+/**
+ * Connects a member's continuous backup to the archive at --backup-url. The storage and encryption libraries are loaded
+ * in a worker thread.
+ */
 import { startWorkerWriter } from "../../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
@@ -8,13 +11,13 @@ import type { Member } from "../../member/member.ts";
 import { ContinuousBackup } from "./continuous-backup.ts";
 
 export interface PreparedBackup {
-  /** Call it before the member starts. The backup then stops with the member. */
+  /** Creates the backup job. Call this before the member starts. The backup then stops with the member. */
   attach(member: Member): ContinuousBackup;
-  /** For a start that fails before {@link attach}. */
+  /** Closes the archive if startup fails before {@link attach} is called. */
   close(): Promise<void>;
 }
 
-/** Rejects with BootstrapError for invalid settings. An unreachable store does not stop the start. */
+/** Starts the backup worker. Rejects with BootstrapError for invalid settings, but not if the store is unreachable. */
 export async function prepareBackup(config: MemberConfig, fileSystem: FileSystem): Promise<PreparedBackup> {
   const writer = await startWorkerWriter({ url: config.backupUrl, recipients: config.backupRecipients }).catch(
     (error: unknown) => {

@@ -1,6 +1,7 @@
 /**
- * How long a history has been shipped, by monotonic clocks alone. Each segment carries the count to the next shipper.
- * Time without a shipper is not counted, so a difference of two counts never exceeds the time that really passed.
+ * Measures how long a backup history has been uploaded to, using only monotonic clocks. Each segment stores the total,
+ * so that the next uploading member can continue it. Time in which no member uploads is not counted, so the difference
+ * between two totals never exceeds the real elapsed time.
  */
 import { assert } from "../../../base/assert.ts";
 import type { BackupParts } from "./backup-parts.ts";
@@ -14,7 +15,10 @@ export class RunningTime {
     this.#parts = parts;
   }
 
-  /** Continues the count of this tip, unless this process wrote it or follows it already. */
+  /**
+   * Continues from the total stored in the segment `tip`, unless this process wrote that segment or has already loaded
+   * it.
+   */
   async follow(tip: Tip): Promise<void> {
     const { member, writer, writerId } = this.#parts;
     const followed = this.#count?.tip;

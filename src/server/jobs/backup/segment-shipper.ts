@@ -1,4 +1,7 @@
-/** Writes segments: new entries, heartbeats, and the first segment of a history or after a gap. */
+/**
+ * Uploads backup segments: batches of new Raft entries, empty segments (heartbeats), and the segment that starts a
+ * backup history or follows a gap.
+ */
 import { anchorAfter, encodeEntries } from "../../../backup/archive/entries.ts";
 import type { Mark } from "../../../backup/archive/envelope.ts";
 import { isStepBack, nextTimeMs, pointOf } from "../../../backup/archive/object-names.ts";
@@ -12,7 +15,7 @@ import type { HistoryTracker, Tip } from "./history-tracker.ts";
 import type { LineageKeeper } from "./lineage-keeper.ts";
 import type { RunningTime } from "./running-time.ts";
 
-/** A shorter one is not listed. A restore to such a time still warns. */
+/** A standby's outage shorter than this is not announced in the archive. A restore to a time within it still warns. */
 const OUTAGE_MS_MIN = 5000;
 
 interface Neighbours {
@@ -28,7 +31,7 @@ export class SegmentShipper {
   readonly #bases: BaseKeeper;
   readonly #lineage: LineageKeeper;
   readonly #runningTime: RunningTime;
-  /** The revision of the last compaction whose hash was shipped. */
+  /** The revision of the last compaction whose hash was uploaded. */
   #hashedRevision = 0;
 
   constructor(parts: BackupParts, { tracker, bases, lineage, runningTime }: Neighbours) {
@@ -39,7 +42,10 @@ export class SegmentShipper {
     this.#runningTime = runningTime;
   }
 
-  /** Ships up to the entry that is the last one now. Resolves to false if the member lacks the next entry. */
+  /**
+   * Uploads all entries that were applied before this call. Resolves to false if the member no longer has the next
+   * entry.
+   */
   async shipEntries(): Promise<boolean> {
     const { log, tuning } = this.#parts;
     const { lastIndex } = log;
@@ -56,25 +62,32 @@ export class SegmentShipper {
     return true;
   }
 
-  /** Such a mark begins a segment, after a heartbeat that announces it (`announcesOutage`). */
+  /**
+   * Returns true if the time mark is the first after a standby (--follow) lost contact with its source. Such a mark
+   * starts a new segment, after a heartbeat that announces the outage (`announcesOutage`).
+   */
   #endsOutage(mark: Mark, previous: Mark): boolean {
     const isStandby = this.#parts.member.follower !== undefined;
     return isStandby && mark.isLate === true && mark.timeMs - previous.timeMs >= OUTAGE_MS_MIN;
   }
 
-  /** Whether the archive's last time no longer fits the clock. A heartbeat is then due at once. */
+  /** True if the wall clock has jumped, or is behind the archive's newest time. A heartbeat is then due immediately. */
   get isClockOff(): boolean {
     const { timeMs, isAfterJump } = this.#parts.log.wallClock.read();
     return isAfterJump || isStepBack({ previousMs: this.#tracker.knownTip.timeMs, timeMs });
   }
 
-  /** Records that nothing has changed. Only a quorum can tell an idle cluster from a member that is cut off. */
+  /**
+   * Uploads an empty segment to record that nothing has changed. It first does a linearizable read, because only a
+   * quorum can distinguish an idle cluster from a partitioned member.
+   */
   async heartbeat(): Promise<void> {
     const { member, log } = this.#parts;
     const tip = this.#tracker.knownTip;
     const reading = log.wallClock.read();
     if (isStepBack({ previousMs: tip.timeMs, timeMs: reading.timeMs })) {
-      // Names sort by index and then by time, so an earlier time needs a new entry. This one only lists the alarms.
+      // Segment names sort by index and then by time, so recording an earlier time needs a new Raft index. Get one by
+      // proposing a harmless alarm listing.
       await member.proposer.request(RequestField.Alarm, AlarmRequest.encode({ action: AlarmAction.GET }));
       return;
     }
@@ -85,7 +98,10 @@ export class SegmentShipper {
     if (log.lastIndex === tip.index) log.wallClock.recorded(reading);
   }
 
-  /** Starts the log at the present state: after a gap in the current history, or in a new one. A base must follow. */
+  /**
+   * Starts uploading from the member's current state, either after a gap in the current backup history or in a new one.
+   * A base (database snapshot) must be uploaded afterwards.
+   */
   async startAnew(): Promise<void> {
     const { member, log, writerId } = this.#parts;
     await member.linearizableRead();
@@ -119,7 +135,7 @@ export class SegmentShipper {
       writer: writerId,
       isRestorable: this.#bases.leadsTo(tip, end.index),
     };
-    // Replay does not read heartbeats.
+    // Put compaction hashes only in segments with entries, because a restore does not read heartbeats.
     const known = entries.length === 0 ? [] : member.state.store.hashes.list();
     const hashes = known.filter(({ revision, isAmbiguous }) => revision > this.#hashedRevision && isAmbiguous !== true);
     const segment = {

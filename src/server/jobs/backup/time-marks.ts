@@ -1,8 +1,11 @@
-/** When entries were applied. Raft entries carry no time, so restoring to a moment depends on these marks. */
+/**
+ * Time marks, which record when Raft entries were applied. Entries carry no timestamp, so a point-in-time restore
+ * depends on these marks.
+ */
 import type { Mark } from "../../../backup/archive/envelope.ts";
 import { isStepBack, nextTimeMs, type Point } from "../../../backup/archive/object-names.ts";
 
-/** Batches within the same 10 ms share a mark. */
+/** Batches of entries that are applied within the same 10 ms share one mark. */
 const RESOLUTION_MS = 10;
 const MARKS_MAX = 50_000;
 
@@ -22,7 +25,7 @@ export class TimeMarks {
     this.#marks.push(mark);
   }
 
-  /** A long outage costs precision instead of memory. */
+  /** Drops every other mark, so that a long outage of the backup store costs precision instead of memory. */
   #thinOut(): void {
     this.#marks = this.#marks.flatMap((mark, i, all): Mark[] => {
       if (i % 2 === 0) return [];
@@ -33,9 +36,10 @@ export class TimeMarks {
   }
 
   /**
-   * The marks of a segment from `after` to `lastIndex`, which must not be beyond {@link last}. Their times never
-   * decrease, and the final one is at `lastIndex`. Where the clock went back they end earlier: the first mark after the
-   * step gets a segment of its own, so that the names of the segments show both sides of it.
+   * Returns the marks for a segment from `after` to `lastIndex`, which must not be beyond {@link last}. Their times
+   * never decrease, and the final mark is normally at `lastIndex`. If the clock went backwards, the list stops earlier.
+   * The first mark after the jump gets its own segment, so that the segment names show the times on both sides of the
+   * jump.
    */
   between(after: Point, lastIndex: number): Mark[] {
     const marks: Mark[] = [];
@@ -57,7 +61,7 @@ export class TimeMarks {
     return marks;
   }
 
-  /** Always keeps the last mark. */
+  /** Drops the marks before `index`, but always keeps the last mark. */
   dropBefore(index: number): void {
     this.#marks = this.#marks.slice(this.#marks.findIndex((mark) => mark.index >= index));
   }

@@ -12,10 +12,13 @@ import { crc32c } from "../../../storage/crc32c.ts";
 import { type RecordProblem, type RecordVisitor, readSegments } from "../../../storage/wal/segment-reader.ts";
 import { reading, selectSegments } from "../../../storage/wal/wal-reader.ts";
 
-/** A visitor can end the reading only by reporting a problem. */
+/** A sentinel that stops the scan. A record visitor can only stop reading by reporting a problem. */
 const STOP: RecordProblem = { kind: "damaged", reason: "no more records are needed" };
 
-/** About `bytesMax` of consecutive entries from `firstIndex` on; none if the WAL lacks it. Rejects with FileError. */
+/**
+ * Returns about `bytesMax` of consecutive committed entries from `firstIndex` on, or none if the WAL does not have that
+ * entry. Rejects with FileError.
+ */
 export async function readCommittedEntries(
   fileSystem: FileSystem,
   directory: string,
@@ -31,7 +34,7 @@ export async function readCommittedEntries(
 class CommittedEntries implements RecordVisitor {
   readonly #firstIndex: number;
   readonly #entries: Entry[] = [];
-  /** The first entry of each term in the log as read so far. */
+  /** The index of the first entry of each term, among the entries read so far. */
   readonly #terms: { readonly index: number; readonly term: number }[] = [];
   #bytesLeft: number;
   #lastIndex = 0;

@@ -1,13 +1,16 @@
-/** The wall clock as the backup records it. A jump shows as a change of its offset from the monotonic clock. */
+/**
+ * The wall clock for backup timestamps, with jump detection. A jump is a change in the wall clock's offset from the
+ * monotonic clock.
+ */
 import { CLOCK_TOLERANCE_MS } from "../../../backup/archive/object-names.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 
 export interface Reading {
-  /** Unix milliseconds. */
+  /** The wall-clock time in Unix milliseconds. */
   readonly timeMs: number;
   readonly offsetMs: number;
-  /** The clock has jumped since the last reading that was recorded. */
+  /** True if the clock has jumped since the last reading that was passed to `recorded()`. */
   readonly isAfterJump: boolean;
 }
 
@@ -25,7 +28,7 @@ export class WallClock {
     this.#recordedOffsetMs = this.#lastOffsetMs;
   }
 
-  /** Call it regularly, so that slow drift never adds up to a jump. */
+  /** Reads the clock. Call this regularly, so that slow drift never accumulates into an apparent jump. */
   read(): Reading {
     const timeMs = Math.floor(this.#clock.wallNow());
     const offsetMs = timeMs - this.#clock.now();
@@ -42,12 +45,15 @@ export class WallClock {
     return { timeMs, offsetMs, isAfterJump };
   }
 
-  /** The log has a mark with this reading. */
+  /** Notes that a time mark with this reading has been added to the backup. */
   recorded({ offsetMs }: Reading): void {
     this.#recordedOffsetMs = offsetMs;
   }
 
-  /** The time that fits the log's marks. It follows a jump only once a mark has. */
+  /**
+   * Returns the current time, consistent with the backup's time marks. It reflects a clock jump only after a mark has
+   * recorded that jump.
+   */
   logTimeMs(): number {
     const { timeMs, offsetMs } = this.read();
     return Math.floor(timeMs - offsetMs + this.#recordedOffsetMs);

@@ -1,4 +1,7 @@
-/** Defragments this member when `core/space` says so, it is its turn, and the disk has room. */
+/**
+ * Defragments this member's database when the policy in `core/space` calls for it and the disk has enough free space.
+ * Members stagger their runs.
+ */
 
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
@@ -15,7 +18,7 @@ import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
 import type { Member } from "../../member/member.ts";
 import { spaceUsage } from "../../member/upkeep/space-usage.ts";
 
-/** The copy also takes the writes that arrive meanwhile. */
+/** The assumed size of the new file relative to the data in use, because writes continue during the copy. */
 const COPY_GROWTH = 1.2;
 
 type Parts = Pick<
@@ -37,11 +40,11 @@ export class AutoDefragmentation {
   readonly #freeDiskBytes: () => Promise<number>;
   #lastRunMs: number;
   #dueSinceMs: number | undefined;
-  /** After the last run. Another one on an unchanged database would gain nothing. */
+  /** The state after the last run. Defragmenting an unchanged database again would gain nothing. */
   #last: { readonly compactRevision: number; readonly sizeBytes: number };
   #hasFailed: boolean;
   #isRunning = false;
-  /** The file's least size since the last run, even a failed one. */
+  /** The smallest size of the file since the last run, whether or not that run succeeded. */
   #smallestBytes = 0;
 
   constructor(member: Parts, freeDiskBytes: () => Promise<number>) {
@@ -53,7 +56,10 @@ export class AutoDefragmentation {
     this.#hasFailed = false;
   }
 
-  /** Whether the file is about to pass the quota guard's reserve. */
+  /**
+   * Returns true if the file is about to outgrow the reserve, the extra space above the quota that the quota guard
+   * allows.
+   */
   isUrgent(): boolean {
     const { backend, quota, admission } = this.#member.state;
     const { sizeBytes } = backend;
@@ -64,7 +70,8 @@ export class AutoDefragmentation {
   }
 
   /**
-   * Starts a run without a pause or a turn, even during a compaction. It does not replace the one that follows that.
+   * Starts an urgent defragmentation immediately: without the usual delay or staggering, and even during a compaction.
+   * The regular run after that compaction still takes place.
    */
   startIfUrgent(): void {
     const member = this.#member;
@@ -110,7 +117,10 @@ export class AutoDefragmentation {
     }
   }
 
-  /** It yields to clients, unless they may soon need the space that it frees. */
+  /**
+   * Returns how long the defragmentation rests relative to its working time. It slows down for client traffic, unless
+   * the space is needed urgently.
+   */
   #restRatio(): number {
     const { clock, metrics, state } = this.#member;
     const isPressing = state.alarms.isRaised(AlarmType.NOSPACE) || isFileNearQuota(spaceUsage(state));

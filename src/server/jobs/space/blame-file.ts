@@ -1,4 +1,7 @@
-/** `member/quota-blame`: whom the quota guard refuses, so that a restart does not admit a runaway again. */
+/**
+ * The file `member/quota-blame`. It stores the blame, the resources whose writes the quota guard rejects, so that a
+ * restart does not admit a runaway writer again.
+ */
 import { type Blame, parseBlame } from "../../../core/space/blame.ts";
 import { passFileError } from "../../../io/discard.ts";
 import { readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
@@ -9,14 +12,14 @@ type Environment = Pick<MemberEnvironment, "fileSystem" | "dirs">;
 export class BlameFile {
   readonly #location: Environment;
   #blame: Blame | undefined = undefined;
-  /** Changes of the file, in order. If one fails, or the file is damaged, the blame just does not survive a restart. */
+  /** Serializes updates of the file. If an update fails or the file is damaged, the blame is merely lost on restart. */
   #changes: Promise<void> = Promise.resolve();
 
   constructor({ fileSystem, dirs }: Environment) {
     this.#location = { fileSystem, dirs };
   }
 
-  /** Call before the member starts. */
+  /** Loads the file. Call this before the member starts. */
   async load(): Promise<void> {
     const text = (await readMarker(this.#location, "quotaBlame").catch(passFileError))?.value;
     this.#blame = typeof text === "string" ? parseBlame(text) : undefined;
@@ -30,7 +33,7 @@ export class BlameFile {
     return this.#changes;
   }
 
-  /** Writes in the background, and only if the blame has changed. Undefined removes the file. */
+  /** Writes the blame in the background if it has changed. Undefined removes the file. */
   save(blame: Blame | undefined): void {
     if (blame === this.#blame) return;
     this.#blame = blame;

@@ -1,5 +1,7 @@
 /**
- * Tells the quota guard what it cannot see itself (time, the disk, other members), and logs and saves its decisions.
+ * Drives the quota guard, which keeps a Kubernetes cluster writable at the quota by rejecting only events and the
+ * resources that filled it. The guard is pure, so this class supplies the time, the free disk space and whether any
+ * member is a Go etcd. It also logs and persists the guard's decisions.
  */
 
 import { humanBytes } from "../../../base/text/human-bytes.ts";
@@ -11,7 +13,7 @@ import type { PeerRequests } from "../../member/peer-transport.ts";
 import type { BlameFile } from "./blame-file.ts";
 import { MemberKinds } from "./member-kinds.ts";
 
-/** The reserve leaves the disk space for so many more WAL segments. */
+/** The guard's reserve above the quota must leave enough disk space for this many more WAL segments. */
 const SPARE_WAL_SEGMENTS = 2;
 
 type Parts = Pick<Member, "clock" | "logger" | "config" | "memberId" | "state" | "follower">;
@@ -25,7 +27,7 @@ export class GuardKeeper {
   #informed: QuotaGuard | undefined = undefined;
   #hasProbed = false;
   readonly #reviewed = new WeakSet<QuotaGuard>();
-  /** The culprits that were logged last; undefined outside a restriction. */
+  /** The names of the rejected resources that were last logged. Undefined while the guard rejects nothing. */
   #logged: readonly string[] | undefined = undefined;
 
   constructor(member: Parts, requests: PeerRequests, freeDiskBytes: () => Promise<number>, blameFile: BlameFile) {
@@ -35,7 +37,10 @@ export class GuardKeeper {
     this.#freeDiskBytes = freeDiskBytes;
   }
 
-  /** Call whenever entries were applied: a snapshot of the leader brings a new guard. */
+  /**
+   * Passes the current conditions and the persisted state to the guard. Call this after every apply, because installing
+   * a leader's snapshot creates a new guard.
+   */
   inform(): void {
     const guard = this.#member.state.admission?.guard;
     if (guard === undefined) return;
@@ -48,8 +53,9 @@ export class GuardKeeper {
   }
 
   /**
-   * Call before each span of a compaction, which may take the file past the quota between two reviews. One that came
-   * with a snapshot meets a new guard, which has not limited the spans yet.
+   * Call this before each batch of a compaction, which can grow the file past the quota between two calls of
+   * `review()`. A compaction that arrived with a snapshot runs under a new guard, which must first be reviewed to limit
+   * the batch size.
    */
   prepareSpan(): void {
     const { clock, state } = this.#member;
@@ -75,7 +81,7 @@ export class GuardKeeper {
   async measureDisk(): Promise<void> {
     const { config, logger, state } = this.#member;
     const { backend, quota, admission } = state;
-    // The copy of a defragmentation takes space only for a while.
+    // Do not measure during a defragmentation, whose copy takes disk space only temporarily.
     if (admission?.guard?.applies !== true || backend.defragmentsInFlight > 0) return;
     const freeBytes = await this.#freeDiskBytes();
     if (backend.defragmentsInFlight > 0) return;
@@ -99,7 +105,8 @@ export class GuardKeeper {
 
   #judgeMembers(): void {
     const guard = this.#member.state.admission!.guard!;
-    // Only evidence ends a restriction: the file is in the reserve already.
+    // While the guard is rejecting writes, only a member known to be Go etcd turns it off, not a silent one. The file
+    // is already above the quota.
     const members = this.#kinds.foreignNames(!guard.isRestricting);
     const hasForeignMember = members.length > 0;
     if (hasForeignMember === this.#conditions.hasForeignMember) return;

@@ -1,15 +1,16 @@
 /**
- * Finds out whether a member of the cluster may be etcd. Only etcd-ts answers an empty batch of lease renewals: the
- * version that it reports is etcd's.
+ * Detects which members may be running Go etcd. The reported version cannot show that, because etcd-ts reports etcd's.
+ * Instead, each peer is sent an empty batch of lease renewals, which only etcd-ts supports.
  */
 import { type Member as ClusterMember, isStarted } from "../../../core/membership/member.ts";
 import type { Member } from "../../member/member.ts";
 import type { PeerRequests } from "../../member/peer-transport.ts";
 
-/** A member keeps its ID when it is restarted with the other program. */
+/** Probes are repeated, because a member can be restarted with the other implementation and keep its ID. */
 const REPEAT_MS = 10_000;
 /**
- * A member that has never answered counts as etcd-ts for so long, so that a restart within the reserve raises no alarm.
+ * A member that has never responded is assumed to be etcd-ts for this long. Otherwise, restarting while the database is
+ * above the quota would turn off the quota guard and raise NOSPACE.
  */
 const SILENT_MS_MAX = 60_000;
 
@@ -31,7 +32,7 @@ export class MemberKinds {
     this.#requests = requests;
   }
 
-  /** Asks the members that are due, without waiting. Calls `onAnswer` for each that answers. */
+  /** Probes the members that are due, in the background. Calls the callback after each response. */
   probe(onAnswer: () => void): void {
     const { clock, state } = this.#member;
     const nowMs = clock.now();
@@ -46,13 +47,13 @@ export class MemberKinds {
           probe.isOurs = response !== undefined;
           onAnswer();
         },
-        // A member that is down keeps its kind.
+        // An unreachable member keeps its last known result.
         () => undefined,
       );
     }
   }
 
-  /** The names of the members that are etcd, and with `countsSilent` of those that have never answered. */
+  /** Returns the names of the members that run Go etcd. `countsSilent` includes those that have never responded. */
   foreignNames(countsSilent: boolean): string[] {
     const nowMs = this.#member.clock.now();
     const isForeign = (probe: Probe | undefined): boolean => {

@@ -1,6 +1,7 @@
 /**
- * Keeps snapshots of the database (for a follower, a client or a backup) from filling the disk. The quota does not
- * count the replaced pages that they keep from reuse, so the oldest snapshot is cancelled when those become too many.
+ * Keeps open database snapshots (for a follower, a client or a backup) from filling the disk. A snapshot prevents the
+ * reuse of pages that have since been replaced, and the quota does not count those pages. If they take too much space,
+ * the oldest snapshot is cancelled.
  */
 
 import { humanBytes } from "../../../base/text/human-bytes.ts";
@@ -11,25 +12,25 @@ import { type Job, periodicJob } from "../../member/upkeep/job.ts";
 const CHECK_MS = 500;
 
 export interface PinnedSpace {
-  /** Replaced pages in the database file that only pinned readers need. */
+  /** The size of the replaced pages in the database file that only pinned read transactions still need. */
   readonly pinnedBytes: number;
-  /** Files that a defragmentation has replaced, and that snapshots keep open. */
+  /** The size of old database files that a defragmentation has replaced, but that snapshots keep open. */
   readonly replacedFileBytes: number;
-  /** Free disk space and free pages: what the database can still write into. */
+  /** The space that the database can still use: free disk space plus free pages. */
   readonly availableBytes: number;
-  /** The most data that the quota admits. */
+  /** The maximum data size that the quota admits. */
   readonly ceilingBytes: number;
   readonly segmentBytes: number;
 }
 
-/** Why a snapshot must end; undefined if none must. */
+/** Returns the reason for cancelling a snapshot, or undefined if all may continue. */
 export function pinRefusal(space: PinnedSpace): string | undefined {
   const { pinnedBytes, availableBytes, segmentBytes } = space;
-  // One snapshot keeps at most the data that it sees, so only several together get here.
+  // One snapshot pins at most the size of its data, so only several snapshots together can exceed this limit.
   if (pinnedBytes > space.ceilingBytes)
     return `snapshots keep ${humanBytes(pinnedBytes)} of replaced pages, which is more than the quota`;
   const keptBytes = pinnedBytes + space.replacedFileBytes;
-  // A snapshot that keeps little goes on, so that a full disk can still be backed up.
+  // A snapshot that pins little space continues, so that a member with a full disk can still be backed up.
   if (availableBytes < 2 * segmentBytes && keptBytes > segmentBytes)
     return `the disk is almost full, and snapshots keep ${humanBytes(keptBytes)} of replaced pages`;
   return undefined;

@@ -1,6 +1,7 @@
 /**
- * Tells the NOSPACE alarm that this member's quota raised from one that an operator set. The two are the same in the
- * log and the database, so the member writes a marker file before it proposes its own, and removes it afterwards.
+ * Distinguishes a NOSPACE alarm raised by this member's quota from one that an operator raised. Both look the same in
+ * the Raft log and the database. So the member claims its alarm by writing a marker file before proposing it, and
+ * removes the file when the alarm is cleared.
  */
 import type { AlarmStore } from "../../../core/alarm/alarm-store.ts";
 import { passFileError } from "../../../io/discard.ts";
@@ -8,7 +9,7 @@ import { type AlarmMember, AlarmType } from "../../../proto/generated/rpc.ts";
 import { readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
 import type { MemberEnvironment } from "../../member/member-environment.ts";
 
-/** A proposal that is not applied by then, on a member that is up to date, is lost. */
+/** An alarm proposal counts as lost if an up-to-date member has not applied it after this long. */
 const PROPOSAL_MS_MAX = 15_000;
 
 interface AlarmedMember {
@@ -22,7 +23,10 @@ type Environment = Pick<MemberEnvironment, "clock" | "fileSystem" | "dirs">;
 
 interface Claim {
   readonly sinceMs: number;
-  /** Set once the alarm is applied. The store makes a new object whenever an alarm is raised anew. */
+  /**
+   * The claimed alarm, once it is applied. `AlarmStore` creates a new object each time an alarm is raised, so object
+   * identity shows whether it is still the same alarm.
+   */
   seen: { readonly store: AlarmStore; readonly alarm: AlarmMember } | undefined;
 }
 
@@ -30,7 +34,7 @@ export class QuotaAlarm {
   readonly #member: AlarmedMember;
   readonly #environment: Environment;
   #claim: Claim | undefined;
-  /** Changes of the marker, in order. If one fails, the claim just does not survive a restart. */
+  /** Serializes updates of the marker file. If an update fails, the claim is merely lost on restart. */
   #marker: Promise<void>;
 
   constructor(member: AlarmedMember, environment: Environment) {
@@ -40,7 +44,7 @@ export class QuotaAlarm {
     this.#marker = Promise.resolve();
   }
 
-  /** Call before the member applies entries. */
+  /** Loads the marker file. Call this before the member applies entries. */
   async load(): Promise<void> {
     const { clock } = this.#environment;
     if ((await readMarker(this.#environment, "quotaAlarm").catch(passFileError))?.value !== this.#member.memberId)
@@ -49,7 +53,10 @@ export class QuotaAlarm {
     this.observe();
   }
 
-  /** When the quota raised the alarm, or the member started with it. Undefined unless the alarm is this member's. */
+  /**
+   * The time at which the quota raised the alarm, or at which the member started with it. Undefined unless this
+   * member's quota raised the current alarm.
+   */
   get raisedMs(): number | undefined {
     return this.#claim?.seen === undefined ? undefined : this.#claim.sinceMs;
   }
@@ -58,7 +65,7 @@ export class QuotaAlarm {
     return this.#marker;
   }
 
-  /** The quota is exceeded. Resolves when the alarm may be proposed. */
+  /** Claims the coming alarm when the quota is exceeded. Resolves when the alarm may be proposed. */
   claim(): Promise<void> {
     const { clock } = this.#environment;
     if (this.#claim === undefined)
@@ -67,10 +74,12 @@ export class QuotaAlarm {
     return this.#marker;
   }
 
-  /** Call whenever entries were applied. */
+  /**
+   * Matches the claim with the applied alarm, and releases it once that alarm is cleared. Call this after every apply.
+   */
   observe(): void {
     const claim = this.#claim;
-    // A replay may pass through earlier alarms, whose end is not that of this claim.
+    // WAL replay may raise and clear earlier alarms, which must not release this claim.
     if (claim === undefined || this.#member.isReplaying === true) return;
     const store = this.#member.state.alarms;
     const alarm = store.get(AlarmType.NOSPACE).find(({ memberID }) => memberID === this.#member.memberId);
@@ -78,7 +87,7 @@ export class QuotaAlarm {
     else if (alarm !== claim.seen?.alarm) this.#release();
   }
 
-  /** Gives up a claim whose alarm never came, so that it does not cover an operator's later one. */
+  /** Releases a claim whose alarm was never applied, so that an operator's later alarm is not mistaken for it. */
   async expire(): Promise<void> {
     const claim = this.#claim;
     if (claim === undefined || claim.seen !== undefined) return;

@@ -1,6 +1,6 @@
 /**
- * Ends the NOSPACE alarm that this member's quota raised, or its guard's restriction: compacts where that is allowed,
- * and disarms once there is room.
+ * Recovers from a full quota, which has either raised this member's NOSPACE alarm or made the quota guard reject
+ * writes. It compacts if --rescue-compaction allows that, and clears the alarm once there is enough free space.
  */
 import { EtcdError } from "../../../base/errors/etcd-error.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
@@ -24,7 +24,10 @@ export class QuotaRescue {
   readonly #member: Parts;
   readonly #alarm: QuotaAlarm;
   readonly #ages: RevisionAges;
-  /** Samples of all the bytes that have become history, in place of revisions. They belong to one store. */
+  /**
+   * Samples over time of the total bytes of superseded revisions, stored in a `RevisionAges` in place of revision
+   * numbers. They are valid only for the store that `usage` belongs to.
+   */
   #history: { readonly usage: ResourceUsage; readonly ages: RevisionAges } | undefined;
   #compactedMs: number;
 
@@ -68,7 +71,7 @@ export class QuotaRescue {
     try {
       await this.#propose(RequestField.Compaction, CompactionRequest.encode({ revision }));
     } catch (error) {
-      // Another member was first.
+      // Another member has already compacted.
       if (error instanceof EtcdError && error.kind === "Compacted") return;
       throw error;
     }
@@ -91,7 +94,7 @@ export class QuotaRescue {
 
   async disarmIfDue(): Promise<void> {
     if (!this.#mayDisarm()) return;
-    // A lagging member may not know yet that an operator has replaced its alarm.
+    // Catch up first. A lagging member may not know yet that an operator has replaced its alarm.
     await this.#member.linearizableRead();
     if (!this.#mayDisarm()) return;
     const { logger, metrics, memberId, state } = this.#member;

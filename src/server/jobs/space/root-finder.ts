@@ -1,4 +1,7 @@
-/** Finds the prefixes of API servers as their keys appear, and logs them. It has no timer while there is no work. */
+/**
+ * Discovers and logs the storage prefixes of Kubernetes API servers, such as /registry, as their keys appear. No timer
+ * runs while there is nothing to examine.
+ */
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { GUARD_OFF } from "../../../base/text/quota-guard-off.ts";
 import { prefixText } from "../../../core/space/resource-prefix.ts";
@@ -61,7 +64,7 @@ export class RootFinder implements Job {
     const prefixes = [...roots].slice(-PREFIXES_SHOWN).map(prefixText);
     logger.info("found the keys of Kubernetes API servers", { count: roots.size, prefixes });
     const reason = guardOffReason(this.#member);
-    // `GuardKeeper` logs the other reasons as they arise.
+    // `GuardKeeper` logs the other reasons for the quota guard being off, when they arise.
     if (logged === 0 && (reason === "never" || reason === "no-maintenance"))
       logger.info("the quota guard is off", { reason: GUARD_OFF[reason] });
   }

@@ -1,4 +1,7 @@
-/** Warns of what automatic maintenance cannot fix: live keys, history that nobody compacts, and others' alarms. */
+/**
+ * Warns about space problems that automatic maintenance cannot fix: too many live keys, history that is never
+ * compacted, and NOSPACE alarms that remain raised.
+ */
 import { idHex } from "../../../base/bytes.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import type { Resource } from "../../../core/space/resource-usage.ts";
@@ -8,9 +11,12 @@ import type { Member } from "../../member/member.ts";
 import { countedUsage, isCompactedByKubernetes } from "../../member/upkeep/space-usage.ts";
 
 const REPEAT_MS = 3_600_000;
-/** A new alarm brings the next measurement forward, but not closer than this to the last one. */
+/** After a new NOSPACE alarm, the usage warning is repeated after this interval instead of `REPEAT_MS`. */
 const ALARM_REPEAT_MS = 60_000;
-/** By then a member with automatic maintenance and room has cleared its alarm. */
+/**
+ * The delay before warning about a NOSPACE alarm. By then, a member with automatic maintenance and enough free space
+ * has cleared its alarm.
+ */
 const ALARM_GRACE_MS = 60_000;
 const PREFIXES_SHOWN = 5;
 
@@ -51,7 +57,8 @@ export class SpaceAdvice {
       "quota-size": humanBytes(state.quota.bytesMax),
       "largest-prefixes": largest.slice(0, PREFIXES_SHOWN).map((each) => `${each.name} ${humanBytes(sizeOf(each))}`),
     };
-    // --auto-compaction-retention makes a follower keep more, and only its source can delete keys.
+    // A standby (--follow) needs different advice: --auto-compaction-retention would make it keep more history, and
+    // only its source cluster can delete keys.
     if (this.#member.follower !== undefined)
       logger.warn("the copy is filling the quota; raise --quota-backend-bytes to at least the source's", fields);
     else if (liveBytes >= historyBytes)

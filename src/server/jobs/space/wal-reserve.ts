@@ -1,7 +1,7 @@
 /**
- * Keeps old WAL segments deletable on a disk that is filling up. They are the space in which a member compacts and
- * defragments on a full disk (`SnapshotFiles.makeRoom`), but only once a snapshot has released them, and a full disk
- * takes no snapshot. So while space is short, each new segment brings one.
+ * Keeps old WAL segments deletable on a disk that is filling up. On a full disk, a member deletes them to get space for
+ * compaction and defragmentation (`SnapshotFiles.makeRoom`). They are only deletable after a Raft snapshot, which
+ * cannot be written to a full disk. So while space is low, every new WAL segment triggers a snapshot.
  */
 
 import { passFileError } from "../../../io/discard.ts";
@@ -9,7 +9,10 @@ import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
 import type { MemberHost } from "../../member/member-host.ts";
 import type { Job } from "../../member/upkeep/job.ts";
 
-/** The writes of one segment take another one, and up to twice as much in the database. */
+/**
+ * Space is low below this many WAL segment sizes. One segment's worth of writes needs one new segment, and up to twice
+ * as much in the database.
+ */
 const SHORT_SEGMENTS = 3;
 
 export interface WalReserveParts {

@@ -7,7 +7,7 @@ import { shortened } from "../../../io/logger.ts";
 
 export interface AuditFilter {
   readonly reads: boolean;
-  /** One character per byte. Empty: all keys. */
+  /** The key prefixes to record, with one character per byte. An empty list records all keys. */
   readonly prefixes: readonly string[];
 }
 
@@ -21,14 +21,14 @@ const DENIALS: readonly EtcdErrorName[] = [
   "AuthOldRevision",
   "UserEmpty",
 ];
-/** By message, since the lock and election services pass on nothing else of an error. */
+/** Denials are recognized by their message, because the lock and election services preserve only an error's message. */
 const DENIAL_MESSAGES: ReadonlySet<string> = new Set(DENIALS.map((name) => etcdError(name).message));
-/** Printable ASCII that JSON does not escape. */
+/** Matches printable ASCII text that needs no escaping in JSON. */
 const PLAIN = /^[ !#-[\]-~]*$/;
-/** JSON allows these raw, but they can control a terminal or split a line. */
+/** Characters that JSON allows unescaped, but that can control a terminal or split a line. */
 const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
-/** Undefined for a call that is not recorded. */
+/** Returns the call's line for the audit log, or undefined if the filter excludes the call. */
 export function auditLine(call: FinishedCall, filter: AuditFilter, time: string): string | undefined {
   const isDenied = DENIAL_MESSAGES.has(call.error);
   const keys = isDenied ? call.keys : recordedKeys(call, filter);
@@ -59,7 +59,7 @@ function overlaps({ key, rangeEnd }: KeyAccess, prefix: string): boolean {
   return key.startsWith(prefix) || (key < prefix && (rangeEnd === "\0" || rangeEnd > prefix));
 }
 
-/** When there are too many keys, reads must not push writes out of the line. */
+/** Limits the keys on a line. Written keys go first, so that read keys cannot crowd them out. */
 function listed(keys: readonly KeyAccess[]): readonly KeyAccess[] {
   if (keys.length <= KEYS_MAX) return keys;
   const isWrite = ({ op }: KeyAccess): boolean => op === "put" || op === "delete";
@@ -75,7 +75,8 @@ function keyJson({ op, key, rangeEnd }: KeyAccess): string {
 function bytesField(name: string, key: string): string {
   if (key.length <= KEY_BYTES_MAX && PLAIN.test(key)) return `"${name}":"${key}"`;
   const bytes = Buffer.from(key.slice(0, KEY_BYTES_MAX), "latin1");
-  // A strict decoder throws for each binary key, which took a fifth of a put's time (bench/audit-log.ts).
+  // Use isUtf8(): a strict decoder throws for every binary key, which took a fifth of a put's time
+  // (bench/audit-log.ts).
   return isUtf8(bytes) ? `"${name}":${safeJson(bytes.toString())}` : `"${name}_base64":"${bytes.toString("base64")}"`;
 }
 

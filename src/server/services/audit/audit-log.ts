@@ -1,4 +1,7 @@
-/** The audit log: batches lines for a rotating file, and counts those that are lost. No call ever waits for it. */
+/**
+ * The audit log. It writes lines in batches to a rotating file, and counts the lines that are dropped. Calls never wait
+ * for it.
+ */
 import { resolve } from "node:path";
 import type { FinishedCall } from "../../../api/observer/finished-call.ts";
 import { observeCalls } from "../../../api/observer/observe-calls.ts";
@@ -11,15 +14,15 @@ import { type MemberConfig, requestTimeoutMs } from "../../config/member-config.
 import type { Outside } from "../../member/member-environment.ts";
 import { type AuditFilter, auditLine } from "./audit-line.ts";
 
-/** A write for each call would compete with the WAL for Node's thread pool. */
+/** Lines are batched for this long. One write per call would compete with the WAL for Node's thread pool. */
 const BATCH_MS = 10;
-/** How long a start or a shutdown waits for a stuck disk. */
+/** How long startup or shutdown waits for an unresponsive disk. */
 const DISK_WAIT_MS = 3000;
 const WARNING_INTERVAL_MS = 60_000;
 const GAP_PREFIX = '{"dropped_total":';
 
 export class AuditLog {
-  /** Lines produced, including those that were dropped. */
+  /** The number of lines produced, including dropped ones. */
   lines: number = 0;
   dropped: number = 0;
   readonly #config: MemberConfig;
@@ -30,7 +33,7 @@ export class AuditLog {
   #timer: Timer | undefined = undefined;
   #stopObserving: (() => void) | undefined = undefined;
   #isClosed: boolean = false;
-  /** Lines were dropped, and the file does not say so yet. */
+  /** True if lines were dropped and the file does not record that gap yet. */
   #hasGap: boolean = false;
   #warnedMs: number = -Infinity;
   #timeMs: number = -1;
@@ -61,7 +64,7 @@ export class AuditLog {
     }
   }
 
-  /** Returns the methods to serve in place of `router`. */
+  /** Returns a router whose methods wrap those of `router` and record their calls. */
   observe(router: GrpcRouter): GrpcRouter {
     const observed = observeCalls(router, {
       observer: (call) => this.#record(call),

@@ -1,9 +1,9 @@
 /**
- * Logins, and who makes a call.
+ * Handles logins, and identifies the caller of each call.
  *
- * A login checks the password first (bcrypt, or the memory of the last check), then goes through the log so that every
- * member learns the token, and is repeated when users or roles changed in between. The password itself never reaches
- * the log.
+ * A login first verifies the password, with bcrypt or against a cache of earlier successful checks. It then goes
+ * through the Raft log, so that every member learns the token. It is retried if users or roles changed in between. The
+ * password itself never reaches the Raft log.
  * Source of behaviour: etcd server/etcdserver/v3_server.go (Authenticate, AuthInfoFromCtx), server/auth/store.go.
  */
 
@@ -26,13 +26,11 @@ import type { PasswordHasher } from "./password-hasher.ts";
 import { type TokenProvider, tokenFingerprint } from "./token-provider.ts";
 import { VerifiedCredentials } from "./verified-credentials.ts";
 
-/** What a login needs of the server. */
+/** The server operations that a login needs. */
 export interface LoginServer {
-  /** Settles when this member has applied everything committed before the call; rejects with an EtcdError. */
+  /** Resolves once this member has applied everything that was committed before the call. Rejects with an EtcdError. */
   linearizableRead(asker: Cancellable | undefined): Promise<void>;
-  /**
-   * Proposes one request without credentials; settles when it was applied on this member, rejects with an EtcdError.
-   */
+  /** Proposes a request without credentials. Resolves once this member has applied it. Rejects with an EtcdError. */
   propose(field: RequestField, body: Uint8Array, span: Span | undefined): Promise<AuthOutcome>;
 }
 
@@ -43,7 +41,7 @@ export interface AuthenticatorOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly server: LoginServer;
-  /** --client-cert-auth: callers without a token are named by the common name of their certificate. */
+  /** --client-cert-auth: a caller without a token is identified by the common name of its certificate. */
   readonly clientCertAuth: boolean;
 }
 
@@ -52,7 +50,7 @@ export class Authenticator {
   readonly #tokens: TokenProvider;
   readonly #passwords: PasswordHasher;
   readonly #verified: VerifiedCredentials;
-  /** Password checks that run: equal ones share the answer. */
+  /** The password checks in progress. Concurrent checks of the same credentials share one result. */
   readonly #checks: SharedJobs<boolean>;
   readonly #logger: Logger;
   readonly #server: LoginServer;
@@ -71,7 +69,7 @@ export class Authenticator {
     this.#catchUp = (asker) => options.server.linearizableRead(asker);
   }
 
-  /** A token for the user. Rejects with an EtcdError. */
+  /** Logs the user in and returns a token. Rejects with an EtcdError. */
   async login(username: string, password: string, call?: ServerCall): Promise<string> {
     await this.#server.linearizableRead(call);
     for (;;) {
@@ -87,7 +85,10 @@ export class Authenticator {
     }
   }
 
-  /** The auth revision at which the password is right; rejects with an EtcdError when it is not. */
+  /**
+   * Verifies the password, and returns the auth revision at which it was checked. Rejects with an EtcdError if it is
+   * wrong.
+   */
   async checkPassword(username: string, password: string, asker?: Asker): Promise<number> {
     const found = this.#store.credential(username);
     if (!found.ok) {
@@ -100,7 +101,8 @@ export class Authenticator {
     if (this.#verified.has(revision, username, digest)) return revision;
     const check = async (askers: Asker): Promise<boolean> => {
       const isRight = await this.#passwords.compare(password, hash, askers);
-      // Also if nobody waits any more: a client whose deadline is shorter than bcrypt gets in with its next try.
+      // Cache the result even if all callers have left, so that a client whose deadline is shorter than a bcrypt check
+      // succeeds on its next attempt.
       if (isRight) this.#verified.remember(revision, username, digest);
       return isRight;
     };
@@ -110,14 +112,15 @@ export class Authenticator {
     throw error;
   }
 
-  /** The bcrypt hash for a new password, in base64 as requests carry it. */
+  /** Returns the bcrypt hash of a new password in base64, the form that auth requests use. */
   async hashPassword(password: string, asker?: Asker): Promise<string> {
     return base64(await this.#passwords.hash(password, asker));
   }
 
   /**
-   * Who makes the call: by its token (metadata `token`, else `authorization`), else by its certificate. Undefined
-   * without either, and while authentication is off. Settles at once for simple tokens that are known.
+   * Identifies the caller by its token (metadata `token`, or else `authorization`), or else by its certificate. The
+   * identity is undefined if there is neither, or if authentication is off. For a known simple token, `settle` runs
+   * synchronously.
    */
   identify(call: ServerCall, settle: (info: AuthInfo | undefined, error: EtcdError | undefined) => void): void {
     if (!this.#store.enabled) {
@@ -134,14 +137,14 @@ export class Authenticator {
         settle(info, undefined);
         return;
       }
-      // The token of a call that has gone may not have been looked at.
+      // Do not log for a cancelled call, whose token may never have been checked.
       if (!call.cancelled) this.#logger.warn("invalid auth token", { "token-fingerprint": tokenFingerprint(token) });
       settle(undefined, etcdError("InvalidAuthToken"));
     };
     this.#tokens.identify(token, this.#store.revision, identified, call, this.#catchUp);
   }
 
-  /** The call uses its token until the returned function is called. */
+  /** Keeps the call's token from expiring through inactivity, until the returned function is called. */
   holdToken(call: ServerCall): () => void {
     const token = tokenOf(call);
     return token === undefined ? () => undefined : this.#tokens.hold(token);
@@ -153,7 +156,7 @@ export class Authenticator {
     const username = tls.peerCommonName;
     const { revision } = this.#store;
     if (call.metadata("grpcgateway-accept") !== undefined) {
-      // The gateway connects with the server's own certificate: its name says nothing about the caller.
+      // etcd's gateway connects with the server's own certificate, whose common name says nothing about the caller.
       const fields = { "common-name": username, "user-name": username, revision };
       this.#logger.warn("ignoring common name in gRPC-gateway proxy request", fields);
       return undefined;
@@ -162,8 +165,8 @@ export class Authenticator {
   }
 
   #warnOfLogin(username: string, error: EtcdError): void {
-    // What watches logs for guessed passwords looks for the text as etcd logs it, which is not the one that clients
-    // get.
+    // Log etcd's exact log text, which differs from the client's error. Tools that detect password guessing match on
+    // it.
     const reason = error.message.replace(/^etcdserver: /, "auth: ");
     this.#logger.warn("invalid authentication was requested", { user: shortened(username), error: reason });
   }
@@ -174,7 +177,7 @@ function tokenOf(call: ServerCall): string | undefined {
   return text?.startsWith("Bearer ") ? text.slice("Bearer ".length) : text;
 }
 
-/** What the auth store tells the shell: tokens go to the provider, old clear-text passwords to bcrypt. */
+/** Returns the callbacks through which the pure auth store manages tokens and hashes legacy plaintext passwords. */
 export function tokenKeeper(tokens: TokenProvider, passwords: PasswordHasher): TokenKeeper {
   return {
     enable: () => tokens.enable(),

@@ -22,18 +22,21 @@ export const SIGN_METHODS: ReadonlyMap<string, Family> = new Map<string, Family>
 ]);
 const KEY_NAMES: Readonly<Record<Exclude<Family, "hmac">, string>> = { rsa: "RSA", ec: "ECDSA", ed25519: "Ed25519" };
 
-/** RFC 7518, sections 3.3 and 3.5. DIVERGES: etcd takes shorter ones. */
+/**
+ * The minimum RSA key size (RFC 7518, sections 3.3 and 3.5).
+ * DIVERGES: etcd accepts shorter keys.
+ */
 const RSA_BITS_MIN = 2048;
 
 type Key = KeyObject | Uint8Array;
 
 export interface JwtKeys {
-  /** Undefined: this member can only verify. */
+  /** The signing key. Undefined if this member can only verify tokens. */
   readonly sign: Key | undefined;
   readonly verify: Key;
 }
 
-/** An empty PEM is a key that was not given. Throws AuthOptionsError. */
+/** Parses the signing and verification keys. An empty PEM means that the key was not given. Throws AuthOptionsError. */
 export function loadKeys(family: Family, publicPem: Uint8Array, privatePem: Uint8Array): JwtKeys {
   const missing = new AuthOptionsError("auth: missing key data");
   if (family === "hmac") {
@@ -59,7 +62,7 @@ function parsePem(family: Exclude<Family, "hmac">, kind: "private" | "public", p
   if (format !== undefined) throw new AuthOptionsError(`invalid key: the ${kind} key is ${format}`);
   let key: KeyObject;
   try {
-    // createPublicKey would also derive one from a private key, which Go refuses.
+    // createPublicKey would also accept a private key and derive the public one. Go rejects that.
     if (kind === "public" && text.includes("PRIVATE KEY")) throw new Error("a private key");
     key = kind === "private" ? createPrivateKey(text) : createPublicKey(text);
   } catch {

@@ -1,9 +1,9 @@
 /**
- * JSON Web Tokens: signed with the key of --auth-token, or only verified where the member has no private key. Claims:
- * `username`, `revision` (the auth revision at login: after any change of users or roles the token is too old) and
- * `exp`.
+ * JSON Web Tokens, signed with the key from --auth-token. A member without the private key only verifies them. The
+ * claims are `username`, `exp` and `revision`. The last is the auth revision at login, so any change to users or roles
+ * makes a token stale.
  *
- * Verifying is asynchronous and costs a signature check, so verified tokens are remembered until they expire.
+ * Verification is asynchronous and costs a signature check, so verified tokens are cached until they expire.
  * Source of behaviour: etcd server/auth/jwt.go, options.go.
  */
 import { type JWTPayload, jwtVerify, SignJWT } from "jose";
@@ -21,11 +21,14 @@ import { AuthOptionsError, INVALID_AUTH_OPTIONS, type TokenProvider, tokenFinger
 
 const KNOWN_OPTIONS: ReadonlySet<string> = new Set(["sign-method", "pub-key", "priv-key", "ttl"]);
 const VERIFIED_TOKENS_MAX = 10_000;
-/** Signatures are checked in the thread pool, where writes of the log wait behind them, and anybody can send tokens. */
+/**
+ * The maximum number of concurrent signature checks. They run in the thread pool, where they delay WAL writes, and any
+ * client can send tokens.
+ */
 const VERIFICATIONS_MAX = 8;
 /**
- * RFC 7515, section 7.1. The library passes over spaces and padding in the signature: one token would have texts
- * without end, of any length.
+ * The JWS compact form (RFC 7515, section 7.1). The JWT library ignores spaces and padding in the signature, so without
+ * this check one token would have unlimited spellings of any length.
  */
 const COMPACT_FORM = /^[\w-]+\.[\w-]+\.[\w-]+$/;
 
@@ -48,7 +51,7 @@ export class JwtTokens implements TokenProvider {
   readonly #ttlMs: number;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** In the order of verification: the oldest goes first when there are too many. */
+  /** The cache of verified tokens, in order of verification. When it is full, the oldest is evicted. */
   readonly #verified: Map<string, Verified>;
   readonly #verifications: Semaphore;
 
@@ -62,7 +65,10 @@ export class JwtTokens implements TokenProvider {
     this.#verifications = new Semaphore({ activeMax: VERIFICATIONS_MAX });
   }
 
-  /** Reads the keys. Rejects with AuthOptionsError and etcd's text; the reason for a generic one is logged. */
+  /**
+   * Loads the keys and creates the provider. Rejects with an AuthOptionsError that has etcd's message. If that message
+   * is the generic one, the real cause is logged.
+   */
   static async create(options: JwtOptions): Promise<JwtTokens> {
     const { values, clock, logger } = options;
     const invalid = (reason: string): AuthOptionsError => {
@@ -98,7 +104,7 @@ export class JwtTokens implements TokenProvider {
     this.#verified.clear();
   }
 
-  /** A signed token cannot be taken back; it is too old once the revision has moved on. */
+  /** Does nothing. A JWT cannot be revoked, but it becomes stale when the auth revision changes. */
   invalidateUser(): void {}
 
   newPrefix(): string {
@@ -119,7 +125,7 @@ export class JwtTokens implements TokenProvider {
         .setExpirationTime(Math.floor((this.#clock.wallNow() + this.#ttlMs) / 1000))
         .sign(this.#keys.sign);
     } catch (error) {
-      // As in etcd: the password was right.
+      // As in etcd, report a key error instead of an authentication failure: the password was correct.
       this.#logger.error("failed to sign a JWT token", { "user-name": username, error: reasonOf(error) });
       throw textError(GrpcCode.Unknown, "key is invalid");
     }
@@ -135,14 +141,14 @@ export class JwtTokens implements TokenProvider {
       settle(known);
       return;
     }
-    // Another call may have brought the same token meanwhile.
+    // Check the cache again: another call may have verified the same token while this one was queued.
     const verify = async (): Promise<AuthInfo | undefined> => this.#known(token) ?? this.#verify(token).catch(refuse);
     const refuse = async (error: unknown): Promise<undefined> => {
-      // Not the token itself: jose's messages name claims and codes only.
+      // Log only a fingerprint of the token. The error messages of the jose library contain only claim names and codes.
       const fingerprint = tokenFingerprint(token);
       this.#logger.warn("failed to parse a JWT token", { error: reasonOf(error), "token-fingerprint": fingerprint });
-      // What fails before the thread pool would hand its place on at once: thousands from one read, most of a
-      // millisecond each.
+      // Yield before releasing the slot. Tokens that fail before reaching the thread pool would otherwise run back to
+      // back: thousands from one socket read, at almost a millisecond each.
       await yieldTurn(this.#clock);
     };
     this.#verifications.run(verify, asker).then(settle, () => settle(undefined));

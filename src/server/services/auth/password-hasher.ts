@@ -1,11 +1,12 @@
 /**
- * bcrypt off the event loop: the native addon on the thread pool, or its JavaScript twin in slices where the addon does
- * not load. At most `active` hashes run at once, so that logins never starve file writes of pool threads, and at most
- * `waiting` queue up; beyond that a request of the host that has most of them is refused with etcd's own "too many
- * requests". One whose asker goes away leaves the queue.
+ * Runs bcrypt without blocking the event loop: with the native addon in the thread pool or, if the addon does not load,
+ * with a JavaScript implementation that works in time slices. At most `active` hashes run concurrently, so that logins
+ * never starve file writes of pool threads. At most `waiting` are queued. Beyond that, a request from the host with the
+ * most queued requests is rejected with etcd's "too many requests". A request whose client disconnects leaves the
+ * queue.
  *
- * Hashes carry the prefix $2a$ as Go's do. Passwords count up to 72 bytes: longer ones cannot be set, and are cut when
- * compared, as in Go.
+ * As in Go, hashes have the prefix $2a$ and passwords are limited to 72 bytes. A longer password cannot be set, and is
+ * truncated for comparison.
  */
 
 import { utf8, utf8Text } from "../../../base/bytes.ts";
@@ -26,7 +27,7 @@ export const PASSWORD_BYTES_MAX = 72;
 const SALT_BYTES = 16;
 const HASH_BYTES = 60;
 
-/** One implementation of bcrypt; the salt is given. */
+/** A bcrypt implementation. The caller supplies the salt. */
 export interface Bcrypt {
   readonly name: string;
   hash(password: string, salt: Uint8Array, cost: number): Promise<string>;
@@ -35,8 +36,8 @@ export interface Bcrypt {
 }
 
 /**
- * The addon, else the JavaScript twin. Loaded with the first password: most members never see one, and a start is 10 ms
- * of CPU shorter without.
+ * Returns the native bcrypt, or the JavaScript one as a fallback. Loading is deferred to the first use, because most
+ * members never see a password and it saves 10 ms of CPU at startup.
  */
 export function lazyBcrypt(logger: Logger): Bcrypt {
   let loaded: Bcrypt | undefined;
@@ -68,7 +69,7 @@ export function loadNativeBcrypt(): Bcrypt {
   };
 }
 
-/** The addon writes $2b$. Go computes the same hash under its own prefix. */
+/** Replaces the addon's prefix $2b$ with Go's $2a$. The hash itself is the same. */
 function withGoPrefix(hash: string): string {
   return `$2a$${hash.slice(4)}`;
 }
@@ -89,7 +90,7 @@ export interface PasswordHasherOptions {
   readonly bcrypt: Bcrypt;
   readonly random: Random;
   readonly logger: Logger;
-  /** --bcrypt-cost; out of range it becomes the default, with a warning. */
+  /** The value of --bcrypt-cost. A value out of range is replaced by the default, with a warning. */
   readonly cost: number;
   readonly active?: number;
   readonly waiting?: number;
@@ -118,7 +119,7 @@ export class PasswordHasher {
     this.#threads = new Semaphore({ activeMax: options.active ?? 2, waitingMax: options.waiting ?? 2000 });
   }
 
-  /** Hash with a fresh salt. Rejects for passwords beyond 72 bytes with the text of Go's bcrypt. */
+  /** Hashes a password with a new salt. Rejects a password over 72 bytes with the error text of Go's bcrypt. */
   async hash(password: string, asker?: Asker): Promise<Uint8Array> {
     if (utf8(password).length > PASSWORD_BYTES_MAX) {
       throw textError(GrpcCode.Unknown, "bcrypt: password length exceeds 72 bytes");
@@ -127,12 +128,15 @@ export class PasswordHasher {
     return utf8(await this.#threads.run(() => this.#bcrypt.hash(password, salt, this.cost), asker));
   }
 
-  /** As {@link hash}, at once: holds the loop. For entries of etcd before 3.5 only. */
+  /** A synchronous {@link hash}, which blocks the event loop. Only for Raft entries from etcd before 3.5. */
   hashSync(password: string): Uint8Array {
     return utf8(this.#bcrypt.hashSync(password, this.#random.bytes(SALT_BYTES), this.cost));
   }
 
-  /** False also when `hash` is none of bcrypt's. Bytes behind the hash, often a line break, are ignored as in Go. */
+  /**
+   * Returns whether the password matches. An invalid hash never matches. As in Go, bytes after the hash (often a
+   * newline) are ignored.
+   */
   compare(password: string, hash: Uint8Array, asker?: Asker): Promise<boolean> {
     return this.#threads.run(() => this.#bcrypt.compare(password, utf8Text(hash.subarray(0, HASH_BYTES))), asker);
   }

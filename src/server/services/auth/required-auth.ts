@@ -1,8 +1,10 @@
 /**
- * --auth-root-password-file: a member enables authentication before it serves clients, with etcd's ordinary requests.
+ * Implements --auth-root-password-file: before it serves clients, a member enables authentication by proposing etcd's
+ * ordinary auth requests.
  *
- * The requests name no user, so once authentication is on, the state machine refuses those of slower members. Members
- * can therefore race or crash anywhere, and never change the password of a cluster that has authentication.
+ * The requests carry no user, so once authentication is on, the state machine rejects those from slower members.
+ * Members can therefore race, or crash at any point, and still never change the password of a cluster that already has
+ * authentication on.
  */
 import { utf8 } from "../../../base/bytes.ts";
 import { EtcdError, type EtcdErrorName } from "../../../base/errors/etcd-error.ts";
@@ -18,7 +20,7 @@ import { PASSWORD_BYTES_MAX, type PasswordHasher } from "./password-hasher.ts";
 const ROOT = "root";
 const RETRY_MS = 100;
 
-/** Undefined without the flag. Throws BootstrapError. */
+/** Reads root's password from the file. Returns undefined if the flag is not set. Throws BootstrapError. */
 export function readRootPassword(path: string): string | undefined {
   if (path === "") return undefined;
   const refusal = (reason: string): Error => new BootstrapError(`--auth-root-password-file: ${reason}`);
@@ -32,10 +34,10 @@ export async function requireAuth(
   { member, passwords }: { readonly member: Member; readonly passwords: PasswordHasher },
   password: string,
 ): Promise<void> {
-  // Its publication has gone through the log, so the state is current.
+  // A ready member has published its attributes through the Raft log, so its state is up to date.
   await member.ready;
   if (member.state.auth.enabled) return;
-  // Anybody may have created a root while the cluster was open, even one that cannot have a password.
+  // Any client could have created a root user while authentication was off, even a no-password user. Replace it.
   let hasOldRoot = member.state.auth.userRoles(ROOT) !== undefined;
   const hashedPassword = Buffer.from(await passwords.hash(password)).toString("base64");
   const logWait = waitLog(member, "waiting to enable authentication");

@@ -1,11 +1,13 @@
 /**
- * Simple tokens: sixteen random letters, a dot, and the raft index before the login's entry. Every member keeps them in
- * memory, because the login is an entry of the log; they end after a time without use, when their user changes, and
- * when authentication is switched off.
+ * Simple tokens. A token is sixteen random letters, a dot, and the Raft index just before the login's entry. Every
+ * member applies the login, and so holds all tokens in memory. A token is invalidated after a period of inactivity,
+ * when its user changes, or when authentication is disabled.
  *
- * A member that has not applied the login yet waits for it, until a read index shows that there is none: after a
- * restore, tokens name entries of the former log. Deadlines are kept in buckets of one second: using a token only moves
- * its deadline, the bucket is corrected when it comes up.
+ * A member that has not applied a token's login yet waits for it, or until a linearizable read shows that no such login
+ * exists. That happens after a restore, when tokens refer to entries of the previous Raft log.
+ *
+ * Expiry times are grouped in one-second buckets. Using a token only updates its expiry time. The token moves to the
+ * right bucket when its old bucket is swept.
  * Source of behaviour: etcd server/auth/simple_token.go.
  */
 import { type Asker, whenCancelled } from "../../../base/cancellation.ts";
@@ -18,13 +20,19 @@ export const SIMPLE_TOKEN_TTL_MS = 300_000;
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const PREFIX_LETTERS = 16;
 const SWEEP_MS = 1000;
-/** How long a request waits for the login behind an unknown token; etcd waits as long as its client. */
+/**
+ * How long a request with an unknown token waits for that token's login to be applied. etcd waits until the client's
+ * deadline.
+ */
 const UNKNOWN_TOKEN_WAIT_MS = 5000;
 
-/** How far this member has applied the log. */
+/** Reports this member's applied index. */
 export interface AppliedIndex {
   readonly applied: number;
-  /** Calls back when the entry with this index is applied; it is not yet. The returned function ends the wait. */
+  /**
+   * Calls back once the entry at `index`, which must not be applied yet, is applied. The returned function cancels the
+   * wait.
+   */
   whenApplied(index: number, callback: () => void): () => void;
 }
 
@@ -32,9 +40,9 @@ export interface SimpleTokensOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly appliedIndex: AppliedIndex;
-  /** Time without use after which a token ends; 0 or less means the default. */
+  /** The period of inactivity after which a token expires. Zero or less selects the default. */
   readonly ttlMs?: number;
-  /** From so many on, those that were not used for longest end early. No bound by default. */
+  /** The maximum number of tokens. At the limit, the least recently used ones expire early. Unlimited by default. */
   readonly tokensMax?: number | undefined;
 }
 
@@ -42,7 +50,7 @@ interface Token {
   readonly text: string;
   readonly username: string;
   expiresMs: number;
-  /** Streams that bear it. */
+  /** The number of streams that keep this token alive through `hold()`. */
   holders: number;
   isVoid: boolean;
 }
@@ -55,7 +63,7 @@ export class SimpleTokens implements TokenProvider {
   readonly #tokensMax: number;
   readonly #tokens: Map<string, Token>;
   readonly #byUser: Map<string, Set<Token>>;
-  /** Second of the clock -> tokens that may end then. */
+  /** Maps a second of the monotonic clock to the tokens that may expire in that second. */
   readonly #buckets: Map<number, Token[]>;
   #nextSecond: number;
   #sweep: Timer | undefined;
@@ -74,7 +82,7 @@ export class SimpleTokens implements TokenProvider {
     this.#sweep = undefined;
   }
 
-  /** Tokens held. */
+  /** The number of valid tokens. */
   get size(): number {
     return this.#tokens.size;
   }
@@ -140,7 +148,7 @@ export class SimpleTokens implements TokenProvider {
       return;
     }
     const index = indexOf(text);
-    // The login is the entry after the index in the token.
+    // The login's entry has the token's index + 1. If that entry is already applied, the unknown token is invalid.
     if (index === undefined || this.#appliedIndex.applied > index || asker?.cancelled) {
       settle(undefined);
       return;
@@ -157,9 +165,10 @@ export class SimpleTokens implements TokenProvider {
     };
     const timer = this.#clock.setTimer(UNKNOWN_TOKEN_WAIT_MS, finish);
     const forget = this.#appliedIndex.whenApplied(index + 1, finish);
-    // A stream that is ended for want of a leader is to say so, and not that its token is invalid.
+    // Stop waiting only if the client cancelled. A stream that is failed because there is no leader must report that
+    // error, not an invalid token.
     const forgetAsker = asker && whenCancelled(asker, () => asker.cancelled && finish());
-    // A failed read proves nothing: the login may still come.
+    // Ignore a failed linearizable read. It proves nothing, and the login may still be applied.
     catchUp?.(asker).then(finish, () => undefined);
   }
 
@@ -181,7 +190,7 @@ export class SimpleTokens implements TokenProvider {
   }
 
   #schedule(token: Token): void {
-    // The end of its second, and never one that was swept already.
+    // Round the expiry up to the next second, and never choose a bucket that has already been swept.
     const second = Math.max(Math.floor(token.expiresMs / SWEEP_MS) + 1, this.#nextSecond);
     const bucket = this.#buckets.get(second);
     if (bucket === undefined) this.#buckets.set(second, [token]);
@@ -201,8 +210,9 @@ export class SimpleTokens implements TokenProvider {
   }
 
   /**
-   * DIVERGES: in etcd bcrypt keeps logins few. Here a repeated one is cheap, and five minutes of them can fill the heap
-   * of every member (ADR 0045).
+   * Sweeps the earliest bucket ahead of time, to stay within the token limit.
+   * DIVERGES: in etcd, the cost of bcrypt limits the login rate. Here a repeated login is cheap, and five minutes of
+   * them could fill every member's heap (ADR 0045).
    */
   #endOldest(): void {
     let first = Number.POSITIVE_INFINITY;
@@ -212,7 +222,10 @@ export class SimpleTokens implements TokenProvider {
     this.#end(due, first * SWEEP_MS);
   }
 
-  /** Those whose deadline has moved to `beforeMs` or beyond go into a later bucket. */
+  /**
+   * Removes the due tokens, except those that are held or now expire at or after `beforeMs`. These move to a later
+   * bucket.
+   */
   #end(due: readonly Token[], beforeMs: number): void {
     const nowMs = this.#clock.now();
     for (const token of due) {
@@ -224,7 +237,7 @@ export class SimpleTokens implements TokenProvider {
   }
 
   #remove(token: Token): void {
-    // A later login may have made the same text its own.
+    // A later login may have replaced this token with one of the same text.
     if (this.#tokens.get(token.text) === token) this.#tokens.delete(token.text);
     const own = this.#byUser.get(token.username);
     own?.delete(token);
@@ -232,7 +245,7 @@ export class SimpleTokens implements TokenProvider {
   }
 }
 
-/** The index in a well-formed token. */
+/** Returns the Raft index in a token, or undefined if the token is malformed. */
 function indexOf(text: string): number | undefined {
   const parts = text.split(".", 3);
   if (parts.length !== 2 || !/^[0-9]{1,20}$/.test(parts[1]!)) return undefined;

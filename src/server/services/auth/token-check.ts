@@ -1,9 +1,9 @@
-/** Judges the value of --auth-token and its key files without making a token provider. */
+/** Validates the value of --auth-token and its key files without creating a token provider. */
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { parseGoDuration } from "../../../base/go/go-duration.ts";
 import { loadKeys, SIGN_METHODS } from "./jwt-keys.ts";
 
-/** Why `createTokenProvider()` would reject `text`; undefined if it would not. */
+/** Returns the reason why `createTokenProvider()` would reject `text`, or undefined if it is valid. */
 export function tokenOptionsRefusal(text: string, readFile: (path: string) => Uint8Array): string | undefined {
   const [type = "", ...pairs] = text.split(",");
   const options = pairs.map((pair) => pair.split("="));

@@ -1,6 +1,6 @@
 /**
- * The text of --auth-token: `simple`, or `jwt,sign-method=RS256,pub-key=path,priv-key=path,ttl=5m`, with etcd's error
- * texts.
+ * Parses --auth-token and creates the token provider. The value is `simple`, or like
+ * `jwt,sign-method=RS256,pub-key=path,priv-key=path,ttl=5m`. Errors have etcd's texts.
  * Source of behaviour: etcd server/auth/store.go (decomposeOpts, NewTokenProvider), options.go.
  */
 import { etcdError } from "../../../base/errors/etcd-error.ts";
@@ -13,7 +13,7 @@ import { AuthOptionsError, INVALID_AUTH_OPTIONS, type TokenProvider } from "./to
 export interface TokenProviderOptions {
   /** The value of --auth-token. */
   readonly text: string;
-  /** --auth-token-ttl in milliseconds: the life of simple tokens. */
+  /** The TTL of simple tokens (--auth-token-ttl), in milliseconds. */
   readonly simpleTtlMs: number;
   readonly simpleTokensMax?: number;
   readonly clock: Clock;
@@ -23,7 +23,7 @@ export interface TokenProviderOptions {
   readFile(path: string): Promise<Uint8Array>;
 }
 
-/** Makes the provider that --auth-token asks for. Rejects with AuthOptionsError. */
+/** Creates the provider that --auth-token selects. Rejects with AuthOptionsError. */
 export async function createTokenProvider(options: TokenProviderOptions): Promise<TokenProvider> {
   const { logger, text } = options;
   const [type = "", ...pairs] = text.split(",");
@@ -47,7 +47,7 @@ export async function createTokenProvider(options: TokenProviderOptions): Promis
       return new SimpleTokens({ clock, random, appliedIndex, ttlMs, tokensMax: options.simpleTokensMax });
     }
     case "jwt": {
-      // Its library costs a start 60 ms of CPU.
+      // Import lazily, because loading the JWT library adds 60 ms of CPU to startup.
       const { JwtTokens } = await import("./jwt-tokens.ts");
       return JwtTokens.create({
         values,
@@ -64,7 +64,7 @@ export async function createTokenProvider(options: TokenProviderOptions): Promis
   }
 }
 
-/** --auth-token="": nobody can log in; only certificates identify users. */
+/** The provider for --auth-token="". All logins fail, so only certificates identify users. */
 const NO_TOKENS: TokenProvider = {
   enable() {},
   disable() {},

@@ -1,26 +1,29 @@
-/** What kinds of tokens have in common (etcd auth.TokenProvider). */
+/** The interface that simple tokens and JWTs both implement (etcd auth.TokenProvider). */
 import { createHash } from "node:crypto";
 import type { Asker } from "../../../base/cancellation.ts";
 import type { AuthInfo } from "../../../core/auth/auth-info.ts";
 
 export interface TokenProvider {
-  /** Authentication was switched on, off; a user's tokens became void. */
+  /**
+   * `enable` and `disable` are called when authentication is switched on and off. `invalidateUser` revokes a user's
+   * tokens.
+   */
   enable(): void;
   disable(): void;
   invalidateUser(username: string): void;
-  /** A random prefix for the next login, to be proposed with it; "" where the token does not come from the log. */
+  /** Returns a random token prefix to propose with the next login, or "" if tokens do not come from the Raft log. */
   newPrefix(): string;
   /**
-   * Every member makes `prefix.index` the user's token when the login is applied. Gives the token, or "" where `issue`
-   * makes it.
+   * Called on every member when a login is applied. Registers and returns the token `prefix.index`, or returns "" if
+   * `issue` creates the token.
    */
   assign(username: string, prefix: string, index: number): string;
-  /** The token for the client whose login was applied: what `assign` gave, or a signed one. */
+  /** Returns the token to send to the client after its login is applied: the result of `assign`, or a signed JWT. */
   issue(assigned: string, username: string, revision: number): Promise<string>;
   /**
-   * Whose token it is, undefined when it is not valid. `revision` is the present auth revision. May settle before it
-   * returns, and waits for nothing long once the asker has gone away. `catchUp` resolves when this member has applied
-   * every login that has been acknowledged.
+   * Passes the token's user to `settle`, or undefined if the token is invalid. `revision` is the current auth revision.
+   * `settle` may run synchronously, and long waits are abandoned once the caller cancels. `catchUp` resolves when this
+   * member has applied every acknowledged login.
    */
   identify(
     token: string,
@@ -29,19 +32,19 @@ export interface TokenProvider {
     asker?: Asker,
     catchUp?: (asker: Asker | undefined) => Promise<void>,
   ): void;
-  /** A token that ends after a time without use is in use until the returned function is called. */
+  /** Keeps the token from expiring through inactivity, until the returned function is called. */
   hold(token: string): () => void;
 }
 
-/** What of a token may be logged. */
+/** Returns a short hash of a token that is safe to log. */
 export function tokenFingerprint(token: string): string {
   return createHash("sha256").update(token).digest("hex").slice(0, 12);
 }
 
-/** --auth-token is wrong: the server does not start. */
+/** The value of --auth-token is invalid, so the server does not start. */
 export class AuthOptionsError extends Error {
   override readonly name = "AuthOptionsError";
 }
 
-/** What etcd says for anything wrong in the text itself. */
+/** etcd's generic error message for an invalid --auth-token value. */
 export const INVALID_AUTH_OPTIONS = "auth: invalid auth options";

@@ -1,8 +1,8 @@
 /**
- * Passwords that were checked lately, so that the next login of the same user costs a keyed hash (microseconds) instead
- * of bcrypt (tens of milliseconds). Holds no password: one HMAC-SHA256 per user, under a secret of this process, over
- * user, stored hash and password. Everything is dropped when the auth revision changes. Wrong passwords are never
- * remembered: guessing stays as slow as bcrypt.
+ * A cache of verified passwords, so that a user's next login costs a keyed hash (microseconds) instead of bcrypt (tens
+ * of milliseconds). It stores no passwords, only one HMAC-SHA256 per user over the user name, the stored hash and the
+ * password, keyed with a per-process secret. The cache is cleared when the auth revision changes. Wrong passwords are
+ * never cached, so guessing stays as slow as bcrypt.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { utf8 } from "../../../base/bytes.ts";
@@ -20,7 +20,7 @@ export class VerifiedCredentials {
     this.#revision = 0;
   }
 
-  /** Identifies the triple; parts are length-prefixed so that no two triples give the same input. */
+  /** Returns the HMAC of the three arguments. Each is prefixed with its length, so that the encoding is unambiguous. */
   digest(username: string, hash: Uint8Array, password: string): Uint8Array {
     const hmac = createHmac("sha256", this.#secret);
     for (const part of [utf8(username), hash, utf8(password)]) {
@@ -37,13 +37,13 @@ export class VerifiedCredentials {
     return known !== undefined && revision === this.#revision && timingSafeEqual(known, digest);
   }
 
-  /** After bcrypt said yes for a credential that was read at this auth revision. */
+  /** Caches credentials that bcrypt has verified. `revision` is the auth revision at which the hash was read. */
   remember(revision: number, username: string, digest: Uint8Array): void {
     this.#at(revision);
     if (revision === this.#revision) this.#digests.set(username, digest);
   }
 
-  /** Users remembered. */
+  /** The number of cached users. */
   get size(): number {
     return this.#digests.size;
   }
