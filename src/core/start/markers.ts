@@ -159,9 +159,9 @@ export interface MarkerValues {
   readonly repairs: { readonly repairs: readonly Repair[] };
   /** The member's ID, if the NOSPACE alarm was raised by its quota and not by an operator. */
   readonly quotaAlarm: bigint;
-  /** JSON, see `server/jobs/space/blame-file.ts`. */
+  /** Records whose writes the quota guard rejects, as JSON. See `server/jobs/space/blame-file.ts`. */
   readonly quotaBlame: string;
-  /** JSON, see `backup/lineage/origin.ts`. */
+  /** Records where the data came from, for the backup archive, as JSON. See `backup/lineage/origin.ts`. */
   readonly origin: string;
 }
 
