@@ -5,7 +5,7 @@ import { cpuMs } from "../../../test/support/cpu-time.ts";
 import fc from "../../../test/support/fast-check.ts";
 import { compareBytes, endOfRange, latin1, utf8 } from "../../base/bytes.ts";
 import { Permission, PermissionType } from "../../proto/generated/auth.ts";
-import { isValidPermissionRange, PermittedRanges } from "./permitted-ranges.ts";
+import { isValidPermissionRange, KeyIntervals, PermittedRanges } from "./permitted-ranges.ts";
 
 interface Range {
   readonly key: Uint8Array;
@@ -136,4 +136,23 @@ test("a user of two roles with 100,000 permissions each has its ranges at once",
   assert.ok(read.covers("1050000a") && read.covers("1050000b") && !read.covers("1050000c"));
   // To make room in the middle for each of them takes a minute.
   assert.ok(cpuMs() - startMs < 5000);
+});
+
+test("key intervals contain what one of them contains", () => {
+  const name = fc.string({ unit: fc.constantFrom("a", "b", "c", "\0"), maxLength: 3 });
+  const range = fc.tuple(
+    name.map((text) => `a${text}`),
+    fc.oneof(fc.constant(""), name),
+  );
+  fc.assert(
+    fc.property(fc.array(range, { maxLength: 12 }), fc.array(name), (ranges, names) => {
+      const intervals = new KeyIntervals();
+      for (const [begin, end] of ranges) intervals.add(begin, end || undefined);
+      for (const probe of names) {
+        const contained = ranges.some(([begin, end]) => (end === "" ? probe === begin : begin <= probe && probe < end));
+        assert.equal(intervals.covers(probe), contained);
+      }
+    }),
+    { numRuns: 1000 },
+  );
 });

@@ -3,8 +3,7 @@ import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { latin1, utf8 } from "../../base/bytes.ts";
 import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
-import { CoveredKeys } from "./covered-keys.ts";
-import { hasDuplicateKey } from "./duplicate-keys.ts";
+import { CoveredKeys, hasDuplicateKey } from "./duplicate-keys.ts";
 
 const put = (key: string): RequestOp => RequestOp.create({ requestPut: PutRequest.create({ key: utf8(key) }) });
 const deletion = (key: string, end = ""): RequestOp =>

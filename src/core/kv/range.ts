@@ -7,11 +7,12 @@ import { EMPTY_BYTES, keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
+import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
+import type { HitSink } from "../mvcc/key-index.ts";
 import { encodeKeyValue, KeyValueReader } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { EncodedPieces } from "./encoded-pieces.ts";
-import { FirstHit } from "./first-hit.ts";
-import { type RangeHit, RangeHits } from "./range-hits.ts";
+import { RangeHit, RangeHits } from "./range-hits.ts";
 import { comparisonOf, hasRevisionFilters, isSorted, needsWholeRange, passesFilters } from "./range-order.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 
@@ -243,4 +244,34 @@ export function rangeOpSize(result: RangeResult): number {
 
 export function putRangeOp(result: RangeResult, into: Uint8Array, at: number): number {
   return putRevisionHeader(into, putRangeBody(result, into, at), result.revision);
+}
+
+/**
+ * The first key of a range in the request's order, found without holding the others. Locks and elections ask for it in
+ * one turn, and their name may be the prefix of all keys (ADR 0063).
+ */
+class FirstHit implements HitSink {
+  /** Keys of the range, those included that the request filters out. */
+  found: number = 0;
+  /** None or one. */
+  readonly hits: RangeHit[] = [];
+  /** Another key has passed the filters too. */
+  more: boolean = false;
+  readonly #request: RangeRequest;
+  readonly #compare: (a: RangeHit, b: RangeHit) => number;
+
+  /** Not for an order by value. */
+  constructor(request: RangeRequest) {
+    this.#request = request;
+    this.#compare = comparisonOf(request);
+  }
+
+  add(entry: KeyEntry, found: FoundRevision): void {
+    this.found++;
+    if (!passesFilters(this.#request, found.main, found.created)) return;
+    const hit = new RangeHit(entry, found);
+    const first = this.hits[0];
+    this.more = first !== undefined;
+    if (first === undefined || this.#compare(hit, first) < 0) this.hits[0] = hit;
+  }
 }

@@ -7,7 +7,6 @@
  * a compaction has begun and not ended. A wrong answer could keep garbage and change a hash, but never deletes.
  */
 import type { KeyEntry } from "./key-entry.ts";
-import { HASHED_BYTES_MAX, hashOfKey, hashOfStoredKey } from "./key-hash.ts";
 import type { KeyValueReader } from "./key-value.ts";
 import { isTombstoneKey, mainOf } from "./revision-key.ts";
 
@@ -41,4 +40,37 @@ export class HistoryFilter {
     const bit = hashOfStoredKey(kv) >>> this.#shift;
     return (this.#bits[bit >>> 3]! & (1 << (bit & 7))) === 0;
   }
+}
+
+/** Of a longer key only the end counts. */
+const HASHED_BYTES_MAX = 256;
+const FNV_OFFSET = 0x811c9dc5 | 0;
+const FNV_PRIME = 0x01000193;
+
+/**
+ * A hash that is the same for a key's string and for its stored bytes: 32 bits with sign, never 0. It has no secret, so
+ * a client can make keys collide.
+ */
+function hashOfKey(key: string): number {
+  let hash = FNV_OFFSET;
+  for (let i = Math.max(0, key.length - HASHED_BYTES_MAX); i < key.length; i++) hash = mixed(hash, key.charCodeAt(i));
+  return finished(hash);
+}
+
+/** Of the key in an entry that was parsed. */
+function hashOfStoredKey({ bytes, keyStart, keyEnd }: KeyValueReader): number {
+  let hash = FNV_OFFSET;
+  for (let i = Math.max(keyStart, keyEnd - HASHED_BYTES_MAX); i < keyEnd; i++) hash = mixed(hash, bytes[i]!);
+  return finished(hash);
+}
+
+/** A step of FNV-1a. */
+function mixed(hash: number, byte: number): number {
+  return Math.imul(hash ^ byte, FNV_PRIME);
+}
+
+/** By themselves, the last bytes hardly reach the upper bits, and upper bits never reach the lower ones. */
+function finished(hash: number): number {
+  const spread = Math.imul(hash ^ (hash >>> 16), 0x9e3779b1);
+  return spread ^ (spread >>> 16) || 1;
 }

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import test from "node:test";
+import fc from "../../../test/support/fast-check.ts";
 import { MapLeases } from "../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
 import { wholeJob } from "../../../test/support/whole-job.ts";
@@ -12,7 +13,7 @@ import { crc32c } from "../../codec/crc32c.ts";
 import { encodeKeyValue } from "./key-value.ts";
 import { FROM_KEY } from "./ordered-keys.ts";
 import { revisionKey, tombstoneKey } from "./revision-key.ts";
-import { StoreRestore } from "./store-restore.ts";
+import { RevisionLeases, StoreRestore } from "./store-restore.ts";
 import { StoredEntry } from "./stored-entry.ts";
 
 const DELETED = -1n;
@@ -66,4 +67,16 @@ test("a restored index counts at every revision and takes new keys; a key has th
   for (const [sub, key] of ["/", "/pods/1x", "/pods/4x", "z"].entries())
     index.create(key, { main: counts.length, sub, created: counts.length, version: 1 }, 10);
   assert.deepEqual([index.check(), index.size, index.liveKeys], [undefined, KEYS + 4, twin.size + 4]);
+});
+
+test("each revision has the lease that it was added with", () => {
+  const anyLease = fc.oneof(fc.constantFrom(0n, -1n, 2n ** 31n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
+  fc.assert(
+    fc.property(fc.array(anyLease, { maxLength: 100 }), fc.constantFrom(2, 2 ** 31 - 5), (added, first) => {
+      const leases = new RevisionLeases();
+      for (const [i, lease] of added.entries()) leases.add(first + (i >>> 2), i & 3, lease);
+      for (const [i, lease] of added.entries()) assert.equal(leases.get(first + (i >>> 2), i & 3), lease);
+      assert.equal(leases.isEmpty, !added.some((lease) => lease !== 0n));
+    }),
+  );
 });
