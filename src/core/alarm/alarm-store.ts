@@ -1,8 +1,9 @@
 /**
- * Alarms of the cluster: which member raised NOSPACE or CORRUPT. Kept in bucket `alarm` as key = encoded AlarmMember,
- * value empty.
+ * The cluster's alarms: which members raised NOSPACE or CORRUPT. They are stored in bucket `alarm`, with the encoded
+ * AlarmMember as the key and an empty value.
  *
- * Changes come from committed Alarm requests only, in the caller's batch. Lists come by type, then by member ID.
+ * Only committed Alarm requests change them, within the caller's backend batch. Lists are sorted by type, then by
+ * member ID.
  * Source of behaviour: etcd server/etcdserver/api/v3alarm/alarms.go, storage/schema/alarm.go, apply/backend.go (Alarm).
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -43,15 +44,15 @@ export class AlarmStore {
     return alarm === AlarmType.NONE ? this.#alarms.slice() : this.#alarms.filter((raised) => raised.alarm === alarm);
   }
 
-  /** Whether any member has raised this alarm. Cheap: asked for every write. */
+  /** Whether any member has raised this alarm. It must be cheap, because every write calls it. */
   isRaised(alarm: AlarmType): boolean {
     for (let i = 0; i < this.#alarms.length; i++) if (this.#alarms[i]!.alarm === alarm) return true;
     return false;
   }
 
   /**
-   * Applies a committed Alarm request; returns what it found or changed. Raising NONE, and actions that do not exist,
-   * do nothing.
+   * Applies a committed Alarm request, and returns the alarms that it found or changed. Raising NONE and unknown
+   * actions do nothing.
    */
   apply(request: AlarmRequest): readonly AlarmMember[] {
     const { memberID, alarm } = request;

@@ -1,13 +1,12 @@
 /**
- * Committed requests -> changes of state, each exactly once, in order, the same on every member (etcd
+ * Applies committed requests to the state: each exactly once, in order, and identically on every member (etcd
  * server/etcdserver/apply).
  *
- * Order of the checks, as there: alarms (CORRUPT, NOSPACE), then authorization with the credentials in the request's
- * header, then the quota, then the request itself. A put beyond the quota is executed all the same and answered with
- * NoSpace: the proposer then raises the alarm.
+ * The checks run in etcd's order: alarms (CORRUPT, NOSPACE), authorization with the credentials in the request's
+ * header, the quota, and then the request itself. A put that exceeds the quota is still executed, but returns NoSpace.
+ * The member that proposed it then raises the alarm.
  *
- * Everything a request writes lands in the backend's open batch; the caller adds the consistent index and ends the
- * batch.
+ * All writes of a request go into the backend's open batch. The caller adds the consistent index and ends the batch.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -61,26 +60,27 @@ import { applyAuth, authRequest } from "./auth-requests.ts";
 import { type BackendQuota, countedBytes, LEASE_COST_BYTES, putCostBytes, txnCostBytes } from "./quota-cost.ts";
 import { type RaftRequestReader, RequestField } from "./raft-request.ts";
 
-/** What applying one request gave. */
+/** The result of applying one request. */
 export interface ApplyResult {
   /**
-   * Not done yet: the same request is to be applied again, now or in a later turn, before any other. Only `events`
-   * counts until then: changes to come, which the watch hub may encode already.
+   * True if the request is unfinished. The caller must apply it again, now or in a later event-loop iteration, before
+   * any other request. Until then only `events` is valid: it holds upcoming changes, which the watch hub may encode in
+   * advance.
    */
   goesOn: boolean;
-  /** The encoded response; undefined when nobody waits for it or it was refused. */
+  /** The encoded response. Undefined if no caller is waiting for it, or the request was rejected. */
   response: EncodedResponse | undefined;
   error: EtcdError | undefined;
   /** Changes for the watch hub, at {@link revision}. */
   events: Sequence<WatchEvent>;
   revision: number;
-  /** A compaction that was accepted: its steps are to be run. */
+  /** An accepted compaction, whose steps the caller must run. */
   compaction: CompactionJob | undefined;
-  /** The cluster version fell (a downgrade): a snapshot must be taken. */
+  /** True if the cluster version was lowered (a downgrade), which requires a snapshot. */
   forceSnapshot: boolean;
 }
 
-/** Where and when the request is applied. */
+/** The Raft log position and the time at which a request is applied. */
 export interface EntryContext {
   /** Index of the entry. */
   index: number;
@@ -95,10 +95,10 @@ export interface ApplierParts {
   readonly alarms: AlarmStore;
   readonly cluster: RaftCluster;
   readonly quota: BackendQuota;
-  /** A write that deletes more keys, or has conditions on more, takes several turns of the event loop. */
+  /** A write that deletes or compares more keys than this is spread over several event-loop iterations. */
   readonly keysPerStep: number;
   readonly header: ResponseHeaderEncoder;
-  /** Read at the beginning of each request, for the store. */
+  /** Supplies the response size limit, which is copied to the store at the start of each request. */
   readonly memory?: { readonly responseBytesMax: number };
 }
 
@@ -106,7 +106,7 @@ export class Applier {
   readonly #parts: ApplierParts;
   readonly #result: ApplyResult;
   readonly #attachedKeys: AttachedKeys;
-  /** A write that takes several turns: `apply` is called again for its request. */
+  /** The unfinished write, if one spans several event-loop iterations. The next `apply` call continues it. */
   #write: { readonly steps: WriteInSteps; readonly hasRoom: boolean } | undefined;
 
   constructor(parts: ApplierParts) {
@@ -125,8 +125,9 @@ export class Applier {
   }
 
   /**
-   * Applies the request that `request` found in `payload`. The result object is reused by the next call.
-   * `wanted`: somebody here waits for the response; without that, pure reads are passed over.
+   * Applies the request in `payload`, which `request` has already parsed. The next call reuses the result object.
+   * `wanted` is true if a caller on this member is waiting for the response. If it is false, read-only requests are
+   * skipped.
    */
   apply(request: RaftRequestReader, payload: Uint8Array, wanted: boolean, entry: EntryContext): ApplyResult {
     const result = this.#result;
@@ -162,7 +163,7 @@ export class Applier {
         this.#deleteRange(request, DeleteRangeRequest.decode(payload, start, end), wanted);
         return;
       case RequestField.Range:
-        // Only early releases of etcd proposed reads, so nobody here waits for one.
+        // Only early releases of etcd proposed reads, so no caller on this member can be waiting for one.
         return;
       case RequestField.Compaction:
         this.#compact(CompactionRequest.decode(payload, start, end));
@@ -206,7 +207,7 @@ export class Applier {
     const { store, auth, quota, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
     const { start, end } = request;
-    // Undefined when it nests too deeply, or is malformed: `wholeOfDeepTxn` then throws.
+    // Undefined if the transaction is nested too deeply or is malformed. `wholeOfDeepTxn` throws if it is malformed.
     const shallow = decodeIfValid(TxnRequest, payload, start, end);
     const txn = shallow ?? wholeOfDeepTxn(payload.subarray(start, end));
     const cost = txnCostBytes(txn);
@@ -227,8 +228,8 @@ export class Applier {
   }
 
   /**
-   * The permission is checked before the proposal, not here: an etcd that leads proposes its automatic compactions
-   * without a user.
+   * The permission is checked before the proposal and not here, because an etcd leader proposes its automatic
+   * compactions without a user.
    */
   #compact({ revision }: CompactionRequest): void {
     const { store, header } = this.#parts;
@@ -237,10 +238,10 @@ export class Applier {
     this.#result.response = header.response(store.revision);
   }
 
-  /** One more turn of a write; mostly the only one. */
+  /** Runs the next step of a write. Most writes have only one step. */
   #goOn(steps: WriteInSteps, wanted: boolean, hasRoom = true): void {
     const result = this.#result;
-    // What it throws ends it.
+    // Clear this first, so that an exception from the step aborts the write.
     this.#write = undefined;
     result.goesOn = !steps.step();
     if (result.goesOn) {
@@ -279,7 +280,7 @@ export class Applier {
     if (!hasRoom) this.#result.error = etcdError("NoSpace");
   }
 
-  /** The keys go in one revision, in order; a lease without keys makes none. */
+  /** Deletes the lease's keys in key order, in one revision. A lease without keys creates no revision. */
   #leaseRevoke(request: RaftRequestReader, { id }: LeaseRevokeRequest, wanted: boolean): void {
     const { store, lessor, auth, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
@@ -311,11 +312,11 @@ export class Applier {
     this.#result.response = EMPTY_BYTES;
   }
 
-  /** Users, roles and tokens. */
+  /** Applies a request of the Auth service: users, roles and tokens. */
   #auth(request: RaftRequestReader, payload: Uint8Array, wanted: boolean, index: number): void {
     const { field, start, end } = request;
     const kind = authRequest(field);
-    // An entry of a newer release: this member would diverge from the others if it went on.
+    // An unknown request comes from a newer release. Skipping it would make this member diverge from the cluster.
     assert(kind !== undefined, "a committed request is known to this release");
     if (kind.isRead && !wanted) return;
     const outcome = applyAuth(this.#parts.auth, field, payload.subarray(start, end), whoOf(request), index);

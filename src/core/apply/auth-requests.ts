@@ -1,7 +1,7 @@
 /**
- * The committed requests of the Auth service: from the bytes of one InternalRaftRequest field to the change and the
- * response. The proposer's rights are checked again here, with the credentials that the entry carries: every member
- * judges alike.
+ * Applies committed requests of the Auth service: decodes one InternalRaftRequest field, makes the change and builds
+ * the response. Permissions are checked again here, with the credentials in the entry, so every member decides the same
+ * way.
  * Source of behaviour: etcd server/etcdserver/apply/auth.go (needAdminPermission, UserGet, RoleGet), apply/backend.go.
  */
 import type { EtcdErrorName } from "../../base/errors/etcd-error.ts";
@@ -12,7 +12,7 @@ import type { AuthInfo } from "../auth/auth-info.ts";
 import type { AuthStore } from "../auth/auth-store.ts";
 import { RequestField } from "./raft-request.ts";
 
-/** Any response of the Auth service. The server that answers fills in the header. */
+/** Any response of the Auth service. The member that sends it fills in the header. */
 export interface AuthResponse {
   header: ResponseHeader | undefined;
 }
@@ -22,20 +22,20 @@ export type AuthOutcome =
   | { readonly ok: false; readonly refusal: EtcdErrorName };
 
 interface AuthRequest {
-  /** It changes nothing: to be passed over where nobody waits for the answer. */
+  /** True for a read-only request, which is skipped on members where no caller is waiting for the response. */
   readonly isRead: boolean;
   readonly response: MessageCodec<AuthResponse>;
   apply(store: AuthStore, body: Uint8Array, who: AuthInfo, index: number): AuthResponse | EtcdErrorName;
 }
 
-/** The request of a field of InternalRaftRequest; undefined when it is none of the Auth service. */
+/** Returns the handler for a field of InternalRaftRequest, or undefined if the field is not an Auth request. */
 export function authRequest(field: number): AuthRequest | undefined {
   return REQUESTS.get(field);
 }
 
 /**
- * Applies one request. `body` are the request's bytes, `who` the proposer as the entry's header names it, `index` that
- * of the entry. Throws ProtoError for malformed bytes: a committed entry that is, is corruption.
+ * Applies one request. `body` is the encoded request, `who` is the user in the entry's header, and `index` is the
+ * entry's index. Throws ProtoError for malformed bytes, which in a committed entry mean corruption.
  */
 export function applyAuth(
   store: AuthStore,
@@ -48,7 +48,7 @@ export function applyAuth(
   return typeof outcome === "string" ? { ok: false, refusal: outcome } : { ok: true, response: outcome };
 }
 
-/** A change that only an administrator may make and that answers with nothing but a header. */
+/** Defines a write request that requires an administrator, and whose response has only a header. */
 function change<Q extends object, R extends AuthResponse>(
   field: RequestField,
   { request, response }: MethodInfo<Q, R>,
@@ -117,7 +117,7 @@ const REQUESTS: ReadonlyMap<number, AuthRequest> = new Map<number, AuthRequest>(
     store.revokeRole(name, role),
   ),
   read(RequestField.AuthUserGet, AuthService.userGet, (store, { name }, who) => {
-    // Everybody may look at themselves.
+    // Any user may read their own record.
     const refusal = name === who.username ? undefined : store.access.refuseAdmin(who);
     if (refusal !== undefined) return refusal;
     const roles = store.userRoles(name);
@@ -137,7 +137,7 @@ const REQUESTS: ReadonlyMap<number, AuthRequest> = new Map<number, AuthRequest>(
     store.revokePermission(role, key, rangeEnd),
   ),
   read(RequestField.AuthRoleGet, AuthService.roleGet, (store, { role }, who) => {
-    // Everybody may look at their own roles.
+    // Any user may read their own roles.
     const refusal = store.hasRole(who.username, role) ? undefined : store.access.refuseAdmin(who);
     if (refusal !== undefined) return refusal;
     const perm = store.rolePermissions(role);

@@ -1,7 +1,8 @@
 /**
- * A log entry must mean the same to every release that can read it. etcd re-encodes each request before proposing it,
- * and its apply code relies on that: to 3.5 and 3.6 an explicitly empty `range_end` means "all following keys", a
- * repeated oneof member replaces the first instead of merging with it, and a wrong wire type is a panic.
+ * Re-encodes requests canonically, so that a Raft log entry means the same to every release that reads it. etcd
+ * re-encodes each request before proposing it, and its apply code relies on that. In 3.5 and 3.6, an explicitly empty
+ * `range_end` means "all following keys", a repeated oneof member replaces the first instead of merging with it, and a
+ * wrong wire type causes a panic.
  */
 import { canonicalizer } from "../../proto/canonical.ts";
 import { DeleteRangeRequest, PutRequest, TxnRequest } from "../../proto/generated/rpc.ts";
@@ -16,6 +17,6 @@ export function canonicalRequest(field: RequestField, request: Uint8Array): Uint
   if (field === RequestField.Put) return canonicalPut(request);
   if (field === RequestField.Txn) return canonicalTxn(request);
   if (field === RequestField.DeleteRange) return canonicalDeleteRange(request);
-  // The member encodes every other request itself.
+  // All other requests are encoded by this member, so they are already canonical.
   return request;
 }

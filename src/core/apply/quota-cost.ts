@@ -1,6 +1,6 @@
 /**
- * What a request may add to the database, in bytes, for the quota (etcd server/storage/quota.go). Estimates, equal on
- * every member.
+ * Estimates how many bytes a request adds to the database, for the quota (etcd server/storage/quota.go). The estimates
+ * are the same on every member.
  */
 import type { PutRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Backend } from "../mvcc/backend.ts";
@@ -12,7 +12,7 @@ export function putCostBytes(request: PutRequest): number {
   return KEY_VALUE_OVERHEAD_BYTES + request.key.length + request.value.length;
 }
 
-/** The dearer branch counts. 0: nothing is put. */
+/** Returns the cost of the more expensive branch, or 0 if the transaction has no put. */
 export function txnCostBytes(request: TxnRequest): number {
   return Math.max(opsCostBytes(request.success), opsCostBytes(request.failure));
 }
@@ -26,7 +26,7 @@ function opsCostBytes(ops: readonly RequestOp[]): number {
   return bytes;
 }
 
-/** A file of this many times the quota is full, whatever it holds. */
+/** A database file of this many times the quota counts as full, however little data it holds. */
 const FILE_QUOTAS_MAX = 3;
 
 /**
@@ -37,7 +37,7 @@ export function countedBytes({ dataBytes, sizeBytes }: Pick<Backend, "dataBytes"
   return Math.max(dataBytes, Math.floor(sizeBytes / FILE_QUOTAS_MAX));
 }
 
-/** Space above the quota (`core/space/quota-guard.ts`). */
+/** Reserve space above the quota (`quota-guard.ts`). */
 export interface QuotaReserve {
   readonly reserveBytes: number;
   /** Whether a write that exceeds the quota fits into the reserve. */

@@ -1,10 +1,9 @@
 /**
- * The payload of a normal raft entry, taken apart and put together by hand (etcd raft_internal.proto,
- * InternalRaftRequest):
+ * Hand-written codec for the payload of a normal Raft entry (etcd raft_internal.proto, InternalRaftRequest):
  *
  *   | tag(field) len | request, canonically encoded | tag(100) len | RequestHeader{ID=1, username=2, auth_revision=3} |
  *
- * The request's bytes (`canonical-request.ts`) are spliced in without decoding; when the entry is applied only the
+ * The request's bytes (`canonical-request.ts`) are embedded without being decoded. When the entry is applied, only the
  * request itself is decoded.
  */
 import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
@@ -60,13 +59,16 @@ export const RequestField = {
 export type RequestField = (typeof RequestField)[keyof typeof RequestField];
 
 const ID_FIELD = 1;
-/** A request of etcd 2 in an InternalRaftRequest; where such a request is the payload itself, its method. */
+/**
+ * The field of an InternalRaftRequest that holds an etcd v2 request. If the payload is a bare v2 request, field 2 is
+ * its method.
+ */
 export const V2_FIELD = 2;
 const HEADER_FIELD = 100;
 
 /**
- * The entry payload for an encoded request: a copy, or the request where it is when there is room around it. `identity`
- * is who asked, if authentication is on.
+ * Builds the entry payload for an encoded request. Wraps the request in place if its buffer has free space around it,
+ * and copies it otherwise. `identity` is the calling user, if authentication is enabled.
  */
 export function encodeRaftRequest(
   field: RequestField,
@@ -80,7 +82,8 @@ export function encodeRaftRequest(
   if (identity.revision !== 0) headerSize += sizeOfVarintField(3, identity.revision);
   const fieldSize = sizeOfBytesField(field, request.length);
   const headerFieldSize = sizeOfBytesField(HEADER_FIELD, headerSize);
-  // Fields ascend as Go writes them: the header stands before the auth and cluster requests, after the key-value ones.
+  // Fields are in ascending order, as Go writes them: the header follows key-value requests, and precedes auth and
+  // cluster requests.
   const inPlace = field < HEADER_FIELD ? wrapInPlace(request, fieldSize - request.length, headerFieldSize) : undefined;
   const out = inPlace ?? allocateForEntry(fieldSize + headerFieldSize);
   let at = 0;
@@ -94,22 +97,22 @@ export function encodeRaftRequest(
   return out;
 }
 
-/** One payload taken apart. Reused for entry after entry: nothing is allocated for a plain request. */
+/** Parses one entry payload. The reader is reused for every entry, and allocates nothing for a plain request. */
 export class RaftRequestReader {
-  /** Which request, 0 when there is none (an entry of a newer version). */
+  /** The request's field number, or 0 if the payload has no request (an entry from a newer release). */
   field = 0;
-  /** A request to the store of etcd 2: `v2-request.ts` says what it means today. */
+  /** True for a request to the etcd v2 store, which `v2-request.ts` translates. */
   isV2 = false;
   /** The request's bytes: payload[start, end). */
   start = 0;
   end = 0;
-  /** The request ID: upper 16 bits name the proposing member, lower 48 count. */
+  /** The request ID. The upper 16 bits identify the proposing member, and the lower 48 bits are a counter. */
   idPrefix = 0;
   idSuffix = 0;
   username = "";
   authRevision = 0;
 
-  /** Throws ProtoError when the payload is malformed: a committed entry that is, is corruption. */
+  /** Throws ProtoError for a malformed payload, which in a committed entry means corruption. */
   read(payload: Uint8Array): void {
     this.field = 0;
     this.isV2 = false;

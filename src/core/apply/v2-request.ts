@@ -1,6 +1,6 @@
 /**
- * Requests to the store of etcd 2. Releases up to 3.5 published the names and client URLs of members and the cluster
- * version with them, and the log keeps them through an upgrade (etcd 3.6 server/etcdserver/apply_v2.go).
+ * Translates requests to the etcd v2 store. Releases up to 3.5 used them to publish members' names and client URLs and
+ * the cluster version, and they remain in the Raft log after an upgrade (etcd 3.6 server/etcdserver/apply_v2.go).
  *
  *   | ID=1 | method=2 | path=3 | value=4 | ... |     the payload itself, or field 2 of an InternalRaftRequest
  */
@@ -13,10 +13,10 @@ import { encodeRaftRequest, type RaftRequestReader, RequestField, V2_FIELD } fro
 const ATTRIBUTES_PATH = /^\/0\/members\/([0-9a-f]+)\/attributes$/;
 
 /**
- * The payload that says the same today; undefined when the request concerns keys of etcd 2, which this release does not
- * keep. `request` has read `payload`.
+ * Returns the equivalent v3 payload, or undefined for a request on v2 keys, which this release does not store.
+ * `request` must already have parsed `payload`.
  */
-// DIVERGES: etcd 3.7 panics at such an entry, at every start until a snapshot has passed it.
+// DIVERGES: etcd 3.7 panics on such an entry, at every start until a snapshot covers the entry.
 export function translateV2Request(request: RaftRequestReader, payload: Uint8Array): Uint8Array | undefined {
   const { id, method, path, value } =
     request.field === V2_FIELD ? V2Request.decode(payload, request.start, request.end) : V2Request.decode(payload);

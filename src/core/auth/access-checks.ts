@@ -1,8 +1,9 @@
 /**
- * Whether a caller may do something, by the users and roles in memory. A user with the role `root` may do everything.
- * Others may use keys that the union of their roles' permissions covers.
+ * Permission checks against the users and roles in memory. A user with the role `root` may do everything. Other users
+ * may access the keys that the union of their roles' permissions covers.
  *
- * Checks return the name of the refusal, undefined when allowed: they run for every request.
+ * The checks run for every request, so they do not throw: each returns an error name, or undefined if access is
+ * allowed.
  * Source of behaviour: etcd server/auth/store.go.
  */
 import { EMPTY_BYTES, endOfRange, latin1 } from "../../base/bytes.ts";
@@ -16,7 +17,7 @@ export type Refusal = EtcdErrorName | undefined;
 
 export class AccessChecks {
   #records: AuthRecords;
-  /** Made when first asked for, dropped by every change. */
+  /** Each user's permitted ranges, built on first use. Any change to users or roles clears this cache. */
   readonly #ranges: Map<string, PermittedRanges>;
 
   constructor(records: AuthRecords) {
@@ -24,7 +25,7 @@ export class AccessChecks {
     this.#ranges = new Map();
   }
 
-  /** For the owner of the records, whenever it has changed or replaced them. */
+  /** The auth store calls this whenever it has changed or replaced its records. */
   follow(records: AuthRecords): void {
     this.#records = records;
     this.#ranges.clear();
@@ -38,22 +39,22 @@ export class AccessChecks {
     return this.#records.revision;
   }
 
-  /** Whether the caller may read the keys of the range (`rangeEnd` as in RangeRequest). */
+  /** Checks that the caller may read the keys of the range (`rangeEnd` as in RangeRequest). */
   refuseRange(who: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array): Refusal {
     return this.#refuseKeys(who, key, rangeEnd, false);
   }
 
-  /** Whether the caller may write the key. */
+  /** Checks that the caller may write the key. */
   refusePut(who: AuthInfo, key: Uint8Array): Refusal {
     return this.#refuseKeys(who, key, EMPTY_BYTES, true);
   }
 
-  /** Whether the caller may delete the keys of the range. */
+  /** Checks that the caller may delete the keys of the range. */
   refuseDeleteRange(who: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array): Refusal {
     return this.#refuseKeys(who, key, rangeEnd, true);
   }
 
-  /** Whether the caller has the role `root`. Does not look at the revision. */
+  /** Checks that the caller has the role `root`. Ignores the auth revision. */
   refuseAdmin(who: AuthInfo | undefined): Refusal {
     if (!this.enabled) return undefined;
     if (who === undefined || who.username === "") return "UserEmpty";
@@ -62,12 +63,12 @@ export class AccessChecks {
     return user.roles.includes(ROOT) ? undefined : "PermissionDenied";
   }
 
-  /** Whether the caller is anybody at all. */
+  /** Checks that the caller is authenticated, as any user. */
   refuseAnonymous(who: AuthInfo | undefined): Refusal {
     return this.enabled && who === undefined ? "UserEmpty" : undefined;
   }
 
-  /** Whether a read that was checked with these credentials is out of date when it is done. */
+  /** Checks, after a read has finished, that the auth revision has not changed since its credentials were verified. */
   refuseStale(who: AuthInfo): Refusal {
     return who.revision !== 0 && who.revision !== this.revision ? "AuthOldRevision" : undefined;
   }

@@ -1,16 +1,16 @@
-/** Who makes a request. */
+/** The identity of a request's caller. */
 
 /**
- * The caller as its token (or certificate) tells: the user and the auth revision at which the credentials were checked.
+ * The user named by the caller's token or certificate, and the auth revision at which those credentials were verified.
  */
 export interface AuthInfo {
-  /** Empty without credentials. */
+  /** Empty if the caller has no credentials. */
   readonly username: string;
-  /** 0 without credentials. */
+  /** The auth revision, or 0 if the caller has no credentials. */
   readonly revision: number;
 }
 
 export const NO_AUTH_INFO: AuthInfo = { username: "", revision: 0 };
 
-/** The user and the role that may do everything. */
+/** The name of both the user and the role that may do everything. */
 export const ROOT = "root";

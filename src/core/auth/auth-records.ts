@@ -1,5 +1,5 @@
 /**
- * Users, roles and switches on disk (etcd server/storage/schema/auth.go):
+ * How users, roles and auth settings are stored in the database (etcd server/storage/schema/auth.go):
  *
  *   bucket      key              value
  *   auth        "authEnabled"    0x01 or 0x00
@@ -20,7 +20,7 @@ export function loadAuthEnabled(reader: BackendReader): boolean {
   return value?.length === 1 && value[0] === 1;
 }
 
-/** 0 in a file that never had an auth store. */
+/** Returns 0 for a database that has never had an auth store. */
 export function loadAuthRevision(reader: BackendReader): number {
   const value = reader.get(Bucket.Auth, utf8(REVISION));
   if (value === undefined) return 0;
@@ -47,12 +47,12 @@ export function loadRoles(reader: BackendReader): Map<string, Role> {
   return roles;
 }
 
-/** Names of users and roles are keys of their buckets. */
+/** User and role names are bucket keys, so bbolt's key size limit applies to them. */
 export function isNameTooLong(name: string): boolean {
   return utf8(name).length > BUCKET_KEY_BYTES_MAX;
 }
 
-/** All of it in memory, and on disk with each change (in the caller's batch). */
+/** Keeps all auth records in memory, and writes each change to the backend in the caller's batch. */
 export class AuthRecords {
   readonly #backend: Backend;
   readonly #users: Map<string, User>;
@@ -107,14 +107,14 @@ export class AuthRecords {
     this.#backend.put(Bucket.AuthRoles, role.name, Role.encode(role));
   }
 
-  /** False when there is none. */
+  /** Returns false if the user does not exist. */
   deleteUser(name: string): boolean {
     if (!this.#users.delete(name)) return false;
     this.#backend.delete(Bucket.AuthUsers, utf8(name));
     return true;
   }
 
-  /** False when there is none. */
+  /** Returns false if the role does not exist. */
   deleteRole(name: string): boolean {
     if (!this.#roles.delete(name)) return false;
     this.#backend.delete(Bucket.AuthRoles, utf8(name));

@@ -1,10 +1,11 @@
 /**
- * Users, roles and what they may do. Changes come from committed entries only, in log order, and are written to the
- * backend in the caller's batch. Requests are checked against them in `access-checks.ts`.
+ * Users, roles and their permissions. Only committed entries change them, in Raft log order, and changes are written to
+ * the backend in the caller's batch. `access-checks.ts` checks requests against them.
  *
- * - Each change raises the auth revision by one, except enabling. A request that was authorized at an older revision is
- *   refused (AuthOldRevision): tokens are checked before a proposal, permissions when it is applied.
- * - While authentication is on, user and role `root` cannot be deleted.
+ * - Every change except enabling authentication increments the auth revision. Tokens are checked before a request is
+ *   proposed, and permissions when it is applied, so a request authorized at an older revision is rejected
+ *   (AuthOldRevision).
+ * - While authentication is enabled, the user and the role `root` cannot be deleted.
  *
  * Source of behaviour: etcd server/auth/store.go.
  */
@@ -20,24 +21,27 @@ import { type AuthInfo, ROOT } from "./auth-info.ts";
 import { AuthRecords, isNameTooLong } from "./auth-records.ts";
 import { isValidPermissionRange } from "./permitted-ranges.ts";
 
-/** What must happen to tokens and passwords when the store changes; the shell keeps both. */
+/** Token and password operations that the auth store needs. The server layer implements them. */
 export interface TokenKeeper {
   /** Authentication was switched on. */
   enable(): void;
-  /** Authentication was switched off: all tokens are void. */
+  /** Authentication was switched off, which invalidates all tokens. */
   disable(): void;
-  /** The user's tokens are void: it was deleted or has another password. */
+  /** Invalidates a user's tokens, because the user was deleted or changed password. */
   invalidateUser(username: string): void;
-  /** Makes the token `prefix.index` the user's; "" where tokens are not kept (JWT). */
+  /**
+   * Assigns the simple token `prefix.index` to the user and returns it. Returns "" for JWT, whose tokens are not
+   * stored.
+   */
   assign(username: string, prefix: string, index: number): string;
   /**
-   * Hashes a password that stands in clear in the log. Only etcd before 3.5 wrote such entries; members that replay one
-   * get different salts, as they do in etcd.
+   * Hashes a plaintext password found in the Raft log. Only etcd before 3.5 wrote such entries. Members that replay one
+   * use different salts, as they do in etcd.
    */
   hashLegacyPassword(password: string): Uint8Array;
 }
 
-/** What the password check of a login needs to know of a user. */
+/** A user's password hash and the current auth revision, for checking a login. */
 export interface StoredCredential {
   readonly hash: Uint8Array;
   readonly revision: number;
@@ -50,13 +54,16 @@ const EVERYTHING: Permission = Permission.create({
 });
 
 export class AuthStore {
-  /** What callers may do. The same object after {@link recover}. */
+  /** The permission checks. This stays the same object after {@link recover}. */
   readonly access: AccessChecks;
   readonly #tokens: TokenKeeper;
   #records: AuthRecords;
   #withdrawals: number;
 
-  /** Reads the backend; a file without an auth revision gets revision 1 (in the caller's batch). */
+  /**
+   * Loads the records from the backend. A database without an auth revision gets revision 1, written in the caller's
+   * batch.
+   */
   constructor(backend: Backend, tokens: TokenKeeper) {
     this.#tokens = tokens;
     this.#records = new AuthRecords(backend);
@@ -67,9 +74,9 @@ export class AuthStore {
   }
 
   /**
-   * Replaces everything by what another backend holds: after a snapshot. The changes that lie in it are never applied
-   * here, but end the same tokens.
-   * DIVERGES: etcd's follower goes on to take the tokens of a replaced password.
+   * Reloads everything from a new backend, after a snapshot. This member never applies the entries that the snapshot
+   * covers, so this method invalidates the tokens that they would have invalidated.
+   * DIVERGES: an etcd follower keeps accepting tokens that were issued for a replaced password.
    */
   recover(backend: Backend): void {
     const before = this.#records.users;
@@ -93,14 +100,14 @@ export class AuthStore {
   }
 
   /**
-   * Counts the changes after which somebody may be refused what was allowed before. Of this member only, and not
-   * stored.
+   * Counts the changes that may have taken a permission away from some user. The counter is local to this member, and
+   * not persisted.
    */
   get withdrawals(): number {
     return this.#withdrawals;
   }
 
-  // Switches.
+  // --- Enabling and disabling ---
 
   enable(): Refusal {
     if (this.enabled) return undefined;
@@ -120,9 +127,9 @@ export class AuthStore {
     this.#tokens.disable();
   }
 
-  // Logins.
+  // --- Logins ---
 
-  /** The hash to check a password against; a refusal for unknown users and those without a password. */
+  /** Returns the hash to check a password against, or an error for an unknown user or one without a password. */
   credential(
     username: string,
   ): { readonly ok: true; readonly value: StoredCredential } | { readonly ok: false; readonly refusal: EtcdErrorName } {
@@ -134,23 +141,26 @@ export class AuthStore {
   }
 
   /**
-   * A login whose password was checked before it was proposed: gives the user its token on this member. `index` is that
-   * of the entry.
+   * Applies a login whose password was checked before it was proposed, and assigns the user's token on this member.
+   * `index` is the entry's index.
    */
   authenticate(username: string, tokenPrefix: string, index: number): { readonly token: string } | EtcdErrorName {
     if (!this.enabled) return "AuthNotEnabled";
     const user = this.#records.users.get(username);
     if (user === undefined || user.options?.noPassword) return "AuthFailed";
-    // etcd puts the index before this entry into the token; members of one cluster must make the same text.
+    // etcd puts the previous entry's index into the token, and all members of a cluster must produce the same token.
     return { token: this.#tokens.assign(username, tokenPrefix, index - 1) };
   }
 
-  /** Credentials for what the server itself proposes (lease expiry); without authentication none. */
+  /**
+   * Credentials for requests that the server itself proposes, such as revoking expired leases. Undefined if
+   * authentication is off.
+   */
   rootInfo(): AuthInfo | undefined {
     return this.enabled ? { username: ROOT, revision: this.revision } : undefined;
   }
 
-  // Users.
+  // --- Users ---
 
   addUser(request: AuthUserAddRequest): Refusal {
     const { name } = request;
@@ -216,12 +226,12 @@ export class AuthStore {
     return this.#records.users.get(username)?.roles;
   }
 
-  /** In the order of the names' bytes. */
+  /** All user names, in byte order. */
   userNames(): string[] {
     return namesInOrder(this.#records.users);
   }
 
-  // Roles.
+  // --- Roles ---
 
   addRole(name: string): Refusal {
     if (name === "") return "RoleEmpty";
@@ -243,8 +253,9 @@ export class AuthStore {
   }
 
   /**
-   * Grants a permission, or changes the type of the one on the same range. As in etcd only the first permission with
-   * that key is looked at: where several have the same key, another one may be added for a range that is there.
+   * Grants a permission, or changes the type of an existing one on the same range. As in etcd, only the first
+   * permission with that key is checked. So if several share a key, a duplicate may be added for a range that the role
+   * already has.
    */
   grantPermission(roleName: string, permission: Permission | undefined): Refusal {
     if (permission === undefined) return "PermissionNotGiven";
@@ -261,8 +272,8 @@ export class AuthStore {
       permissions[at] = granted;
     } else {
       permissions.push(granted);
-      // All members must keep permissions with equal keys in one order: the first of them is the one that a later grant
-      // changes.
+      // All members must order permissions with equal keys identically, because a later grant changes the first of
+      // them.
       goSort(permissions, (a, b) => compareBytes(a.key, b.key) < 0);
     }
     this.#records.putRole(Role.create({ name: role.name, keyPermission: permissions }));
@@ -289,17 +300,18 @@ export class AuthStore {
     return role !== undefined && name === ROOT ? [EVERYTHING] : role?.keyPermission;
   }
 
-  /** In the order of the names' bytes. */
+  /** All role names, in byte order. */
   roleNames(): string[] {
     return namesInOrder(this.#records.roles);
   }
 
-  /** The hash that a request carries in base64; undefined when it is malformed. */
+  /** Returns the request's password hash, decoded from base64, or undefined if it is malformed. */
   #passwordHash(request: { readonly password: string; readonly hashedPassword: string }): Uint8Array | undefined {
     if (request.password !== "" && request.hashedPassword === "") {
       return this.#tokens.hashLegacyPassword(request.password);
     }
-    // As Go's base64.StdEncoding: the standard alphabet, padded, line breaks ignored. All members must judge alike.
+    // Match Go's base64.StdEncoding (standard alphabet, padded, line breaks ignored), so that all members accept the
+    // same input.
     const text = request.hashedPassword.replace(/[\r\n]/g, "");
     return text.length % 4 !== 0 || /[-_]/.test(text) ? undefined : base64Bytes(text);
   }
@@ -309,7 +321,7 @@ export class AuthStore {
     this.#commitAddition();
   }
 
-  /** For a change that takes nothing from anybody. */
+  /** Commits a change that takes no permission away from any user. */
   #commitAddition(): void {
     this.#records.raiseRevision();
     this.access.follow(this.#records);

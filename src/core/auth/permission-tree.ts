@@ -1,8 +1,8 @@
 /**
- * Whether a user may ask for a range whose end is not behind its key. Such a range is empty, but a transaction with it
- * may write, and all members have to judge that entry alike. etcd's answer follows from the shape of the red-black tree
- * in which it keeps the user's permissions (pkg/adt), so this tree grows into the same shape: by the insertion of
- * Cormen et al., "Introduction to Algorithms", 13.3.
+ * Decides whether a user may request a range whose end is at or before its key. Such a range is empty, but a
+ * transaction that contains it may write, so all members must decide the same way. etcd's result depends on the shape
+ * of the red-black tree that holds the user's permissions (pkg/adt). This tree reproduces that shape, using the
+ * insertion algorithm of Cormen et al., "Introduction to Algorithms", 13.3.
  *
  *   [b, c)             [n, c) is granted: [m, p) holds n.
  *       \              [n, a) is not: the search ends at a permission that lies between a and n.
@@ -19,7 +19,7 @@ interface TreeNode extends KeyInterval {
   left: TreeNode | undefined;
   right: TreeNode | undefined;
   isRed: boolean;
-  /** The greatest end in its subtree, once the tree is complete. */
+  /** The greatest end in this node's subtree. Set once all intervals are inserted. */
   lastEnd: string;
 }
 
@@ -29,7 +29,7 @@ const OTHER = { left: "right", right: "left" } as const;
 export class PermissionTree {
   readonly #root: TreeNode | undefined;
 
-  /** In etcd's order: role by role of the user, and as each role lists them. */
+  /** `intervals` must be in etcd's insertion order: by the user's roles, and within each role in its stored order. */
   constructor(intervals: readonly KeyInterval[]) {
     let root: TreeNode | undefined;
     for (const { begin, end } of intervals) {
@@ -50,7 +50,7 @@ export class PermissionTree {
   }
 }
 
-/** Returns the new top of the subtree. */
+/** Inserts a node and rebalances. Returns the subtree's new root. */
 function insert(node: TreeNode | undefined, added: TreeNode): TreeNode {
   if (node === undefined) return added;
   const isBefore = added.begin === node.begin ? added.end < node.end : added.begin < node.begin;
@@ -71,7 +71,7 @@ function insert(node: TreeNode | undefined, added: TreeNode): TreeNode {
   return top;
 }
 
-/** The child on that side takes the place of the node. */
+/** Rotates the subtree so that the child on `side` becomes its root. */
 function rotateUp(node: TreeNode, side: Side): TreeNode {
   const child = node[side]!;
   node[side] = child[OTHER[side]];

@@ -1,5 +1,5 @@
 /**
- * The keys that a user may read and write: what the permissions of all its roles cover together (etcd
+ * The keys that a user may read and write: the union of the permissions of all the user's roles (etcd
  * server/auth/range_perm_cache.go).
  */
 import { compareBytes, END_OF_KEYS, endOfRange, latin1 } from "../../base/bytes.ts";
@@ -10,10 +10,10 @@ export class PermittedRanges {
   readonly read: PermittedKeys;
   readonly write: PermittedKeys;
 
-  /** Role by role of the user. */
+  /** `permissions` lists the permissions of each of the user's roles in turn. */
   constructor(permissions: readonly Permission[]) {
     const { READ, WRITE, READWRITE } = PermissionType;
-    // A type that a later version may bring grants nothing.
+    // An unknown permission type, such as one from a later release, grants nothing.
     this.read = new PermittedKeys(permissions.filter(({ permType }) => permType === READ || permType === READWRITE));
     this.write = new PermittedKeys(permissions.filter(({ permType }) => permType === WRITE || permType === READWRITE));
   }
@@ -22,21 +22,22 @@ export class PermittedRanges {
 class PermittedKeys {
   readonly #permissions: readonly Permission[];
   readonly #merged: KeyIntervals = new KeyIntervals();
-  /** Made when first asked for: hardly ever. */
+  /** Built on first use, because it is rarely needed. */
   #tree: PermissionTree | undefined = undefined;
 
   constructor(permissions: readonly Permission[]) {
     this.#permissions = permissions;
-    // Older files may have one that cannot be granted. It holds no key, but has its place in the tree.
+    // An old database may contain a permission that can no longer be granted. It covers no key, but still affects the
+    // shape of the `PermissionTree`.
     const valid = permissions.filter(({ key, rangeEnd }) => isValidPermissionRange(key, rangeEnd));
-    // In their order each one goes to the end.
+    // Add the permissions in key order, so that each insertion is at the end of the array.
     for (const { key, rangeEnd } of valid.sort((a, b) => compareBytes(a.key, b.key)))
       this.#merged.add(latin1(key), endOfRange(rangeEnd));
   }
 
   /**
-   * As {@link KeyIntervals.covers}. A range whose end is not behind its key is judged by {@link PermissionTree}
-   * instead.
+   * Like {@link KeyIntervals.covers}, except that {@link PermissionTree} decides for a range whose end is at or before
+   * its key.
    */
   covers(key: string, end?: string): boolean {
     if (end === undefined || key < end) return this.#merged.covers(key, end);
@@ -47,7 +48,7 @@ class PermittedKeys {
 
 function intervalOf({ key, rangeEnd }: Permission): KeyInterval {
   const begin = latin1(key);
-  // For etcd, the empty key lies behind all others.
+  // In etcd's interval tree, the empty key sorts after all other keys.
   return { begin: begin === "" ? END_OF_KEYS : begin, end: endOfRange(rangeEnd) ?? `${begin}\0` };
 }
 
@@ -58,20 +59,20 @@ export function isValidPermissionRange(key: Uint8Array, rangeEnd: Uint8Array): b
 }
 
 /**
- * A set of keys given as ranges, merged and sorted: what the permissions of a user cover (etcd uses an interval tree,
- * pkg/adt).
+ * A set of keys stored as sorted, merged ranges. It holds the keys that a user's permissions cover (etcd uses an
+ * interval tree, pkg/adt).
  *
- * Keys are latin1 strings. A range is [key, end), without an end the single key; one whose end is not behind its key is
- * empty. `endOfRange` gives the end of a range in a request.
+ * Keys are latin1 strings. A range is [key, end), or the single key if `end` is omitted. A range whose end is at or
+ * before its key is empty. `endOfRange` converts a request's range end to this form.
  */
 export class KeyIntervals {
-  /** Begin and end (exclusive) in turn; ascending, neither touching nor overlapping. */
+  /** Alternating starts and exclusive ends, in ascending order. The intervals neither touch nor overlap. */
   #bounds: string[] = [];
 
   add(key: string, end: string = `${key}\0`): void {
     if (end <= key) return;
     const bounds = this.#bounds;
-    // The first interval that ends at or behind the new one's begin, and the first that begins behind its end.
+    // Merge all intervals from the first that ends at or after `key` up to the last that starts at or before `end`.
     const first = 2 * this.#countUntil((i) => bounds[i + 1]! >= key);
     let last = first;
     let from = key;
@@ -83,7 +84,7 @@ export class KeyIntervals {
     bounds.splice(first, last - first, from, to);
   }
 
-  /** Whether the whole range is in the set; an empty range is when its key is. */
+  /** Whether the whole range is in the set. An empty range counts as covered if its key is. */
   covers(key: string, end: string = key): boolean {
     const bounds = this.#bounds;
     const begun = this.#countUntil((i) => bounds[i]! > key);
@@ -91,7 +92,10 @@ export class KeyIntervals {
     return last !== undefined && key < last && end <= last;
   }
 
-  /** How many intervals stand before the first that is behind something; `isBehind` gets the place of its begin. */
+  /**
+   * Binary search for the number of intervals before the first that satisfies the predicate. The predicate receives the
+   * index of an interval's start in `#bounds`.
+   */
   #countUntil(isBehind: (at: number) => boolean): number {
     let low = 0;
     let high = this.#bounds.length / 2;

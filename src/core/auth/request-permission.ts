@@ -1,15 +1,16 @@
 /**
- * What a key-value or lease request as a whole needs, over the checks of single ranges (`access-checks.ts`):
+ * The permissions that a whole key-value or lease request needs, built on the single-range checks of
+ * `access-checks.ts`:
  *
  *   range                        read on the range
  *   put                          write on the key; with prev_kv read too; with a lease write on every key of that lease
  *   delete range                 write on the range; with prev_kv read too
- *   txn                          all of it, for compares (read) and for both branches, nested ones included
+ *   txn                          read for the compares, and the above for both branches, including nested ones
  *   lease revoke, keep-alive     write on every key of the lease
  *   time-to-live with keys       read on every key of the lease
  *   lease list                   read on every key of every lease
  *
- * Each returns the name of the refusal, undefined when allowed or when authentication is off.
+ * Each function returns an error name, or undefined if the request is allowed or authentication is off.
  * Source of behaviour: etcd server/etcdserver/apply/auth.go, etcdserver/v3_server.go (checkLeaseRenew,
  * checkLeaseLeases, ...).
  */
@@ -39,7 +40,7 @@ export function refusePut(
   if (!access.enabled) return undefined;
   const { key, lease, prevKv } = request;
   let refusal = access.refusePut(who, key);
-  // Whoever cannot write all keys of a lease cannot revoke it either, and must not hang more keys on it.
+  // A user who cannot write all keys of a lease cannot revoke it, and so must not attach more keys to it.
   if (refusal === undefined && lease !== 0n) refusal = refuseLeaseWrite(access, who, attachedKeys, lease);
   if (refusal === undefined && prevKv) refusal = access.refuseRange(who, key, EMPTY_BYTES);
   return refusal;
@@ -73,8 +74,8 @@ export function refuseTxn(access: AccessChecks, who: AuthInfo, attachedKeys: Att
 }
 
 /**
- * Gives the keys of each lease only the first time: if they may not be written, the check ends there. With 100,000
- * keys, 128 puts took all members 1.3 s.
+ * Returns each lease's keys only on the first call, so that a transaction checks each lease once. That is enough,
+ * because a failure ends the check. Without this, 128 puts on a lease with 100,000 keys took every member 1.3 s.
  */
 function onceEach(attachedKeys: AttachedKeys): AttachedKeys {
   const seen = new Set<bigint>();
@@ -94,8 +95,8 @@ function refuseOp(access: AccessChecks, who: AuthInfo, attachedKeys: AttachedKey
 }
 
 /**
- * Lease revoke, and attaching a key to a lease. A lease that is not there needs no rights: the request fails on its
- * own.
+ * The check for revoking a lease or attaching a key to it. A lease that does not exist needs no permission, because the
+ * request fails anyway.
  */
 export function refuseLeaseWrite(
   access: AccessChecks,
@@ -110,7 +111,8 @@ export function refuseLeaseWrite(
   for (const key of keys.toCheck(who, access.revision)) {
     const refusal = access.refusePut(who, latin1Bytes(key));
     if (refusal !== undefined) {
-      // A refusal at the first key is cheap, and may be anybody's: strangers leave nothing in the lease.
+      // Do not cache a failure at the first key. It is cheap to repeat, and unrelated users must not be able to grow
+      // the lease's cache.
       if (allowed > 0) keys.markRefused(who, access.revision, key);
       return refusal;
     }
@@ -120,7 +122,7 @@ export function refuseLeaseWrite(
   return undefined;
 }
 
-/** Keep-alive: as {@link refuseLeaseWrite}, for named callers only. */
+/** The check for a keep-alive: like {@link refuseLeaseWrite}, but the caller must be authenticated. */
 export function refuseLeaseRenew(
   access: AccessChecks,
   who: AuthInfo | undefined,
@@ -132,8 +134,9 @@ export function refuseLeaseRenew(
 }
 
 /**
- * Time-to-live with keys, and listing: read on the keys of all these leases. In slices: 100,000 keys take tens of
- * milliseconds. The caller makes sure that users and roles have not changed in the end.
+ * The check for time-to-live with keys and for listing leases: read permission on all keys of the given leases. It runs
+ * in slices, because 100,000 keys take tens of milliseconds. The caller must verify afterwards that users and roles
+ * have not changed.
  */
 export function* refuseLeaseRead(
   access: AccessChecks,

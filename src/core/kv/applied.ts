@@ -1,4 +1,4 @@
-/** What the execution of a write gives its caller. */
+/** The result of executing a write. */
 import type { Sequence } from "../../base/collections/sequence.ts";
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
@@ -6,13 +6,13 @@ import type { EncodedResponse } from "./encoded-pieces.ts";
 import type { ResponseHeaderEncoder } from "./response-header.ts";
 
 export class Applied {
-  /** The encoded response, undefined when nobody waits for one. */
+  /** The encoded response, or undefined if no caller is waiting for one. */
   readonly response: EncodedResponse | undefined;
   /** Changes in order, for the watch hub. */
   readonly events: Sequence<WatchEvent>;
   /** Revision in the response header. */
   readonly revision: number;
-  /** Why there is no response although someone waits for it: the changes were made all the same. */
+  /** Set if the response could not be built for a waiting caller. The changes were still applied. */
   readonly error: EtcdError | undefined;
 
   constructor(
@@ -28,12 +28,12 @@ export class Applied {
   }
 }
 
-/** A write that may take several turns of the event loop, during which no other one is applied. */
+/** A write that may take several event-loop iterations, during which no other write is applied. */
 export interface WriteInSteps {
-  /** To be called after each step: what it added to the changes of the transaction. */
+  /** Call after each step. Returns the changes that the step added to the transaction. */
   takeComing(): readonly WatchEvent[];
-  /** True when it can be finished. Readers see nothing of it before. */
+  /** Runs one step, and returns true when `finish` may be called. Readers see none of the changes before `finish`. */
   step(): boolean;
-  /** Without a header no response is made. */
+  /** Makes the changes visible. A response is built only if `header` is given. */
   finish(header: ResponseHeaderEncoder | undefined): Applied;
 }

@@ -1,6 +1,6 @@
 /**
- * The KeyValues of one chunk of a RangeStream while they are gathered, as they go out: (12 length KeyValue)*. They lie
- * in blocks of memory that is used again, so that a stream of a gigabyte leaves nothing for the garbage collector.
+ * Accumulates the KeyValues of one RangeStream chunk in wire format: (12 length KeyValue)*. They are stored in pooled
+ * buffers, so that streaming a gigabyte creates no garbage.
  */
 import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 import { putUint32 } from "../../proto/writer.ts";
@@ -11,9 +11,9 @@ const BLOCK_BYTES = 65_536;
 const TAG_AND_LENGTH_BYTES_MAX = 6;
 
 export class ChunkBytes {
-  /** KeyValues so far. */
+  /** Number of KeyValues added. */
   count: number;
-  /** What they take with their tags and lengths. */
+  /** Total size of the KeyValues, including their tags and lengths. */
   bytes: number;
   readonly #memory: SpareMemory;
   readonly #blocks: Uint8Array[];
@@ -47,14 +47,14 @@ export class ChunkBytes {
     this.count++;
   }
 
-  /** The block of the next byte. */
+  /** Returns the buffer that the next byte goes into, taking a new one from the pool if needed. */
   #lastBlock(): Uint8Array {
     const blocks = this.#blocks;
     if (this.bytes === blocks.length * BLOCK_BYTES) blocks.push(this.#memory.take(BLOCK_BYTES));
     return blocks[blocks.length - 1]!;
   }
 
-  /** Writes all so that they end before `end`, and is empty then. Returns where they start. */
+  /** Writes all KeyValues so that they end at offset `end`, and empties this object. Returns their start offset. */
   moveTo(into: Uint8Array, end: number): number {
     const start = end - this.bytes;
     let at = start;

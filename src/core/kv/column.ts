@@ -1,16 +1,16 @@
 /**
- * Lists with one number for each of up to millions of keys, in chunks that never move. A plain array copies megabytes
- * in one turn of the event loop when it grows, and all lists of a range would do so at the same key.
+ * Lists with one number per key for up to millions of keys, stored in chunks that never move. A plain array copies
+ * megabytes in one event-loop iteration when it grows, and all lists of a range would grow at the same key.
  */
 import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 
 const CHUNK_BITS = 13;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
 
-/** Of a chunk of numbers. */
+/** Size of one chunk of a column. */
 export const CHUNK_BYTES: number = 8 * CHUNK_LENGTH;
 
-/** Numbers: 8 bytes each, or 4 when all are integers of 32 bits with sign. */
+/** A list of numbers, stored as 64-bit floats or as signed 32-bit integers. */
 export class Column {
   readonly #memory: SpareMemory;
   readonly #chunks: (Float64Array | Int32Array)[];
@@ -53,7 +53,7 @@ export class Column {
     this.#chunks[i >>> this.#chunkBits]![i & this.#chunkMask] = value;
   }
 
-  /** Gives its memory back; it is empty then. */
+  /** Empties the column and returns its chunks to the pool. */
   clear(): void {
     for (const { buffer } of this.#chunks.splice(0)) this.#memory.giveBack(new Uint8Array(buffer));
     this.#length = 0;

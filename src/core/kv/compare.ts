@@ -1,7 +1,7 @@
 /**
- * The conditions of a transaction (etcd server/etcdserver/txn/txn.go `applyCompare`), on the state before it. A key
- * that does not exist compares as version, revisions and lease 0; its value equals nothing, so a compare of values
- * fails. With range_end every key of the range must match. An unknown result holds, an unknown target compares as
+ * Evaluates a transaction's compares against the state before the transaction (etcd server/etcdserver/txn/txn.go
+ * `applyCompare`). A missing key has version, revisions and lease 0, and every value compare on it fails. With
+ * range_end, every key in the range must match. An unknown result operator succeeds, and an unknown target compares as
  * equal.
  */
 import { compareBytes, EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
@@ -13,14 +13,15 @@ import type { Store } from "../mvcc/store.ts";
 
 export class Condition implements HitSink {
   /**
-   * Of the keys that the last {@link holds} has looked at, with their values if it read them ({@link KeyEntry.weight}).
+   * The cost of the last {@link holds} call: one per key examined, or {@link KeyEntry.weight} if the key's value was
+   * read.
    */
   weight: number;
   readonly #store: Store;
   readonly #compare: Compare;
   readonly #atRevision: number;
   readonly #end: string;
-  /** Where the next step begins; undefined behind the last one. */
+  /** The key at which the next step resumes, or undefined after the last key. */
   #next: string | undefined;
   #any: boolean;
   #holds: boolean;
@@ -37,7 +38,7 @@ export class Condition implements HitSink {
     this.#holds = true;
   }
 
-  /** For the index: takes a key of the range. */
+  /** Called by the index for each key in the range. */
   add(entry: KeyEntry, found: FoundRevision): void {
     const { target } = this.#compare;
     this.weight += target === CompareTarget.VALUE || target === CompareTarget.LEASE ? entry.weight : 1;
@@ -45,7 +46,9 @@ export class Condition implements HitSink {
     this.#holds &&= keyHolds(this.#store, this.#compare, found);
   }
 
-  /** Looks at the next keys, no more than `keysMax`; undefined when the others count too. */
+  /**
+   * Examines up to `keysMax` more keys. Returns the compare's result, or undefined if it depends on the remaining keys.
+   */
   holds(keysMax: number): boolean | undefined {
     const { index } = this.#store;
     this.weight = 0;

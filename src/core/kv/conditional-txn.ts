@@ -1,7 +1,7 @@
 /**
- * A transaction of ranges with conditions on so many keys that its branch is found in slices. Both branches are planned
- * at once, so that all of it is read at one revision, whatever is written meanwhile. An error in the plan of a branch
- * counts only when that branch is taken.
+ * A read-only transaction whose compares cover so many keys that they are evaluated in slices. Both branches are
+ * planned up front, so that everything is read at one revision regardless of concurrent writes. An error in planning a
+ * branch is thrown only if that branch is taken.
  */
 import { assert } from "../../base/assert.ts";
 import { EtcdError } from "../../base/errors/etcd-error.ts";
@@ -22,7 +22,7 @@ export class ConditionalTxn implements LargeAnswer {
   readonly #finder: TxnPathFinder;
   readonly #success: Branch;
   readonly #failure: Branch;
-  /** Held for the conditions; undefined when they were looked at. */
+  /** The revision held against compaction for the compares. Undefined once they are evaluated. */
   #held: number | undefined;
   #taken: LargeTxn | undefined;
 

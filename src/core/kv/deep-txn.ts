@@ -1,7 +1,8 @@
 /**
- * A transaction that nests more deeply than `NESTING_MAX`. A member of etcd admits up to 4998 levels if its
- * --max-txn-ops allows them, and then all members have to apply it. No stack of calls bears that, so it is read level
- * by level and made flat. Its response would have another shape, but nobody waits for that here.
+ * Handles a transaction nested more deeply than `NESTING_MAX`. An etcd member accepts up to 4998 levels if its
+ * --max-txn-ops allows it, and all members must then apply the entry. Recursion would overflow the stack, so the
+ * transaction is decoded level by level and flattened. Flattening changes the response's shape, but no caller on this
+ * member can be waiting for it.
  */
 import { Compare, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { Reader } from "../../proto/reader.ts";
@@ -14,7 +15,7 @@ const COMPARE_TAG = 0x0a;
 const SUCCESS_TAG = 0x12;
 const FAILURE_TAG = 0x1a;
 
-/** A nested transaction is still encoded. */
+/** A decoded operation, or a nested transaction that is still encoded. */
 type Operation = RequestOp | Uint8Array;
 
 interface Level {
@@ -23,7 +24,10 @@ interface Level {
   readonly failure: Operation[];
 }
 
-/** The conditions and operations of all its branches: what needs permission and space. Throws ProtoError. */
+/**
+ * Flattens the compares and operations of all branches into one transaction, for the permission and quota checks.
+ * Throws ProtoError.
+ */
 export function wholeOfDeepTxn(txn: Uint8Array): TxnRequest {
   const conditions: Compare[][] = [];
   const all = flattened(txn, ({ compare, success, failure }) => {
@@ -33,7 +37,7 @@ export function wholeOfDeepTxn(txn: Uint8Array): TxnRequest {
   return TxnRequest.create({ compare: conditions.flat(), success: all });
 }
 
-/** A transaction without conditions that makes the same changes to the store as it is now. */
+/** Returns a flat transaction without compares that makes the same changes to the store in its current state. */
 export function pathOfDeepTxn(store: Store, txn: Uint8Array): TxnRequest {
   const taken = flattened(txn, ({ compare, success, failure }) =>
     pathOf(store, TxnRequest.create({ compare })).succeeded ? success : failure,
@@ -41,7 +45,7 @@ export function pathOfDeepTxn(store: Store, txn: Uint8Array): TxnRequest {
   return TxnRequest.create({ success: taken });
 }
 
-/** The operations that `choose` names at each level, in their order. */
+/** Returns the operations that `choose` selects at each level, in execution order. */
 function flattened(txn: Uint8Array, choose: (level: Level) => readonly Operation[]): RequestOp[] {
   const ops: RequestOp[] = [];
   const ahead: Operation[] = [txn];
@@ -65,7 +69,7 @@ function levelOf(txn: Uint8Array): Level {
   return level;
 }
 
-/** etcd has encoded it anew, so it names one request, once. */
+/** etcd re-encodes requests before proposing them, so a RequestOp contains exactly one request. */
 function operationOf(op: Uint8Array): Operation {
   return nestedOf(op)[0] ?? RequestOp.decode(op);
 }

@@ -20,9 +20,9 @@ import { ResponseRoom, refuseWriteResponse } from "./response-limit.ts";
 export class DeleteRangeResult {
   readonly revision: number;
   readonly deleted: number;
-  /** Views of stored bytes. */
+  /** The deleted KeyValues, as views of stored bytes. */
   readonly prevKvs: readonly Uint8Array[];
-  /** Takes the place of `prevKvs` after a long deletion. */
+  /** The previous KeyValues already encoded, which a multi-step deletion provides instead of `prevKvs`. */
   readonly encoded: EncodedKvs | undefined;
 
   constructor(revision: number, deleted: number, prevKvs: readonly Uint8Array[], encoded?: EncodedKvs) {
@@ -33,7 +33,7 @@ export class DeleteRangeResult {
   }
 }
 
-/** Deletes a range as a transaction of its own. Without a header no response is made. */
+/** Deletes a range in a transaction of its own. A response is built only if `header` is given. */
 export function applyDeleteRange(
   store: Store,
   request: DeleteRangeRequest,
@@ -44,7 +44,7 @@ export function applyDeleteRange(
   return answer(store, result, store.endWrite(), header);
 }
 
-/** {@link applyDeleteRange} for many keys, in several turns. */
+/** Like {@link applyDeleteRange}, but spread over several event-loop iterations, for ranges with many keys. */
 export class LongDeleteRange implements WriteInSteps {
   readonly #store: Store;
   readonly #staged: StagedRun<DeleteRangeResult>;
@@ -70,8 +70,8 @@ export class LongDeleteRange implements WriteInSteps {
 }
 
 /**
- * {@link executeDeleteRange} in steps. The previous values, if asked for, are encoded while the keys are deleted.
- * Without `room` nobody waits for them.
+ * Like {@link executeDeleteRange}, in steps. Requested previous values are encoded while the keys are deleted. `room`
+ * is undefined if no caller is waiting for the response.
  */
 export function* stageDeleteRange(
   write: StagedWrite,
@@ -86,13 +86,14 @@ export function* stageDeleteRange(
   return new DeleteRangeResult(write.readRevision, deleted, NO_KVS, prevKvs);
 }
 
-/** Whether it is too much for one turn, and can be divided. */
+/** Whether the deletion is too large for one step and can be split. A single-key deletion cannot. */
 export function deletesMany(store: Store, request: DeleteRangeRequest, keysPerStep: number): boolean {
   return request.rangeEnd.length > 0 && deletionWeight(store, request, keysPerStep) > keysPerStep;
 }
 
 /**
- * Of the keys of the range; exact up to `keysPerStep`. Infinite when they lie among too many deleted ones for one step.
+ * The total `KeyEntry.weight` of the range's keys, exact up to `keysPerStep`. Returns Infinity if the range contains
+ * too many deleted keys to scan in one step.
  */
 export function deletionWeight(store: Store, request: DeleteRangeRequest, keysPerStep: number): number {
   const key = latin1(request.key);
@@ -122,8 +123,8 @@ function answer(
 const NO_KVS: readonly Uint8Array[] = [];
 
 /**
- * Deletes within an open transaction. The old versions are read only when they are asked for and someone wants the
- * response.
+ * Deletes a range within an open transaction. Previous values are read only if they were requested and a caller is
+ * waiting for the response.
  */
 export function executeDeleteRange(store: Store, request: DeleteRangeRequest, respond: boolean): DeleteRangeResult {
   const key = latin1(request.key);
@@ -145,7 +146,7 @@ function bodySize(result: DeleteRangeResult): number {
   return size + (result.encoded?.length ?? 0);
 }
 
-/** Without what is `encoded` already. */
+/** Writes the response's fields after the header, except those in `result.encoded`. */
 function putBody(result: DeleteRangeResult, into: Uint8Array, at: number): number {
   const { prevKvs } = result;
   for (let i = prevKvs.length - 1; i >= 0; i--) {

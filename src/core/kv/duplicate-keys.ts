@@ -1,23 +1,23 @@
 /**
  * No key may be put twice, or put and deleted, in one execution of a transaction (etcd
- * server/etcdserver/api/v3rpc/key.go `checkIntervals`). The two branches of a transaction exclude each other. As in
- * etcd the order counts in one case: deletions of a nested transaction forbid the puts of later siblings and of the
- * parent, not those of earlier siblings.
+ * server/etcdserver/api/v3rpc/key.go `checkIntervals`). The two branches of a transaction are mutually exclusive. As in
+ * etcd, order matters in one case: the deletions of a nested transaction conflict with the puts of later siblings and
+ * of the parent, but not with those of earlier siblings.
  *
  * So each put is compared with the writes before it, in this order: a branch's deletions, its nested transactions, its
- * puts. By nesting, anybody can send 100,000 operations, and they are checked in one turn: it takes O(n log² n) for any
- * shape.
+ * puts. With nesting, any client can send 100,000 operations, which are checked in one event-loop iteration. The check
+ * therefore takes O(n log² n) for any shape of transaction.
  */
 import { latin1 } from "../../base/bytes.ts";
 import { countBelow } from "../../base/collections/sorted-keys.ts";
 import type { RequestOp } from "../../proto/generated/rpc.ts";
 
-/** What a list of operations writes. */
+/** The writes of one transaction branch. */
 interface Branch {
   readonly puts: string[];
   readonly deletions: (readonly [key: string, end: string])[];
   readonly nested: (readonly [smaller: Branch, larger: Branch])[];
-  /** Entries of these lists, at any depth. */
+  /** Total number of puts, deletions and nested transactions, at any depth. */
   size: number;
 }
 
@@ -28,7 +28,7 @@ export function hasDuplicateKey(ops: readonly RequestOp[]): boolean {
   return !new Writes(putKeys).tryAdd(branch);
 }
 
-/** Appends the keys of its puts, at any depth, to `putKeys`. */
+/** Builds the `Branch` for a list of operations, and appends the keys of its puts, at any depth, to `putKeys`. */
 function branchOf(ops: readonly RequestOp[], putKeys: string[]): Branch {
   const branch: Branch = { puts: [], deletions: [], nested: [], size: 0 };
   for (const { requestPut, requestDeleteRange, requestTxn } of ops) {
@@ -38,7 +38,7 @@ function branchOf(ops: readonly RequestOp[], putKeys: string[]): Branch {
       putKeys.push(key);
     } else if (requestDeleteRange !== undefined) {
       const key = latin1(requestDeleteRange.key);
-      // etcd takes the end "\0" for an ordinary key here: such a deletion covers nothing.
+      // etcd treats the range end "\0" as an ordinary key here, so such a deletion covers nothing.
       branch.deletions.push([key, latin1(requestDeleteRange.rangeEnd) || `${key}\0`]);
     } else if (requestTxn !== undefined) {
       const success = branchOf(requestTxn.success, putKeys);
@@ -52,10 +52,13 @@ function branchOf(ops: readonly RequestOp[], putKeys: string[]): Branch {
   return branch;
 }
 
-/** Those that the next put must not meet. */
+/** The writes that the next put must not conflict with. */
 class Writes {
   readonly #putKeys: readonly string[];
-  /** False for a key that is set aside: V8 searches past every deleted entry of a key that comes and goes. */
+  /**
+   * A temporarily removed key is set to false, not deleted: V8's lookups slow down when one key is repeatedly deleted
+   * and re-added.
+   */
   readonly #isPut: Map<string, boolean> = new Map();
   #deleted: CoveredKeys | undefined = undefined;
 
@@ -63,11 +66,12 @@ class Writes {
     this.#putKeys = putKeys;
   }
 
-  /** False at the first put that meets another write. */
+  /** Adds a branch's writes. Returns false at the first put that conflicts with another write. */
   tryAdd(branch: Branch): boolean {
     this.#countDeletions(branch, 1);
     for (const [smaller, larger] of branch.nested) {
-      // One branch is set aside while the other is checked. A write is in the smaller one at most log n times.
+      // Remove the smaller branch's writes while the larger branch is checked. A write is in the smaller branch at most
+      // log n times.
       if (!this.tryAdd(smaller)) return false;
       this.#count(smaller, -1);
       if (!this.tryAdd(larger)) return false;
@@ -80,7 +84,7 @@ class Writes {
     return true;
   }
 
-  /** Takes away the writes of a branch that has passed, or brings them back. */
+  /** Removes (-1) or restores (1) the writes of a branch that has passed the check. */
   #count(branch: Branch, change: 1 | -1): void {
     this.#countDeletions(branch, change);
     for (const key of branch.puts) this.#isPut.set(key, change > 0);
@@ -93,12 +97,13 @@ class Writes {
 }
 
 /**
- * Which of some keys lie in ranges that come and go, in O(log n) for each change and question. A binary indexed tree
- * (Fenwick 1994) over the sorted keys holds +1 where a range begins and -1 where it ends. Keys are latin1 strings.
+ * Tracks which of a fixed set of keys are covered by a changing set of ranges, in O(log n) per update and query. A
+ * binary indexed tree (Fenwick 1994) over the sorted keys holds +1 where a range starts and -1 where it ends. Keys are
+ * latin1 strings.
  */
 export class CoveredKeys {
   readonly #keys: readonly string[];
-  /** Indexed from 1. */
+  /** The binary indexed tree. Its indexes start at 1. */
   readonly #tree: Int32Array;
 
   constructor(keys: readonly string[]) {
@@ -106,14 +111,14 @@ export class CoveredKeys {
     this.#tree = new Int32Array(keys.length + 1);
   }
 
-  /** Adds the range [key, end), or takes away one that was added. */
+  /** Adds the range [key, end) if `change` is 1, or removes a previously added range if it is -1. */
   count(key: string, end: string, change: 1 | -1): void {
     if (end <= key) return;
     this.#addFrom(key, change);
     this.#addFrom(end, -change);
   }
 
-  /** `key` is one of the constructor's. */
+  /** Whether any range covers `key`, which must be one of the keys passed to the constructor. */
   isCovered(key: string): boolean {
     let ranges = 0;
     for (let at = countBelow(this.#keys, key) + 1; at > 0; at -= at & -at) ranges += this.#tree[at]!;

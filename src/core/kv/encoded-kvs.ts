@@ -1,4 +1,6 @@
-/** The prev_kvs of a DeleteRangeResponse for very many keys, encoded while these are deleted: (1a length KeyValue)*. */
+/**
+ * The prev_kvs of a DeleteRangeResponse for very many keys, encoded while the keys are deleted: (1a length KeyValue)*.
+ */
 import { putBytes, sizeOfDelimited } from "../../proto/writer.ts";
 import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import type { KeyEntry } from "../mvcc/key-entry.ts";
@@ -17,7 +19,9 @@ export class EncodedKvs extends EncodedPieces {
     this.#room = room;
   }
 
-  /** Encodes the values of the entries and passes these on, in smaller slices where the disk is slow. */
+  /**
+   * Encodes each entry's current KeyValue, then yields the entries for deletion. Splits a slice if disk reads are slow.
+   */
   *before({ store, reader }: StagedWrite, slices: Iterable<EntrySlice>): Generator<EntrySlice, void, void> {
     for (const slice of slices) {
       if (slice.length === 0) yield slice;

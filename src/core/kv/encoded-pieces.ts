@@ -1,20 +1,20 @@
 /**
- * A response, or a part of one, that was encoded over several turns of the event loop. Its pieces are sent as they are:
- * joining them would hold the loop.
+ * A response, or part of one, that was encoded in chunks over several event-loop iterations. The chunks are sent
+ * separately, because concatenating them would block the event loop.
  */
 import { concatBytes } from "../../base/bytes.ts";
 import { UnreadList } from "./unread-list.ts";
 
 /**
- * If it is in pieces, the first has the header and all else that is no list. One that is not sent is given to
- * {@link dropResponse}.
+ * An encoded response. If it is in chunks, the first has the header and all non-repeated fields. A response that will
+ * not be sent must be passed to {@link dropResponse}.
  */
 export type EncodedResponse = Uint8Array | EncodedPieces;
 
 export type Piece = Uint8Array | UnreadList;
 
 export class EncodedPieces {
-  /** Bytes of all that was added or skipped. */
+  /** Total bytes added or skipped. */
   length: number;
   readonly pieces: Piece[];
 
@@ -23,13 +23,13 @@ export class EncodedPieces {
     this.pieces = [];
   }
 
-  /** Not to be changed afterwards. */
+  /** Appends a chunk, which must not be modified afterwards. */
   add(piece: Piece): void {
     this.length += piece.length;
     this.pieces.push(piece);
   }
 
-  /** Counts bytes that are not made, because the response is too long anyway. */
+  /** Counts bytes without encoding them, for a response that already exceeds its size limit. */
   skip(bytes: number): void {
     this.length += bytes;
   }
@@ -42,19 +42,22 @@ export class EncodedPieces {
     return this.pieces.filter((piece) => piece instanceof UnreadList);
   }
 
-  /** Closes its lists. */
+  /** Closes the range results in this response whose values have not been read yet. */
   close(): void {
     for (const list of this.unreadLists) list.close();
   }
 }
 
-/** Copies a response that is in pieces: once, in the turn in which its write has ended. */
+/**
+ * Concatenates a chunked response into one buffer. Call at most once, in the event-loop iteration in which the write
+ * finished.
+ */
 export function inOnePiece(response: EncodedResponse): Uint8Array {
   if (!(response instanceof EncodedPieces)) return response;
   return concatBytes(response.pieces.flatMap((piece) => (piece instanceof UnreadList ? piece.readAll() : [piece])));
 }
 
-/** Nobody takes the response. */
+/** Releases the resources of a response that will not be sent. */
 export function dropResponse(response: EncodedResponse | undefined): void {
   if (response instanceof EncodedPieces) response.close();
 }

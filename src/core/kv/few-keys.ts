@@ -1,6 +1,6 @@
 /**
- * Whether a read is about a few keys only, or has a short answer: guesses of some microseconds, for the order in which
- * reads are served.
+ * Estimates, within microseconds, whether a read touches few keys or has a short response. The server uses this to
+ * decide the order in which reads are served.
  */
 import { latin1 } from "../../base/bytes.ts";
 import type { RangeRequest, TxnRequest } from "../../proto/generated/rpc.ts";
@@ -9,12 +9,15 @@ import type { Store } from "../mvcc/store.ts";
 import { fetchLimit } from "./range.ts";
 
 const FEW = 32;
-/** Of the index, that a guess may look at. */
+/** Maximum number of index entries that one estimate may examine. */
 const ENTRIES_MAX = 4 * FEW;
-/** As `KeyEntry.weight`: about one frame of HTTP/2. */
+/** The largest total `KeyEntry.weight` of a short response: about one HTTP/2 frame. */
 const SHORT_WEIGHT = 8;
 
-/** Of a range, or a transaction of ranges alone. The keys that exist now count, whichever revision is asked for. */
+/**
+ * Whether a range or read-only transaction touches few keys. Counts the keys that currently exist, whichever revision
+ * is requested.
+ */
 export function readsFewKeys(store: Store, request: RangeRequest | TxnRequest): boolean {
   if ("key" in request) return keysOf(store, request) <= FEW;
   const { compare, success, failure } = request;
@@ -35,7 +38,7 @@ function keysOf(store: Store, request: RangeRequest): number {
   return store.index.countSome(cursor, ENTRIES_MAX) ? cursor.count : Number.POSITIVE_INFINITY;
 }
 
-/** Of the same requests, by the values that the keys have now. */
+/** Whether a range or read-only transaction has a short response, judging by the keys' current values. */
 export function hasShortAnswer({ index, revision }: Store, request: RangeRequest | TxnRequest): boolean {
   const ops = "key" in request ? [{ requestRange: request }] : [...request.success, ...request.failure];
   let weight = 0;

@@ -1,45 +1,51 @@
 /**
- * An answer that is prepared in slices and written in pieces, over a pinned reader: what `LargeRange`, `LargeTxn` and
- * `WriteAnswer` are to the server that drives them.
+ * The server's interface to a large response, which is prepared in slices and encoded in chunks from a pinned reader (a
+ * backend snapshot). Implemented by `LargeRange`, `LargeTxn` and `WriteAnswer`.
  */
 import type { BackendReader } from "../mvcc/backend.ts";
 
-/** Field 1 of a message. */
+/** Encodes a response's header, which is field 1. */
 export interface HeaderField {
   size(revision: number): number;
-  /** Writes the field so that it ends before `at`; returns where it starts. */
+  /** Writes the field so that it ends at offset `at`. Returns its start offset. */
   put(into: Uint8Array, at: number, revision: number): number;
 }
 
-/** For an operation of a write, whose header is written with the transaction's response. */
+/** Writes no header. Used for an operation within a write, whose header is encoded with the transaction's response. */
 export const NO_HEADER: HeaderField = { size: () => 0, put: (_into, at) => at };
 
 export interface LargeAnswer {
-  /** The revision that is read, the oldest of them when there are several. */
+  /** The revision being read, or the oldest one if there are several. */
   readonly atRevision: number;
-  /** It reads no value once it is prepared, and holds its revision until then. The reader need not be pinned. */
+  /**
+   * True if the response reads no values after preparation, and holds its revision until then. The reader then need not
+   * be pinned.
+   */
   readonly isFromIndex: boolean;
-  /** The last piece was returned. */
+  /** True once the last chunk has been returned. */
   readonly isWritten: boolean;
-  /** Its memory so far, about, without its pieces. */
+  /** Approximate memory in use, excluding the chunks already returned. */
   readonly heldBytes: number;
   /**
-   * One slice of preparation; true when the answer can be written. The reader is always the same and, unless the answer
-   * is from the index, pinned after construction.
+   * Runs one slice of preparation, and returns true when the response can be written. Every call must pass the same
+   * reader. Unless `isFromIndex` is true, that reader must have been pinned after this object was created.
    */
   prepare(reader: BackendReader): boolean;
   /**
-   * Bytes of the whole message; known when prepared. The header must not change until the first piece is written.
-   * Throws what `refuseResponse` says.
+   * The size of the whole message, available after preparation. The header must not change until the first chunk is
+   * written. Throws the error of `refuseResponse` if the message is too large.
    */
   messageBytes(header: HeaderField): number;
-  /** The next piece, in memory from `allocate`: about `bytesMax`, or one KeyValue; undefined after the last. */
+  /**
+   * Returns the next chunk, in memory from `allocate`, or undefined after the last. A chunk has about `bytesMax` bytes,
+   * and at least one KeyValue.
+   */
   nextPiece(
     reader: BackendReader,
     header: HeaderField,
     bytesMax?: number,
     allocate?: (bytes: number) => Uint8Array,
   ): Uint8Array | undefined;
-  /** Releases what it holds. Must be called; repeated calls do nothing. */
+  /** Releases held revisions and memory. Must be called; repeated calls do nothing. */
   close(): void;
 }

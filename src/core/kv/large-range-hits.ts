@@ -1,4 +1,7 @@
-/** Keys that a large range found in the index, with what sorting and writing need: 16 to 40 bytes each, in columns. */
+/**
+ * The keys that a large range found in the index, with the metadata needed to sort and encode them. Stored in columns,
+ * at 16 to 40 bytes per key.
+ */
 import { assert } from "../../base/assert.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
 import { putBytes, putUint32 } from "../../proto/writer.ts";
@@ -16,30 +19,35 @@ import { passesFilters, signOf } from "./range-order.ts";
 /** Field 2 of a RangeResponse. */
 const KVS_TAG = 0x12;
 
-/** A place in a list. */
+/** Size of one object reference in an array. */
 const REFERENCE_BYTES = 8;
 
-/** The least that the notes on so many keys take: four columns, each in chunks. */
+/** The minimum memory for the metadata of this many keys: four columns, each allocated in whole chunks. */
 export function notesBytesMin(keys: number): number {
   return Math.max(4 * CHUNK_BYTES, 24 * keys);
 }
 
-/** Positions are those of the keys in their order. */
+/** A hit is addressed by its position `i` in key order. */
 export class LargeRangeHits implements HitSink {
-  /** Keys of the range, those included that the request filters out. */
+  /** Number of keys in the range, including those that the request filters out. */
   found: number;
-  /** No value is read once the sizes are known. */
+  /** True for a keys-only response that is built from the index. It reads no stored values once the sizes are known. */
   readonly isFromIndex: boolean;
-  /** To be set before keys are added, in the same turn: see `listsLeasedKeys`. */
+  /**
+   * Whether any key in the range has a lease (`listsLeasedKeys`). Set it before adding keys, in the same event-loop
+   * iteration.
+   */
   hasLeases: boolean = false;
-  /** Some key from the index has a lease that only its stored bytes tell. {@link measure} reads them. */
+  /**
+   * True if some key's lease is not known to the lessor, and must be read from its stored KeyValue by {@link measure}.
+   */
   hasUnreadLeases: boolean = false;
   readonly #store: Store;
   readonly #request: RangeRequest;
   readonly #needsDetails: boolean;
   readonly #mains: Column;
   readonly #subs: Column;
-  /** Bytes of the KeyValue on the wire; -1 until measured. */
+  /** The encoded size of each KeyValue, or -1 until measured. */
   readonly #sizes: Column;
   readonly #createds: Column;
   readonly #versions: Column;
@@ -68,13 +76,13 @@ export class LargeRangeHits implements HitSink {
     this.#columns = [...own, ...this.#leases.columns];
   }
 
-  /** The last call: its memory goes to other ranges. */
+  /** Returns the memory to the pool. No other method may be called afterwards. */
   close(): void {
     for (const column of this.#columns) column.clear();
     this.#blocks.length = 0;
   }
 
-  /** Its memory, about. The keys themselves are those of the index. */
+  /** Approximate memory in use. The key bytes are not counted, because they stay in the index. */
   get heldBytes(): number {
     const listed = this.#blocks.length * REFERENCE_BYTES;
     return this.#columns.reduce((bytes, column) => bytes + column.heldBytes, listed);
@@ -103,7 +111,10 @@ export class LargeRangeHits implements HitSink {
     }
   }
 
-  /** For the key that is being added. Returns the bytes of its KeyValue, or -1. */
+  /**
+   * Records the lease of the key being added. Returns the size of its KeyValue, or -1 if the lease must be read later.
+   * In that case the sub revision is stored in place of the lease.
+   */
   #noteLease(entry: KeyEntry, found: FoundRevision): number {
     const store = this.#store;
     if (!isCurrent(store, found.main, entry.storedBytesOf(found))) {
@@ -116,7 +127,10 @@ export class LargeRangeHits implements HitSink {
     return keyValueSize(entry.block.keyLength(entry.slot), found.created, found.main, found.version, 0, lease);
   }
 
-  /** Replaces the sub revision that stood in for the lease. Returns the bytes of the KeyValue. */
+  /**
+   * Reads a key's lease from the backend, replacing the sub revision that was stored in its place. Returns the
+   * KeyValue's size.
+   */
   #readLease(reader: KeyReader, i: number): number {
     const kv = this.#kv;
     kv.parse(this.#store.storedAt(reader, this.#mains.get(i), Number(this.#leases.get(i))));
@@ -124,7 +138,7 @@ export class LargeRangeHits implements HitSink {
     return keyValueSize(kv.keyEnd - kv.keyStart, kv.createRevision, kv.modRevision, kv.version, 0, kv.lease);
   }
 
-  /** A view, valid in this turn. */
+  /** Returns the i-th key's value as a view, valid only in this event-loop iteration. */
   valueAt(reader: KeyReader, i: number): Uint8Array {
     this.#kv.parse(this.#storedAt(reader, i));
     return this.#kv.value;
@@ -134,7 +148,7 @@ export class LargeRangeHits implements HitSink {
     return this.#store.storedAt(reader, this.#mains.get(i), this.#subs.get(i));
   }
 
-  /** The order of the request, of positions. Not for one by value. */
+  /** Returns a comparator over positions for the request's sort order. Does not support sorting by value. */
   comparison(): (a: number, b: number) => number {
     const sign = signOf(this.#request);
     switch (this.#request.sortTarget) {
@@ -149,7 +163,7 @@ export class LargeRangeHits implements HitSink {
     }
   }
 
-  /** Bytes of a KeyValue as it goes out; -1 until it was measured, where the index does not know them. */
+  /** The encoded size of the i-th KeyValue, or -1 if the index does not know it and `measure` has not been called. */
   sizeOf(i: number): number {
     return this.#sizes.get(i);
   }
@@ -160,13 +174,13 @@ export class LargeRangeHits implements HitSink {
     return size;
   }
 
-  /** A KeyValue as it goes out. Not for keys that come from the index. */
+  /** Reads the i-th KeyValue as it will be sent. Not used for responses that are built from the index. */
   #read(reader: KeyReader, i: number): Uint8Array {
     const stored = this.#storedAt(reader, i);
     return this.#request.keysOnly ? withoutValue(stored) : stored;
   }
 
-  /** Writes a KeyValue with its tag and length, ending before `end`. */
+  /** Writes the i-th KeyValue with its tag and length, so that it ends at offset `end`. */
   put(reader: KeyReader, i: number, into: Uint8Array, end: number): void {
     const size = this.#sizes.get(i);
     let at: number;

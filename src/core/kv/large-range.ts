@@ -1,9 +1,10 @@
 /**
- * A range too large for one turn. Prepared in slices: keys from the index, count, order, sizes. Then its RangeResponse
- * is written in pieces, read from a pinned reader. Memory: that of its keys (`large-range-hits.ts`) and one piece.
+ * A range that is too large for one event-loop iteration. It is prepared in slices: collect the keys from the index,
+ * count, sort, and compute sizes. Its RangeResponse is then encoded in chunks from a pinned reader. It needs memory
+ * only for per-key metadata (`large-range-hits.ts`) and one chunk.
  *
- * From construction until keys, count and leases are known its revision is held against compactions; a reader for its
- * values must be pinned after construction.
+ * The revision is held against compaction from construction until the keys, count and leases are known. The reader for
+ * the values must be pinned after construction.
  */
 import { assert } from "../../base/assert.ts";
 import { keyAfter, latin1 } from "../../base/bytes.ts";
@@ -20,17 +21,17 @@ import { isSorted, signOf } from "./range-order.ts";
 import { refuseResponse } from "./response-limit.ts";
 import { ValueSort } from "./value-sort.ts";
 
-/** Of preparation. */
+/** The work limits for one slice of preparation. */
 const SLICE: RangeSlice = { keys: 100, bytes: 256 * 1024, entries: 500 };
 const MOVES_PER_STEP = 20_000;
 
-/** Bytes of one piece unless the caller says otherwise: about a millisecond of copying and look-ups. */
+/** Default size of a response chunk: about a millisecond of copying and lookups. */
 export const PIECE_BYTES: number = 256 * 1024;
 
-/** KeyValues of one piece: small ones cost more for each than for their bytes. */
+/** Maximum number of KeyValues per chunk. For small KeyValues, the cost per item outweighs the cost per byte. */
 const PIECE_KVS_MAX = 2000;
 
-/** Before it has found anything. */
+/** Memory used by a `LargeRange` that has not found any keys yet. */
 const RANGE_BYTES = 2048;
 
 type Phase = "keys" | "count" | "values" | "order" | "sizes" | "ready";
@@ -58,7 +59,7 @@ export class LargeRange implements LargeAnswer {
   #valueSort: ValueSort | undefined;
   #order: Uint32Array | undefined;
   #position: number;
-  /** KeyValues in the response. */
+  /** Number of KeyValues in the response. */
   #kvs: number;
   #more: boolean;
   #kvBytes: number;
@@ -71,7 +72,7 @@ export class LargeRange implements LargeAnswer {
     this.#store = store;
     this.#request = request;
     this.#slice = slice;
-    // A single key is the range that holds no other.
+    // Represent a single key as the range that contains only that key.
     this.#end = latin1(request.rangeEnd.length > 0 ? request.rangeEnd : keyAfter(request.key));
     this.#limit = fetchLimit(request);
     this.#hits = new LargeRangeHits(store, request);
@@ -99,7 +100,7 @@ export class LargeRange implements LargeAnswer {
     return RANGE_BYTES + this.#hits.heldBytes + sortBytes;
   }
 
-  /** One slice of preparation, always with the same reader; true when the response can be written. */
+  /** Runs one slice of preparation, always with the same reader. Returns true when the response can be written. */
   prepare(reader: KeyReader): boolean {
     switch (this.#phase) {
       case "keys":
@@ -144,7 +145,7 @@ export class LargeRange implements LargeAnswer {
   }
 
   #indexDone(): void {
-    // Without a pinned reader, the revisions whose leases are still to be read must stay.
+    // Keep the hold while leases remain to be read from the backend, because the reader may not be pinned.
     if (!this.#hits.hasUnreadLeases) this.#unhold();
     this.#count += this.#hits.found;
     const { limit, sortTarget } = this.#request;
@@ -175,7 +176,7 @@ export class LargeRange implements LargeAnswer {
     }
   }
 
-  /** Without sorting: each waiter of a lock asks for the first of all. */
+  /** Finds the first key in the requested order without sorting. Every waiter on a lock sends such a request. */
   #findFirst(): void {
     const compare = this.#hits.comparison();
     const order = (this.#order ??= Uint32Array.of(0));
@@ -218,14 +219,14 @@ export class LargeRange implements LargeAnswer {
     return false;
   }
 
-  /** Where the n-th KeyValue of the response is among the hits. */
+  /** Maps the response's n-th KeyValue to its position in the hits. */
   #at(n: number): number {
     return this.#order === undefined ? n : this.#order[n]!;
   }
 
   /**
-   * Bytes of the whole RangeResponse; known when prepared. The header must not change until the first piece is written.
-   * Throws what {@link refuseResponse} says.
+   * The size of the whole RangeResponse, available after preparation. The header must not change until the first chunk
+   * is written. Throws the error of {@link refuseResponse} if the message is too large.
    */
   messageBytes(header: HeaderField): number {
     const bytes = header.size(this.revision) + this.bodyBytes;
@@ -234,20 +235,20 @@ export class LargeRange implements LargeAnswer {
     return bytes;
   }
 
-  /** Of the RangeResponse without its header. */
+  /** The size of the RangeResponse without its header. */
   get bodyBytes(): number {
     assert(this.#phase === "ready", "the range is prepared");
     return this.#kvBytes + rangeTailSize(this.#more, this.#count);
   }
 
-  /** The last piece was returned. */
+  /** True once the last chunk has been returned. */
   get isWritten(): boolean {
     return this.#position > this.#kvs;
   }
 
   /**
-   * The next piece of the RangeResponse, in memory from `allocate`: about `bytesMax`, fewer for many small KeyValues,
-   * or one KeyValue; undefined after the last.
+   * Returns the next chunk of the RangeResponse, in memory from `allocate`, or undefined after the last. A chunk has
+   * about `bytesMax` bytes, or less if the KeyValues are small, and has at least one KeyValue.
    */
   nextPiece(
     reader: KeyReader,
@@ -278,12 +279,12 @@ export class LargeRange implements LargeAnswer {
     }
     assert(at === kvEnd, "the piece has the size that was computed");
     if (isLast) putRangeTail(piece, bytes, this.#more, this.#count);
-    // Behind the end: nothing is left.
+    // A position past the end marks the response as fully written.
     this.#position = isLast ? this.#kvs + 1 : last;
     return piece;
   }
 
-  /** Releases the hold on the store, and its memory. No piece can be had afterwards. */
+  /** Releases the held revision and the memory. `nextPiece` must not be called afterwards. */
   close(): void {
     this.#unhold();
     this.#hits.close();

@@ -1,6 +1,6 @@
 /**
- * A transaction of ranges that are too large for one turn: each is a {@link LargeRange} of the same revision of the
- * store, and they are written one behind the other into one message.
+ * A read-only transaction whose ranges are too large for one event-loop iteration. Each range is a {@link LargeRange}
+ * planned at the same store revision, and they are encoded one after another into one message.
  *
  *   TxnResponse := header | 10 01 (succeeded) | (1a length ResponseOp)*        ResponseOp := 0a length RangeResponse
  */
@@ -15,7 +15,7 @@ import type { RangeSlice } from "./range.ts";
 import { putRevisionHeader, revisionHeaderSize } from "./response-header.ts";
 import { refuseResponse } from "./response-limit.ts";
 
-/** Of an operation. */
+/** The header of an operation's response, which has only the revision. */
 const REVISION_HEADER: HeaderField = { size: revisionHeaderSize, put: putRevisionHeader };
 
 export class LargeTxn implements LargeAnswer {
@@ -24,12 +24,12 @@ export class LargeTxn implements LargeAnswer {
   readonly #revision: number;
   readonly #succeeded: boolean;
   readonly #ranges: readonly LargeRange[];
-  /** Bytes of each RangeResponse, once all are prepared. */
+  /** The size of each RangeResponse, once all are prepared. */
   #sizes: readonly number[] | undefined;
-  /** The range that is being prepared, and later written. */
+  /** Index of the range that is being prepared or, later, written. */
   #at: number;
   #isHeadWritten: boolean;
-  /** Tags and lengths of the current RangeResponse were written. */
+  /** True once the tags and lengths before the current RangeResponse have been written. */
   #isFramed: boolean;
 
   /** Use `planReadonlyTxn`. Throws FutureRev or Compacted. */
@@ -109,7 +109,7 @@ export class LargeTxn implements LargeAnswer {
     return head;
   }
 
-  /** Tags and lengths before the current RangeResponse. */
+  /** Encodes the tags and lengths that precede the current RangeResponse. */
   #frame(allocate: (bytes: number) => Uint8Array): Uint8Array {
     const size = this.#sizes![this.#at]!;
     const bytes = frameSize(size);
@@ -127,7 +127,7 @@ export class LargeTxn implements LargeAnswer {
   }
 }
 
-/** Tags and lengths before a RangeResponse. */
+/** The size of the tags and lengths that precede a RangeResponse. */
 function frameSize(size: number): number {
   const op = 1 + sizeOfDelimited(size);
   return 1 + sizeOfDelimited(op) - size;

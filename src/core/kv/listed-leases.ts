@@ -1,15 +1,15 @@
-/** The leases of a long keys-only list, by the positions of their keys. A key without one takes no memory here. */
+/** The leases of the keys in a large keys-only range, by key position. A key without a lease takes no memory here. */
 import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 import { setWord, signedWord, wordHigh, wordLow } from "../../proto/word.ts";
 import { Column } from "./column.ts";
 
 export class ListedLeases {
-  /** For the owner, who counts and clears them. */
+  /** Exposed so that `LargeRangeHits` can measure and free the columns. */
   readonly columns: readonly Column[];
   readonly #positions: Column;
   readonly #lows: Column;
   readonly #highs: Column;
-  /** The row after the last one found. Most lists are written in the order of their keys. */
+  /** The row after the last one found, which is tried first because most responses are written in key order. */
   #nextRow = 0;
 
   constructor(memory: SpareMemory) {
@@ -19,7 +19,7 @@ export class ListedLeases {
     this.columns = [this.#positions, this.#lows, this.#highs];
   }
 
-  /** Positions must ascend. */
+  /** Records the lease of the key at `position`. Positions must be added in ascending order. */
   add(position: number, lease: bigint): void {
     setWord(lease);
     this.#positions.push(position);
@@ -27,13 +27,13 @@ export class ListedLeases {
     this.#highs.push(wordHigh());
   }
 
-  /** 0n for a position that was not added. */
+  /** Returns the lease at `position`, or 0n if none was added. */
   get(position: number): bigint {
     const row = this.#rowOf(position);
     return row < 0 ? 0n : signedWord(this.#lows.get(row), this.#highs.get(row));
   }
 
-  /** For a position that was added. */
+  /** Replaces the lease at a position that was already added. */
   set(position: number, lease: bigint): void {
     const row = this.#rowOf(position);
     setWord(lease);

@@ -1,12 +1,11 @@
 /**
- * How many bytes the next piece of a long answer gets, so that reading it takes about `pieceMs`. A value that is not
- * cached takes ten to a thousand times as long as one that is, and only the time of the last piece tells which kind
- * comes.
+ * Sizes the chunks of a large response so that reading each takes about `pieceMs`. An uncached value takes ten to a
+ * thousand times as long as a cached one, and the previous chunk's time is the only predictor.
  */
 
-/** Nothing is known about the disk yet: some twenty small values. */
+/** Size of the first chunk, when the disk's speed is unknown: about twenty small values. */
 const FIRST_BYTES = 4096;
-/** A quick piece may have been luck. */
+/** Limits the growth per chunk, because one fast chunk may have been luck. */
 const GROWTH_MAX = 8;
 
 export class PiecePace {
@@ -20,15 +19,15 @@ export class PiecePace {
     this.#pieceMs = pieceMs;
   }
 
-  /** For the next piece, which holds one KeyValue in any case. */
+  /** The target size of the next chunk. A chunk always holds at least one KeyValue. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** The last piece had `bytes` and took so many milliseconds. */
+  /** Records the size and duration of the last chunk. */
   took(bytes: number, ms: number): void {
     const growth = Math.min(GROWTH_MAX, this.#pieceMs / ms);
-    // A short piece, such as the tags between two ranges, is no reason for more short ones unless it was slow.
+    // A small chunk, such as the tags between two ranges, lowers the target size only if it was slow.
     const least = growth < 1 ? 1 : this.#bytes;
     this.#bytes = Math.min(this.#bytesMax, Math.max(least, Math.floor(bytes * growth)));
   }

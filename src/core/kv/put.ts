@@ -12,9 +12,9 @@ import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } fro
 import type { ResponseRoom } from "./response-limit.ts";
 
 /**
- * Puts one key as a transaction of its own. Without a header no response is made (nobody waits on this member). Throws
- * LeaseNotFound, or KeyNotFound when ignore_value or ignore_lease needs a key that is not there; nothing is written
- * then.
+ * Puts one key in a transaction of its own. `header` is undefined if no caller on this member is waiting, and then no
+ * response is built. Throws LeaseNotFound, or KeyNotFound if ignore_value or ignore_lease refers to a missing key.
+ * Nothing is written in those cases.
  */
 export function applyPut(store: Store, request: PutRequest, header: ResponseHeaderEncoder | undefined): Applied {
   checkLease(store, request);
@@ -40,7 +40,7 @@ function checkLease(store: Store, request: PutRequest): void {
   if (request.lease !== 0n && !store.leases.has(request.lease)) throw etcdError("LeaseNotFound");
 }
 
-/** Throws what a put of a transaction may fail with, on the state before the transaction. */
+/** Checks a transaction's put against the state before the transaction. Throws LeaseNotFound or KeyNotFound. */
 export function checkPutOp(store: Store, request: PutRequest): void {
   checkLease(store, request);
   if (!request.ignoreValue && !request.ignoreLease) return;
@@ -48,12 +48,12 @@ export function checkPutOp(store: Store, request: PutRequest): void {
   if (store.index.get(latin1(request.key))?.isLive !== true) throw etcdError("KeyNotFound");
 }
 
-/** A put within a transaction, for its response. */
+/** The result of a put within a transaction. */
 export class PutOpResult {
   readonly revision: number;
-  /** A view of stored bytes. */
+  /** The previous KeyValue, as a view of stored bytes. */
   readonly prevKv: Uint8Array | undefined;
-  /** Takes the place of `prevKv` in a staged transaction. */
+  /** The prev_kv field already encoded, which a staged (multi-step) transaction provides instead of `prevKv`. */
   readonly encoded: EncodedPieces | undefined;
 
   constructor(revision: number, prevKv: Uint8Array | undefined, encoded?: EncodedPieces) {
@@ -63,7 +63,7 @@ export class PutOpResult {
   }
 }
 
-/** Puts within an open transaction; the checks passed. */
+/** Executes a put within an open transaction. The request must have passed `checkPutOp`. */
 export function executePutOp(store: Store | StagedWrite, request: PutRequest): PutOpResult {
   const key = latin1(request.key);
   const needsPrevious = request.prevKv || request.ignoreValue || request.ignoreLease;
@@ -72,7 +72,10 @@ export function executePutOp(store: Store | StagedWrite, request: PutRequest): P
   return new PutOpResult(store.readRevision, request.prevKv ? previous : undefined);
 }
 
-/** {@link executePutOp} with a result that outlives the turn. Without `room` nobody waits for it. */
+/**
+ * Like {@link executePutOp}, but the result stays valid after this event-loop iteration. `room` is undefined if no
+ * caller is waiting for the response.
+ */
 export function stagePutOp(write: StagedWrite, request: PutRequest, room: ResponseRoom | undefined): PutOpResult {
   const { revision, prevKv } = executePutOp(write, request);
   if (prevKv === undefined || room === undefined) return new PutOpResult(revision, undefined);
@@ -96,12 +99,13 @@ function writePut(
   if (request.prevKv || request.ignoreValue || request.ignoreLease) store.counts.ranges++;
   if (request.ignoreValue || request.ignoreLease) {
     const kv = new KeyValueReader();
-    // Absent only when an unbounded deletion before it in the same transaction took the key, which validation lets
-    // pass. Then value and lease are empty. DIVERGES: etcd 3.7.1 panics here, on every member (ADR 0011).
+    // `previous` is missing only if an earlier unbounded deletion in the same transaction removed the key, which
+    // validation allows. The value and lease are then empty.
+    // DIVERGES: etcd 3.7.1 panics here, on every member (ADR 0011).
     kv.parse(previous ?? EMPTY_BYTES);
     if (request.ignoreValue) ({ value } = kv);
-    // A damaged database may have lost the lease but not its key. DIVERGES: etcd 3.7.1 panics then, on every start
-    // again.
+    // A corrupt database may have lost the lease but kept its key.
+    // DIVERGES: etcd 3.7.1 panics in that case, and again at every start.
     if (request.ignoreLease) lease = store.leases.has(kv.lease) ? kv.lease : 0n;
   }
   store.put(key, request.key, value, lease);
@@ -113,7 +117,7 @@ export function putOpSize(result: PutOpResult): number {
   return revisionHeaderSize(revision) + (encoded?.length ?? prevBytes);
 }
 
-/** Without what is `encoded` already. */
+/** Writes the PutResponse of a transaction's operation, except the bytes in `result.encoded`. */
 export function putPutOp(result: PutOpResult, into: Uint8Array, at: number): number {
   const { prevKv } = result;
   return putRevisionHeader(into, prevKv === undefined ? at : putPrevious(into, at, prevKv), result.revision);

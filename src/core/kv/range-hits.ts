@@ -1,6 +1,6 @@
 /**
- * Keys that a range found in the index, with what sorting and filtering need; values only where an order by value asks
- * for them.
+ * The keys that a range found in the index, with the metadata needed to sort and filter them. Values are loaded here
+ * only to sort by value.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { KeyBlock } from "../mvcc/key-block.ts";
@@ -17,11 +17,11 @@ export class RangeHit {
   readonly sub: number;
   readonly created: number;
   readonly version: number;
-  /** Length of the stored bytes; -1 when the index does not know (an older version). */
+  /** The stored KeyValue's size, or -1 for an older version, whose size the index does not know. */
   readonly storedBytes: number;
-  /** Filled for an order by value. */
+  /** The value. Set only when sorting by value. */
   value: Uint8Array;
-  /** Filled when it was read. */
+  /** The stored KeyValue, if it has already been read. */
   stored: Uint8Array | undefined;
 
   constructor(entry: KeyEntry, found: FoundRevision) {
@@ -45,7 +45,7 @@ export class RangeHit {
     return this.#block.keyLength(this.#slot);
   }
 
-  /** A KeyValue without its value. */
+  /** Encodes the KeyValue without its value. */
   encodeKeyOnly(lease: bigint): Uint8Array {
     const { created, main, version } = this;
     const kv = new Uint8Array(keyValueSize(this.keyLength, created, main, version, 0, lease));

@@ -1,12 +1,12 @@
 /**
- * Filters and order of a range (etcd server/etcdserver/txn/range.go): decided on the index alone, except for the order
- * by value.
+ * The filters and sort order of a range (etcd server/etcdserver/txn/range.go). Only sorting by value needs more than
+ * the index.
  */
 import { compareBytes } from "../../base/bytes.ts";
 import { type RangeRequest, SortOrder, SortTarget } from "../../proto/generated/rpc.ts";
 import type { RangeHit } from "./range-hits.ts";
 
-/** The index gives keys in ascending order already. */
+/** Whether the request uses the default order, ascending by key, which is the order of the index. */
 export function isDefaultOrdering(request: RangeRequest): boolean {
   return (
     request.sortOrder === SortOrder.NONE ||
@@ -24,8 +24,8 @@ export function hasRevisionFilters(request: RangeRequest): boolean {
 }
 
 /**
- * Whether the request must see all keys of its range before its limit counts. `sort_target` alone, without an order,
- * sorts ascending.
+ * Whether all keys of the range must be fetched before the limit is applied. A `sort_target` without a sort order does
+ * not require that, although it sorts ascending.
  */
 export function needsWholeRange(request: RangeRequest): boolean {
   return !isDefaultOrdering(request) || hasRevisionFilters(request);
@@ -43,14 +43,14 @@ export function isSorted(request: RangeRequest): boolean {
   return request.sortTarget !== SortTarget.KEY || request.sortOrder === SortOrder.DESCEND;
 }
 
-/** -1 for a descending order. */
+/** Returns -1 for a descending order, and 1 otherwise. */
 export function signOf(request: RangeRequest): 1 | -1 {
   return request.sortOrder === SortOrder.DESCEND ? -1 : 1;
 }
 
 /**
- * The order of a request as a comparison; equal ones stay in key order. For the order by value the hits carry their
- * values.
+ * Returns a comparator for the request's sort order. Ties stay in key order. To sort by value, the hits' values must be
+ * loaded.
  */
 export function comparisonOf(request: RangeRequest): (a: RangeHit, b: RangeHit) => number {
   const ascending = ascendingBy(request.sortTarget);

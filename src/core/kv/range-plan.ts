@@ -1,6 +1,6 @@
 /**
- * Ranges of any size without holding the event loop: small ones are executed at once, large ones become a
- * {@link LargeRange} that the server drives in slices over a pinned reader.
+ * Plans a range of any size without blocking the event loop. A small range is executed immediately. A large one becomes
+ * a {@link LargeRange}, which the server runs in slices on a pinned reader.
  *
  *     const plan = planRange(store, request);
  *     if (plan.large === undefined) return call.reply(encodeRangeResponse(plan.result, header));
@@ -8,9 +8,11 @@
  *     const reader = await backend.pin();
  *     while (!large.prepare(reader)) await yieldTurn();
  *     call.beginMessage(large.messageBytes(header));
- *     for (let piece; (piece = large.nextPiece(reader, header)) !== undefined; ) { call.continueMessage(piece); await
- *     drained(); }
- *     large.close(); reader.release();                                                  // in every case
+ *     for (let chunk; (chunk = large.nextPiece(reader, header)) !== undefined; ) {
+ *       call.continueMessage(chunk);
+ *       await drained();
+ *     }
+ *     large.close(); reader.release();    // also after an error
  */
 import { latin1 } from "../../base/bytes.ts";
 import { type RangeRequest, SortTarget } from "../../proto/generated/rpc.ts";
@@ -29,19 +31,19 @@ import {
 } from "./range.ts";
 import { type RangeHit, RangeHits } from "./range-hits.ts";
 
-/** What a small range may cost: about 2 ms at 1 us a key, and as much to pass over others or count them. */
+/** The limits of a small range: about 2 ms at 1 us per key, and as long again to skip or count other index entries. */
 export const SMALL: RangeSlice = { keys: 2000, bytes: 1024 * 1024, entries: 5000 };
 
 export interface RangePlan {
   /** The result of a small range. */
   readonly result: RangeResult | undefined;
-  /** The plan of a large one; exactly one of the two is set. */
+  /** The plan of a large range. Exactly one of `result` and `large` is set. */
   readonly large: LargeRange | undefined;
 }
 
 /**
- * Plans a checked request outside of any write transaction. `slice` takes the place of what small ranges, and the
- * slices of large ones, are allowed. Throws FutureRev or Compacted.
+ * Plans a validated request, outside any write transaction. `slice` overrides the limits both for a small range and for
+ * each slice of a large one. Throws FutureRev or Compacted.
  */
 export function planRange(store: Store, request: RangeRequest, slice?: RangeSlice): RangePlan {
   if (request.rangeEnd.length === 0) return small(executeRange(store, request));
@@ -87,9 +89,9 @@ function large(store: Store, request: RangeRequest, atRevision: number, slice?: 
 }
 
 /**
- * Whether the values of the hits are few bytes, and quick to read. The index knows the sizes of newest versions only.
- * All are read here, to notice a slow disk: a few hundred keys in as many uncached pages took a second, and the other
- * members elected a new leader.
+ * Whether the hits' values are small in total and fast to read. The index knows only the sizes of newest versions. The
+ * values are read here in order to detect a slow disk: a few hundred keys on as many uncached pages once took a second,
+ * and the other members elected a new leader.
  */
 function isSmall(store: Store, hits: readonly RangeHit[], bytesMax: number, isFromIndex: boolean): boolean {
   const { backend } = store;

@@ -1,8 +1,8 @@
 /**
- * RangeStream (etcd server/etcdserver/v3_server.go `rangeStream`): a range in chunks, each a RangeResponse of keys
- * only, the last with header, more and count. The first chunk has ten keys; the number doubles or halves when a chunk
- * is under half or over twice the target size. All chunks are read at the revision of the first. Chunks are built in
- * slices.
+ * RangeStream (etcd server/etcdserver/v3_server.go `rangeStream`) returns a range in chunks. Each chunk is a
+ * RangeResponse with only `kvs`, and the last also has the header, `more` and `count`. The first chunk has ten keys.
+ * The number doubles after a chunk under half the target size, and halves after one over twice that size. All chunks
+ * are read at the revision of the first, and each is built in slices.
  */
 import { keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
@@ -26,17 +26,21 @@ import { type RangeHit, RangeHits } from "./range-hits.ts";
 import { comparisonOf, isSorted } from "./range-order.ts";
 import { type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 
-/** A KeyValue that is held, beside its bytes: their array, and the view of its value. */
+/** Heap overhead of one buffered KeyValue in addition to its bytes: the typed array, and the view of its value. */
 export const HELD_KV_BYTES = 320;
 const FIRST_CHUNK_KEYS = 10;
 const SLICE: RangeSlice = { keys: 100, bytes: 256 * 1024, entries: 500 };
 
 export class RangeStream {
-  /** May be replaced between two steps by a store of the same history, after a snapshot: the rest is read there. */
+  /**
+   * The store to read from. After a snapshot, the caller may replace it between two steps with a store that has the
+   * same history.
+   */
   store: Store;
   /**
-   * A chunk ends early once it holds more. DIVERGES: etcd's has all keys if the limit is negative, and thousands of
-   * large values if they follow small ones (ADR 0063).
+   * A chunk ends early once it uses more memory than this.
+   * DIVERGES: etcd's chunk has all keys if the limit is negative, and thousands of large values if they follow small
+   * ones (ADR 0063).
    */
   heldBytesMax: number;
   readonly #request: RangeRequest;
@@ -46,24 +50,27 @@ export class RangeStream {
   readonly #atRevision: number;
   readonly #headerRevision: number;
   readonly #keysMax: number;
-  /** The next key to look at; undefined when the range is read. */
+  /** The next key to read, or undefined at the end of the range. */
   #next: string | undefined;
   #chunkKeys: number;
   readonly #chunk: ChunkBytes;
   readonly #sorts: boolean;
   readonly #unsorted: { readonly hit: RangeHit; readonly kv: Uint8Array }[];
   #unsortedBytes: number;
-  /** While the keys behind the last chunk are counted. Its revision is held in that store meanwhile. */
+  /**
+   * Set while the keys after the last chunk are being counted. The stream's revision is held in `store` during the
+   * count.
+   */
   #rest: { readonly store: Store; readonly cursor: CountCursor } | undefined;
   #sent: number;
   #isDone: boolean;
 
   /**
-   * For a request that passed `checkRangeStreamRequest`. `targetBytes`: the size chunks are brought to
-   * (max-request-bytes). Throws FutureRev or Compacted.
+   * The request must have passed `checkRangeStreamRequest`. `targetBytes` is the target chunk size (max-request-bytes).
+   * Throws FutureRev or Compacted.
    */
   constructor(store: Store, request: RangeRequest, targetBytes: number, slice: RangeSlice = SLICE) {
-    // One range for each chunk; this is the first.
+    // Each chunk counts as one range in the metrics. This counts the first.
     store.counts.ranges++;
     this.store = store;
     this.heldBytesMax = Number.POSITIVE_INFINITY;
@@ -74,7 +81,7 @@ export class RangeStream {
     this.#atRevision = store.resolveRevision(request.revision);
     this.#headerRevision = store.revision;
     this.#next = latin1(request.key);
-    // A negative limit is none, and no first chunk of ten either.
+    // A negative limit means no limit, and also lifts the ten-key limit of the first chunk.
     this.#keysMax = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
     this.#chunkKeys = request.limit < 0 ? Number.POSITIVE_INFINITY : Math.min(FIRST_CHUNK_KEYS, this.#keysMax);
     this.#chunk = new ChunkBytes(store.chunkMemory);
@@ -86,20 +93,20 @@ export class RangeStream {
     this.#isDone = false;
   }
 
-  /** The last chunk was returned. */
+  /** True once the last chunk has been returned. */
   get isDone(): boolean {
     return this.#isDone;
   }
 
-  /** The memory of the chunk that is being gathered, about. */
+  /** Approximate memory used by the chunk being built. */
   get heldBytes(): number {
     return this.#chunk.heldBytes + this.#unsortedBytes;
   }
 
   /**
-   * One slice of work: the bytes of a RangeStreamResponse when a chunk is complete, undefined when it takes another
-   * slice. Call until {@link isDone}. A long chunk is written into memory of the `lender`. Throws Compacted when a
-   * compaction passed the revision meanwhile.
+   * Runs one slice. Returns an encoded RangeStreamResponse if a chunk is complete, and undefined otherwise. Call until
+   * {@link isDone}. A large chunk is written into a pooled buffer from `lender`. Throws Compacted if the stream's
+   * revision has been compacted in the meantime.
    */
   step(header: ResponseHeaderEncoder, lender?: Lender): Uint8Array | undefined {
     if (this.#rest === undefined) {
@@ -119,18 +126,18 @@ export class RangeStream {
     return this.#lastChunk(header, lender, cursor.count);
   }
 
-  /** Lets compactions go on. Must be called unless the stream is done; repeated calls do nothing. */
+  /** Allows compactions to proceed. Must be called unless the stream is done; repeated calls do nothing. */
   close(): void {
     this.#rest?.store.release(this.#atRevision);
     this.#rest = undefined;
   }
 
-  /** Keys of the chunk so far. */
+  /** Number of keys in the current chunk. */
   get #gathered(): number {
     return this.#chunk.count + this.#unsorted.length;
   }
 
-  /** True when the chunk has all its keys, and the one behind them is known, if there is one. */
+  /** Adds keys to the chunk. Returns true when the chunk is complete and the key after it, if any, is known. */
   #gather(): boolean {
     const store = this.store;
     if (this.#next === undefined) return true;
@@ -154,7 +161,7 @@ export class RangeStream {
     return this.#next === undefined;
   }
 
-  /** A chunk that is sorted keeps what it is sorted by. */
+  /** Buffers a KeyValue of a chunk that must be sorted, together with the fields to sort by. */
   #keepUnsorted(hit: RangeHit, kv: Uint8Array): void {
     if (this.#request.sortTarget === SortTarget.VALUE) {
       const stored = new KeyValueReader();
@@ -166,9 +173,9 @@ export class RangeStream {
   }
 
   /**
-   * A sort target without an order sorts ascending, as in a plain range; here each chunk by itself.
-   * DIVERGES: etcd then goes on behind the last key of the sorted chunk, and so leaves out or repeats keys. Here chunks
-   * follow the keys.
+   * Sorts the current chunk on its own. As in a plain range, a sort target without a sort order sorts ascending.
+   * DIVERGES: etcd then resumes after the last key of the sorted chunk, and so omits or repeats keys. Here chunks
+   * always advance in key order.
    */
   #sortChunk(): void {
     const compare = comparisonOf(this.#request);
@@ -177,8 +184,8 @@ export class RangeStream {
   }
 
   /**
-   * The size that sets the next one's is that of the chunk as a plain range would answer it: with header, more and the
-   * count it saw.
+   * Encodes a chunk other than the last. The next chunk's key count is based on the size that this one would have as a
+   * plain RangeResponse, with header, `more` and `count`.
    */
   #innerChunk(header: ResponseHeaderEncoder, lender: Lender | undefined): Uint8Array {
     const { count, bytes } = this.#chunk;
@@ -190,7 +197,7 @@ export class RangeStream {
     return framed(response, this.#chunk.moveTo(response, response.length));
   }
 
-  /** `rest`: keys of the range that were not sent. */
+  /** Encodes the last chunk. `rest` is the number of keys in the range that were not sent. */
   #lastChunk(header: ResponseHeaderEncoder, lender: Lender | undefined, rest: number): Uint8Array {
     this.#isDone = true;
     const count = this.#sent + rest;
@@ -202,7 +209,7 @@ export class RangeStream {
   }
 }
 
-/** Makes a RangeStreamResponse of the RangeResponse that begins at `at`. */
+/** Wraps the RangeResponse that starts at offset `at` in a RangeStreamResponse. */
 function framed(response: Uint8Array, at: number): Uint8Array {
   response[putUint32(response, at, response.length - at) - 1] = 0x0a;
   return response;

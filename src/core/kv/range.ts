@@ -1,7 +1,7 @@
 /**
- * Execution of a range (etcd server/etcdserver/txn/range.go): revision, then index, filters, order, limit, and last the
- * stored bytes of what is left. `count` is the number of keys in the range at the revision, whatever filters and limit
- * do; `more` comes from the limit.
+ * Executes a range (etcd server/etcdserver/txn/range.go): resolves the revision, looks up the index, filters, sorts,
+ * applies the limit, and only then reads the stored values. `count` is the number of keys in the range at the revision,
+ * regardless of filters and limit. `more` says whether the limit cut off any keys.
  */
 import { EMPTY_BYTES, keyAfter, latin1 } from "../../base/bytes.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
@@ -17,19 +17,22 @@ import { comparisonOf, hasRevisionFilters, isSorted, needsWholeRange, passesFilt
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 
 /**
- * The most that one turn of the event loop does of a range. Tests set less, so that a few keys are treated as very many
- * are.
+ * Limits on the work that a range does in one event-loop iteration. Tests lower them to run the large-range code on a
+ * few keys.
  */
 export interface RangeSlice {
-  /** Keys found, or values read. */
+  /** Maximum number of keys found, or of values read. */
   readonly keys: number;
-  /** Of what is read. */
+  /** Maximum number of bytes read. */
   readonly bytes: number;
-  /** Looked at in the index, deleted keys among them. */
+  /** Maximum number of index entries examined, including deleted keys. */
   readonly entries: number;
 }
 
-/** Views of stored bytes: valid in the turn of the execution. */
+/**
+ * The result of a range. It holds views of stored bytes, which are valid only in the event-loop iteration that executed
+ * it.
+ */
 export class RangeResult {
   /** Revision of the store, for the header. */
   readonly revision: number;
@@ -37,7 +40,10 @@ export class RangeResult {
   readonly more: boolean;
   /** Encoded KeyValues. */
   readonly kvs: readonly Uint8Array[];
-  /** Takes the place of all but the revision in a staged transaction. */
+  /**
+   * The response body already encoded, which a staged (multi-step) transaction provides instead of `count`, `more` and
+   * `kvs`.
+   */
   readonly encoded: EncodedPieces | undefined;
 
   constructor(revision: number, count: number, more: boolean, kvs: readonly Uint8Array[], encoded?: EncodedPieces) {
@@ -52,8 +58,8 @@ export class RangeResult {
 const NO_KVS: readonly Uint8Array[] = [];
 
 /**
- * Executes a checked request in one go. Throws FutureRev or Compacted. Inside of a write transaction it sees the writes
- * so far.
+ * Executes a validated request synchronously. Throws FutureRev or Compacted. Inside a write transaction, it sees the
+ * writes so far.
  */
 export function executeRange(store: Store, request: RangeRequest): RangeResult {
   store.counts.ranges++;
@@ -80,8 +86,8 @@ export function executeRange(store: Store, request: RangeRequest): RangeResult {
 }
 
 /**
- * For a range within a transaction. Stricter than for one on its own: a negative revision below the last compaction (-1
- * when there was none) fails too.
+ * Checks the revision of a range within a transaction. This is stricter than for a standalone range: a negative
+ * revision also fails if it is below the last compaction (-1 if there was none).
  */
 export function checkRangeOp(store: Store, request: RangeRequest): void {
   if (request.revision === 0) return;
@@ -93,19 +99,19 @@ function isPlainRead(request: RangeRequest): boolean {
   return !request.countOnly && !request.keysOnly && !hasRevisionFilters(request);
 }
 
-/** How many keys must be fetched: one more than the limit tells whether there are more. 0: all. */
+/** The number of keys to fetch, or 0 for all. Fetching one more than the limit shows whether there are more. */
 export function fetchLimit(request: RangeRequest): number {
   return request.limit > 0 && !needsWholeRange(request) ? request.limit + 1 : 0;
 }
 
-/** What of the keys in its range a request is answered with, in that order. */
+/** The hits that go into the response, in response order. */
 export interface AnsweredHits {
   readonly hits: readonly RangeHit[];
-  /** The limit left some out. */
+  /** True if the limit cut off some keys. */
   readonly more: boolean;
 }
 
-/** Reads no values but for an order by them. */
+/** Filters, sorts and limits the hits. Reads values only to sort by value. */
 export function answeredHits(store: Store, request: RangeRequest, found: RangeHit[]): AnsweredHits {
   let hits = found;
   if (hasRevisionFilters(request)) hits = hits.filter((hit) => passesFilters(request, hit.main, hit.created));
@@ -113,14 +119,15 @@ export function answeredHits(store: Store, request: RangeRequest, found: RangeHi
   if (isSorted(request) && hits.length > 1) {
     if (request.sortTarget === SortTarget.VALUE) loadValues(store, hits);
     const compare = comparisonOf(request);
-    // What locks, elections and queues ask for, each waiter for itself.
+    // With a limit of 1, find the minimum without sorting. Every waiter on a lock, election or queue sends such a
+    // request.
     if (request.limit === 1) hits = [hits.reduce((first, hit) => (compare(hit, first) < 0 ? hit : first))];
     else hits.sort(compare);
   }
   return { hits: more ? hits.slice(0, request.limit) : hits, more };
 }
 
-/** Reads what the request is answered with. */
+/** Reads the KeyValues of the selected hits, and builds the result. */
 export function finishRange(
   store: Store,
   request: RangeRequest,
@@ -143,8 +150,10 @@ function loadValues(store: Store, hits: readonly RangeHit[]): void {
 }
 
 /**
- * The KeyValue of a response; with keys_only it is fresh memory. `hasLeases`: see {@link listsLeasedKeys}.
- * DIVERGES: etcd 3.7 leaves the lease out of a keys-only range. This is as in 3.6, which Vitess's locks rely on.
+ * Returns a hit's KeyValue as it is sent. With keys_only it is newly allocated. For `hasLeases`, see
+ * {@link listsLeasedKeys}.
+ * DIVERGES: etcd 3.7 omits the lease from a keys-only range. This code includes it as 3.6 does, which Vitess's locks
+ * rely on.
  */
 export function wireKv(store: Store, request: RangeRequest, hit: RangeHit, hasLeases: boolean): Uint8Array {
   if (request.keysOnly && request.sortTarget !== SortTarget.VALUE && isCurrent(store, hit.main, hit.storedBytes))
@@ -154,19 +163,22 @@ export function wireKv(store: Store, request: RangeRequest, hit: RangeHit, hasLe
 }
 
 /**
- * Whether the lessor knows the lease of this revision of a key. For an older one, and for a put of the open
- * transaction, only the stored bytes do. `storedBytes`: as `KeyEntry.storedBytesOf`.
+ * Whether this is a key's newest committed revision, whose lease the lessor knows. For an older revision or a put in
+ * the open transaction, the lease must be read from the stored bytes. `storedBytes` comes from
+ * `KeyEntry.storedBytesOf`.
  */
 export function isCurrent(store: Store, main: number, storedBytes: number): boolean {
   return storedBytes >= 0 && main <= store.revision;
 }
 
-/** Whether a keys-only range has keys with a lease now. Most have none, and are spared a lookup for each key. */
+/**
+ * Whether a keys-only range currently contains any key with a lease. Most do not, which saves a lease lookup per key.
+ */
 export function listsLeasedKeys(store: Store, { keysOnly, key, rangeEnd }: RangeRequest): boolean {
   return keysOnly && store.leases.hasKeysIn(latin1(key), latin1(rangeEnd.length === 0 ? keyAfter(key) : rangeEnd));
 }
 
-/** Stored bytes without their value; the lease stays. */
+/** Re-encodes a stored KeyValue without its value. The lease is kept. */
 export function withoutValue(stored: Uint8Array): Uint8Array {
   const kv = new KeyValueReader();
   kv.parse(stored);
@@ -174,12 +186,12 @@ export function withoutValue(stored: Uint8Array): Uint8Array {
   return encodeKeyValue(undefined, kv.keyBytes, createRevision, modRevision, version, EMPTY_BYTES, kv.lease);
 }
 
-/** Bytes of what follows the KeyValues of a RangeResponse. */
+/** The size of `more` and `count`, which follow the KeyValues in a RangeResponse. */
 export function rangeTailSize(more: boolean, count: number): number {
   return (more ? 2 : 0) + (count === 0 ? 0 : 1 + sizeOfInt64(count));
 }
 
-/** Writes that so that it ends before `at`; returns where it starts. */
+/** Writes `more` and `count` so that they end at offset `at`. Returns their start offset. */
 export function putRangeTail(into: Uint8Array, at: number, more: boolean, count: number): number {
   if (count !== 0) {
     at = putInt64(into, at, count);
@@ -192,7 +204,7 @@ export function putRangeTail(into: Uint8Array, at: number, more: boolean, count:
   return at;
 }
 
-/** Bytes of a RangeResponse behind its header. */
+/** The size of a RangeResponse without its header. */
 function rangeBodySize(result: RangeResult): number {
   if (result.encoded !== undefined) return result.encoded.length;
   let size = rangeTailSize(result.more, result.count);
@@ -202,8 +214,8 @@ function rangeBodySize(result: RangeResult): number {
 }
 
 /**
- * Writes a RangeResponse without its header, and without what is `encoded` already, so that it ends before `at`;
- * returns where it starts.
+ * Writes a RangeResponse so that it ends at offset `at`, except for its header and the bytes in `result.encoded`.
+ * Returns the start offset.
  */
 function putRangeBody(result: RangeResult, into: Uint8Array, at: number): number {
   if (result.encoded !== undefined) return at;
@@ -216,20 +228,23 @@ function putRangeBody(result: RangeResult, into: Uint8Array, at: number): number
   return at;
 }
 
-/** From here on a response is worth memory that is used again. */
+/** A response of at least this size uses a pooled buffer. */
 const LENT_BYTES_MIN = 32 * 1024;
 
-/** Has memory for a response that is used again once that was sent: a call. */
+/** Provides a response buffer that is reused once the response has been sent. A gRPC call implements this. */
 export interface Lender {
   lend(bytes: number): Uint8Array;
 }
 
-/** For a response of so many bytes; contents undefined. */
+/** Returns an uninitialized buffer for a response of the given size. */
 export function responseMemory(bytes: number, header: ResponseHeaderEncoder, lender: Lender | undefined): Uint8Array {
   return bytes >= LENT_BYTES_MIN && lender !== undefined ? lender.lend(bytes) : header.allocate(bytes);
 }
 
-/** A whole RangeResponse, copied: it outlives the turn. A long one is written into memory of the `lender`. */
+/**
+ * Encodes a whole RangeResponse. The result is a copy, which stays valid after this event-loop iteration. A large
+ * response is written into a pooled buffer from `lender`.
+ */
 export function encodeRangeResponse(result: RangeResult, header: ResponseHeaderEncoder, lender?: Lender): Uint8Array {
   const size = header.size(result.revision) + rangeBodySize(result);
   const bytes = responseMemory(size, header, lender);
@@ -237,7 +252,7 @@ export function encodeRangeResponse(result: RangeResult, header: ResponseHeaderE
   return bytes;
 }
 
-/** Bytes of a RangeResponse inside of a transaction. */
+/** The size of a RangeResponse within a transaction's response. */
 export function rangeOpSize(result: RangeResult): number {
   return revisionHeaderSize(result.revision) + rangeBodySize(result);
 }
@@ -247,20 +262,20 @@ export function putRangeOp(result: RangeResult, into: Uint8Array, at: number): n
 }
 
 /**
- * The first key of a range in the request's order, found without holding the others. Locks and elections ask for it in
- * one turn, and their name may be the prefix of all keys (ADR 0063).
+ * Finds a range's first key in the request's sort order, without keeping the other keys in memory. Locks and elections
+ * run this query in one event-loop iteration, and their name may be a prefix of all keys (ADR 0063).
  */
 class FirstHit implements HitSink {
-  /** Keys of the range, those included that the request filters out. */
+  /** Number of keys in the range, including those that the request filters out. */
   found: number = 0;
-  /** None or one. */
+  /** The first hit, or nothing if no key has passed the filters. */
   readonly hits: RangeHit[] = [];
-  /** Another key has passed the filters too. */
+  /** True if more than one key has passed the filters. */
   more: boolean = false;
   readonly #request: RangeRequest;
   readonly #compare: (a: RangeHit, b: RangeHit) => number;
 
-  /** Not for an order by value. */
+  /** The request must not sort by value. */
   constructor(request: RangeRequest) {
     this.#request = request;
     this.#compare = comparisonOf(request);

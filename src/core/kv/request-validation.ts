@@ -1,6 +1,6 @@
 /**
- * What a request must fulfil before it is proposed or served (etcd server/etcdserver/api/v3rpc/key.go): throws the
- * EtcdError that clients know. Checks that need the store are made when a request is executed.
+ * Validates a request before it is proposed or served (etcd server/etcdserver/api/v3rpc/key.go), and throws the same
+ * errors as etcd. Checks that need the store are made when the request is executed.
  */
 import { type EtcdErrorName, etcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
@@ -35,8 +35,8 @@ export function checkPutRequest(request: PutRequest): void {
 }
 
 /**
- * {@link checkPutRequest} on the bytes of a PutRequest, for requests that are passed on without decoding. Returns the
- * name of the error, undefined for a good request. Throws ProtoError on malformed bytes.
+ * Like {@link checkPutRequest}, for an encoded request that is proposed without being decoded. Returns the name of the
+ * error, or undefined for a valid request. Throws ProtoError on malformed bytes.
  */
 export function putRequestFault(bytes: Uint8Array, start: number, end: number): EtcdErrorName | undefined {
   const reader = new Reader(bytes, start, end);
@@ -79,7 +79,10 @@ export function checkDeleteRangeRequest(request: DeleteRangeRequest): void {
   if (request.key.length === 0) throw etcdError("EmptyKey");
 }
 
-/** `txnOpsMax`: etcd's max-txn-ops (128); nested transactions share what their parents leave. */
+/**
+ * `txnOpsMax` is etcd's max-txn-ops (128 by default). A nested transaction may use only what its ancestors leave of
+ * that limit.
+ */
 export function checkTxnRequest(request: TxnRequest, txnOpsMax: number): void {
   checkTxnOps(request, txnOpsMax);
   if (hasDuplicateKey(request.success) || hasDuplicateKey(request.failure)) throw etcdError("DuplicateKey");

@@ -1,9 +1,9 @@
 /**
- * How much memory the response of a write would take, judged by the index before the write is proposed (ADR 0063).
+ * Estimates from the index how much memory a write's response would take, before the write is proposed (ADR 0063).
  *
- * The estimate is never too high for the state that it sees, so a response that fits is not refused. It leaves out what
- * only the execution can tell: keys that an earlier operation changes, and lists that are filtered, read at a past
- * revision, or cut after sorting. `response-limit.ts` bounds those.
+ * The estimate is a lower bound for the current state, so a response that fits is never rejected. It omits what only
+ * execution can determine: keys that an earlier operation changes, and ranges that are filtered, read at a past
+ * revision, or limited after sorting. `response-limit.ts` bounds those.
  */
 import { END_OF_KEYS, latin1 } from "../../base/bytes.ts";
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
@@ -22,18 +22,21 @@ import type { Steps } from "../mvcc/staged-write.ts";
 import { notesBytesMin } from "./large-range-hits.ts";
 import { hasRevisionFilters } from "./range-order.ts";
 
-/** The values of so many keys always fit. */
+/** A response with up to this many values always fits. */
 export const FEW_VALUES = 4;
-/** The tag and the length of a KeyValue, at least. */
+/** The minimum size of a KeyValue's tag and length. */
 const FIELD_BYTES = 2;
 
-/** key <= k < end. */
+/** The keys k with key <= k < end. */
 interface Interval {
   readonly key: string;
   readonly end: string;
 }
 
-/** False for transactions whose response is certain to fit, such as those of kube-apiserver. Looks at no key. */
+/**
+ * Returns false if the transaction's response is certain to fit, as it is for kube-apiserver's transactions. Does not
+ * access the store.
+ */
 export function mayHaveLongResponse({ success, failure }: TxnRequest): boolean {
   return asksForMany(success) || asksForMany(failure);
 }
@@ -53,8 +56,8 @@ export function asksForValues({ requestRange, requestPut, requestDeleteRange }: 
 }
 
 /**
- * `ops`: in their order, without nested transactions. Stops once `bytesMax` is exceeded. The index may change between
- * steps.
+ * Estimates the response's memory in steps, and stops once it exceeds `bytesMax`. `ops` is in execution order, with
+ * nested transactions flattened. The index may change between steps.
  */
 export function* estimateResponse(
   index: KeyIndex,
@@ -99,14 +102,20 @@ export function* estimateResponse(
   return total;
 }
 
-/** Whether it returns the first keys that exist now. */
+/**
+ * Whether the range's result can be predicted from the index: it returns the keys that currently exist, or the first of
+ * them in key order.
+ */
 function isPredictable(list: RangeRequest, changed: readonly Interval[]): boolean {
   if (list.revision > 0 || hasRevisionFilters(list)) return false;
   const isInKeyOrder = list.sortTarget === SortTarget.KEY && list.sortOrder !== SortOrder.DESCEND;
   return list.limit <= 0 || (isInKeyOrder && changed.length === 0);
 }
 
-/** Begins as gRPC's refusal of a long response does, which clients know. */
+/**
+ * The error for a write that is rejected before being proposed. Its message starts like gRPC's "message too large"
+ * error, which clients recognize.
+ */
 export function unproposedRefusal(bytes: number, bytesMax: number): EtcdError {
   return textError(
     GrpcCode.ResourceExhausted,

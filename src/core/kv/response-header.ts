@@ -1,11 +1,11 @@
 /**
- * ResponseHeader as field 1 of every response: cluster and member ID never change, the term seldom, the revision
- * always.
+ * Encodes the ResponseHeader, which is field 1 of every response. The cluster and member IDs never change and the term
+ * rarely does, so only the revision is encoded each time.
  *
  *   0a len | 08 cluster_id | 10 member_id | 18 revision | 20 raft_term
  *
- * Operations inside of a transaction carry a header with the revision alone, nested transactions an empty one (etcd
- * etcdserver/txn/txn.go).
+ * Operations inside a transaction carry a header with only the revision, and nested transactions carry an empty one
+ * (etcd etcdserver/txn/txn.go).
  */
 import { ByteSlab } from "../../base/memory/byte-slab.ts";
 import { putBig, putInt64, putUint32, sizeOfBig, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
@@ -48,7 +48,7 @@ export class ResponseHeaderEncoder {
     }
   }
 
-  /** Bytes of the field, tag and length included. */
+  /** The size of the field, including its tag and length. */
   size(revision: number): number {
     return 1 + sizeOfDelimited(this.#contentSize(revision));
   }
@@ -57,7 +57,7 @@ export class ResponseHeaderEncoder {
     return this.#ids.length + this.#term.length + (revision === 0 ? 0 : 1 + sizeOfInt64(revision));
   }
 
-  /** Writes the field so that it ends before `at`; returns where it starts. */
+  /** Writes the field so that it ends at offset `at`. Returns its start offset. */
   put(into: Uint8Array, at: number, revision: number): number {
     const end = at;
     const term = this.#term;
@@ -75,7 +75,10 @@ export class ResponseHeaderEncoder {
     return at;
   }
 
-  /** Bytes for a response: small ones are cut from a slab, they are sent and dropped together. */
+  /**
+   * Allocates a response buffer. Small ones share a slab (one larger allocation), because they are sent and freed
+   * together.
+   */
   allocate(bytes: number): Uint8Array {
     return this.#slab.take(bytes);
   }
@@ -89,12 +92,12 @@ export class ResponseHeaderEncoder {
   }
 }
 
-/** Bytes of field 1 holding a header with only a revision (0: an empty header). */
+/** The size of a header field that has only a revision. Revision 0 gives an empty header. */
 export function revisionHeaderSize(revision: number): number {
   return revision === 0 ? 2 : 3 + sizeOfInt64(revision);
 }
 
-/** Writes field 1 holding a header with only a revision so that it ends before `at`; returns where it starts. */
+/** Writes a header field that has only a revision, so that it ends at offset `at`. Returns its start offset. */
 export function putRevisionHeader(into: Uint8Array, at: number, revision: number): number {
   if (revision === 0) {
     into[--at] = 0;

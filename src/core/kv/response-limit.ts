@@ -1,7 +1,4 @@
-/**
- * The limits for responses: that of etcd's gRPC server, and a lower one for the memory that the response of a write
- * takes.
- */
+/** Response size limits: that of etcd's gRPC server, and a lower one on the memory that a write's response may use. */
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Store } from "../mvcc/store.ts";
@@ -10,15 +7,16 @@ import type { UnreadList } from "./unread-list.ts";
 /** The longest message that etcd sends. */
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 
-/** So much memory is always granted for finding and sorting the keys of a list. */
+/** A range may always use this much memory to collect and sort its keys. */
 export const NOTES_BYTES_MIN: number = 8 << 20;
 
-/** The end of the message of {@link refuseRead}. */
+/** The suffix of {@link refuseRead}'s error message. */
 const UNFIT_READ_TEXT = "the list does not fit into the member's free memory";
 
 /**
- * Why a read that needs so much memory is given up; undefined when it may go on. Begins as gRPC's refusal of a long
- * response does, which clients know. DIVERGES: etcd builds every response, also where that gets it killed (ADR 0063).
+ * Returns the error for a read that needs more than `bytesMax` of memory, or undefined if it may continue. The message
+ * starts like gRPC's "message too large" error, which clients recognize.
+ * DIVERGES: etcd builds every response, even if it runs out of memory doing so (ADR 0063).
  */
 export function refuseRead(bytes: number, bytesMax: number): EtcdError | undefined {
   const refusal = refuseResponse(bytes, bytesMax);
@@ -28,14 +26,17 @@ export function refuseRead(bytes: number, bytesMax: number): EtcdError | undefin
   );
 }
 
-/** The error of {@link refuseRead}, from the text that another member has sent; undefined for any other text. */
+/**
+ * Reconstructs {@link refuseRead}'s error from a message sent by another member. Returns undefined for any other
+ * message.
+ */
 export function parseReadRefusal(text: string): EtcdError | undefined {
   return text.endsWith(UNFIT_READ_TEXT) ? textError(GrpcCode.ResourceExhausted, text) : undefined;
 }
 
 /**
- * Why a response of so many bytes cannot be sent; undefined when it can. A few ranges in one transaction may be more
- * than can even be allocated.
+ * Returns the error for a response that is too large to send, or undefined if it fits. A few ranges in one transaction
+ * can exceed the largest possible allocation.
  */
 export function refuseResponse(bytes: number, bytesMax: number = MESSAGE_BYTES_MAX): EtcdError | undefined {
   if (bytes <= bytesMax) return undefined;
@@ -46,8 +47,9 @@ export function refuseResponse(bytes: number, bytesMax: number = MESSAGE_BYTES_M
 }
 
 /**
- * Likewise for a write, which is made all the same. Of the `unread` lists among its bytes only the notes take memory.
- * DIVERGES: etcd builds such a response also where that gets it killed (ADR 0053).
+ * Like {@link refuseResponse}, for a write, which is applied even if its response is rejected. The `unread` range
+ * results in the response count only with their per-key metadata, because their values are not in memory.
+ * DIVERGES: etcd builds such a response even if it runs out of memory doing so (ADR 0053).
  */
 export function refuseWriteResponse(
   store: Store,
@@ -64,7 +66,8 @@ function writeResponseBytesMax(store: Store): number {
 }
 
 /**
- * What the operations of one staged write keep for its response. Once that is too long, they only count their bytes.
+ * The memory budget for the response of one staged (multi-step) write. Once it is exceeded, operations only count their
+ * response bytes and no longer keep them.
  */
 export class ResponseRoom {
   readonly #bytesMax: number;
@@ -76,14 +79,14 @@ export class ResponseRoom {
   }
 
   /**
-   * For finding and sorting the keys of the next list: what is left, and the equal share of the watch events, which
-   * come later.
+   * The memory that the next range may use to collect and sort its keys: the rest of this budget, plus the equally
+   * large budget for watch events, which are encoded later.
    */
   get notesBytesMax(): number {
     return Math.max(2 * this.#bytesMax - Math.min(this.#bytes, this.#bytesMax), NOTES_BYTES_MIN);
   }
 
-  /** Counts so many more; true when they are to be kept. */
+  /** Charges `bytes` to the budget. Returns true if they fit and should be kept. */
   take(bytes: number): boolean {
     this.#bytes += bytes;
     return this.#bytes <= this.#bytesMax;

@@ -1,7 +1,7 @@
 /**
- * The operations of a transaction that is too heavy for one turn (`txn-weight.ts`), executed in their order on a
- * {@link StagedWrite}. Views of stored bytes end with their turn, so what the response needs of them is encoded at
- * once. A long list only notes where they are (`unread-list.ts`).
+ * Executes a transaction that is too large for one event-loop iteration (`txn-weight.ts`), operation by operation, on a
+ * {@link StagedWrite}. Views of stored bytes expire at the end of an iteration, so whatever the response needs is
+ * encoded immediately. A large range result only records where its values are stored (`unread-list.ts`).
  */
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { PASSED_PER_ENTRY } from "../mvcc/live-entries.ts";
@@ -21,19 +21,22 @@ import { replacedWeight } from "./txn-weight.ts";
 import { UnreadList } from "./unread-list.ts";
 
 const BYTES_PER_KEY = 512;
-/** How long one piece should wait for the disk. */
+/** Target time that encoding one chunk waits for the disk. */
 const PIECE_WAIT_MS = 2;
 
 export class StagedTxn {
   readonly #write: StagedWrite;
-  /** Undefined when nobody waits for the response. Each range may be the whole database. */
+  /**
+   * The response's memory budget, needed because each range may cover the whole database. Undefined if no caller is
+   * waiting for the response.
+   */
   readonly #room: ResponseRoom | undefined;
   readonly #slice: RangeSlice;
   readonly #pace: PiecePace;
-  /** Of the puts of this step. Ranges and deletions end their steps themselves. */
+  /** The work done by puts in the current step. Ranges and deletions yield on their own. */
   readonly #budget: StepBudget;
 
-  /** Without `respond`, ranges are passed over and no old values are kept. */
+  /** If `respond` is false, ranges are skipped and previous values are not kept. */
   constructor(write: StagedWrite, respond: boolean, keysPerStep: number) {
     const bytes = Math.min(PIECE_BYTES, keysPerStep * BYTES_PER_KEY);
     this.#write = write;
@@ -43,7 +46,10 @@ export class StagedTxn {
     this.#budget = new StepBudget(write.store.backend, keysPerStep);
   }
 
-  /** The operations have passed their checks. The last step changes nothing, so all events can be encoded before it. */
+  /**
+   * Executes operations that have passed their checks. The last step makes no changes, so all watch events can be
+   * encoded before it.
+   */
   *execute(request: TxnRequest, path: TxnPath): Steps<TxnResult> {
     const result = yield* this.#executeTxn(request, path);
     if (this.#budget.weight > 0) yield;
@@ -87,10 +93,10 @@ export class StagedTxn {
       yield;
     }
     const { heldBytes } = range;
-    // The length of a list that is given up is unknown. Its notes alone exceed the limit.
+    // The size of an abandoned range is unknown. Use the size of its per-key metadata, which alone exceeds the limit.
     const bodyBytes = fits ? range.bodyBytes : heldBytes;
     const encoded = new EncodedPieces();
-    // Of its bytes and the notes by which these can be read later, the response keeps the smaller.
+    // Keep whichever is smaller: the encoded result, or the metadata with which it can be read later.
     if (!room.take(Math.min(bodyBytes, heldBytes))) {
       encoded.skip(bodyBytes);
       range.close();

@@ -1,18 +1,18 @@
 /**
- * When a step of a transaction has done enough: by the weight of its keys (`KeyEntry.weight`), or by how long it has
- * waited for the disk.
+ * Decides when a step of a transaction must yield: when its keys reach a total weight (`KeyEntry.weight`), or it has
+ * waited too long for the disk.
  */
 import { type Backend, WAIT_MS_MAX } from "../mvcc/backend.ts";
 
 export class StepBudget {
-  /** Of this step so far. Its owner adds to it. */
+  /** The weight of the keys processed in this step. The caller adds to it. */
   weight: number;
   readonly #backend: Backend;
   readonly #keysPerStep: number;
-  /** What the disk had been waited for when the step began. */
+  /** The backend's total disk wait time at the start of the step. */
   #waitedMs: number;
 
-  /** The first step begins now. */
+  /** Starts the first step. */
   constructor(backend: Backend, keysPerStep: number) {
     this.weight = 0;
     this.#backend = backend;
@@ -24,7 +24,7 @@ export class StepBudget {
     return this.weight >= this.#keysPerStep || this.#backend.waitedMs - this.#waitedMs > WAIT_MS_MAX;
   }
 
-  /** The next step begins. */
+  /** Starts the next step. */
   restart(): void {
     this.weight = 0;
     this.#waitedMs = this.#backend.waitedMs;

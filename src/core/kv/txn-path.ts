@@ -1,7 +1,7 @@
 /**
- * The path of a transaction: which branch it takes, and which its nested transactions take there, by conditions that
- * all look at the state before it. Conditions may be on ranges of a million keys, so the path is found in slices; what
- * is written meanwhile makes no difference, but that state must not be compacted.
+ * A transaction's path is the branch that it takes, plus the branches that its nested transactions take. All compares
+ * see the state before the transaction. A compare may cover a million keys, so the path is evaluated in slices.
+ * Concurrent writes do not affect the result, but the revision being read must not be compacted.
  */
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import type { Steps } from "../mvcc/staged-write.ts";
@@ -10,8 +10,8 @@ import { Condition } from "./compare.ts";
 import { StepBudget } from "./step-budget.ts";
 
 /**
- * Keys looked at between two looks at what is left of a slice. Few: the value of each may have to come from a slow
- * disk.
+ * Number of keys examined between two checks of the step's budget. It is small because each value may need a slow disk
+ * read.
  */
 const KEYS_AT_ONCE = 16;
 
@@ -39,7 +39,7 @@ function appendOps(request: TxnRequest, path: TxnPath, into: RequestOp[]): Reque
   return into;
 }
 
-/** The path at once. */
+/** Evaluates the whole path synchronously. */
 export function pathOf(store: Store, request: TxnRequest): TxnPath {
   const finder = new TxnPathFinder(store, request, Number.POSITIVE_INFINITY);
   for (;;) {
@@ -49,7 +49,7 @@ export function pathOf(store: Store, request: TxnRequest): TxnPath {
 }
 
 export class TxnPathFinder {
-  /** How many it has come to. Each counts as a range of the store. */
+  /** Number of compares evaluated so far. Each counts as a range in the store's metrics. */
   conditions: number;
   readonly #store: Store;
   readonly #keysPerStep: number;
@@ -66,7 +66,10 @@ export class TxnPathFinder {
     this.#budget = new StepBudget(store.backend, keysPerStep);
   }
 
-  /** Undefined when there is more to look at. Not to be called again after it has given the path. */
+  /**
+   * Runs one slice. Returns the path, or undefined if more slices are needed. Do not call it again once it has returned
+   * the path.
+   */
   step(): TxnPath | undefined {
     this.#budget.restart();
     const { done, value } = this.#steps.next();

@@ -1,6 +1,6 @@
 /**
- * The results of a transaction, and their encoding. Headers of operations hold only a revision, those of nested
- * transactions nothing.
+ * The results of a transaction, and their encoding. An operation's header has only a revision, and a nested
+ * transaction's header is empty.
  *
  *   TxnResponse := header | 10 01 (succeeded) | (1a length ResponseOp)*        ResponseOp := tag length response
  */
@@ -12,15 +12,15 @@ import { putRangeOp, RangeResult, rangeOpSize } from "./range.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 import type { UnreadList } from "./unread-list.ts";
 
-/** Results of operations in order; undefined for an operation that names nothing or was passed over. */
+/** The result of one operation. Undefined for an operation that is empty or was skipped. */
 export type OpResult = RangeResult | PutOpResult | DeleteRangeResult | TxnResult | undefined;
 
 export class TxnResult {
   readonly succeeded: boolean;
   readonly ops: readonly OpResult[];
-  /** Bytes of the operations' fields. */
+  /** Total encoded size of the operations' responses. */
   readonly opsSize: number;
-  /** Whether a result is `encoded` already, at any depth. */
+  /** Whether any result, at any depth, was already encoded during execution (its `encoded` field is set). */
   readonly hasEncoded: boolean;
 
   constructor(succeeded: boolean, ops: readonly OpResult[]) {
@@ -32,7 +32,7 @@ export class TxnResult {
     this.hasEncoded = ops.some(hasEncoded);
   }
 
-  /** Bytes behind the header. */
+  /** The size of the response without its header. */
   get bodySize(): number {
     return (this.succeeded ? 2 : 0) + this.opsSize;
   }
@@ -42,12 +42,12 @@ function hasEncoded(op: OpResult): boolean {
   return op instanceof TxnResult ? op.hasEncoded : op?.encoded !== undefined;
 }
 
-/** Those of a result, at any depth. */
+/** The range results, at any depth, whose values have not been read yet. */
 export function unreadListsOf(op: OpResult): UnreadList[] {
   return op instanceof TxnResult ? op.ops.flatMap(unreadListsOf) : (op?.encoded?.unreadLists ?? []);
 }
 
-/** Bytes of a ResponseOp. */
+/** The encoded size of a ResponseOp. */
 function responseOpSize(op: OpResult): number {
   return op === undefined ? 0 : 1 + sizeOfDelimited(responseSize(op));
 }
@@ -60,8 +60,9 @@ function responseSize(op: NonNullable<OpResult>): number {
 }
 
 /**
- * Writes an operation's field so that it ends before `at`; returns where it starts. Its last `behind` bytes are not
- * written: what is `encoded` already, or the operations of a nested transaction.
+ * Writes an operation's field so that it ends at offset `at`, and returns its start offset. The field's last `behind`
+ * bytes are counted in its length but not written: they are an already encoded result, or a nested transaction's
+ * operations.
  */
 function putOpField(op: OpResult, into: Uint8Array, at: number, behind: number): number {
   const end = at + behind;
@@ -102,7 +103,7 @@ function putSucceeded({ succeeded }: TxnResult, into: Uint8Array, at: number): n
   return at;
 }
 
-/** No result may be `encoded` already. */
+/** Encodes the response into one buffer. `result.hasEncoded` must be false. */
 export function encodeTxnResponse(result: TxnResult, header: ResponseHeaderEncoder, revision: number): Uint8Array {
   const size = header.size(revision) + result.bodySize;
   const response = header.allocate(size);
@@ -111,8 +112,8 @@ export function encodeTxnResponse(result: TxnResult, header: ResponseHeaderEncod
 }
 
 /**
- * The same bytes around the results that are `encoded` already, which are not copied. `refuseWriteResponse` must have
- * accepted its size.
+ * Like {@link encodeTxnResponse}, but returns chunks, so that already encoded results are not copied.
+ * `refuseWriteResponse` must have accepted the response's size.
  */
 export function txnResponsePieces(result: TxnResult, header: ResponseHeaderEncoder, revision: number): EncodedPieces {
   const head = new Uint8Array(header.size(revision) + result.bodySize - result.opsSize);

@@ -1,24 +1,24 @@
-/** How large a transaction is: whether it has more operations than allowed, and what they take in memory. */
+/** Measures a transaction: whether it has more operations than allowed, and how much memory they take. */
 import type { RequestOp, TxnRequest } from "../../proto/generated/rpc.ts";
 import { ProtoError } from "../../proto/proto-error.ts";
 import { Reader } from "../../proto/reader.ts";
 
-/** Of the fields of a TxnRequest. */
+/** Protobuf tags of a TxnRequest's fields. */
 const COMPARE_TAG = 0x0a;
 export const SUCCESS_TAG = 0x12;
 export const FAILURE_TAG = 0x1a;
 /** Tag of the nested transaction in a RequestOp. */
 const REQUEST_TXN_TAG = 0x22;
 
-/** A decoded operation or condition, measured on Node 20. */
+/** Heap size of one decoded operation or compare, measured on Node 20. */
 const OPERATION_BYTES = 336;
 
-/** The memory of a decoded transaction, beside its keys and values, which are views of the message. */
+/** The memory of a decoded transaction, excluding its keys and values, which are views into the message. */
 export function decodedTxnBytes(txn: TxnRequest): number {
   return operationCount(txn) * OPERATION_BYTES;
 }
 
-/** Operations and conditions, at every depth. */
+/** Counts operations and compares, at every depth. */
 export function operationCount({ compare, success, failure }: TxnRequest): number {
   return compare.length + branchCount(success) + branchCount(failure);
 }
@@ -30,8 +30,8 @@ function branchCount(ops: readonly RequestOp[]): number {
 }
 
 /**
- * As `checkTxnRequest` counts, but told from the bytes: to decode a million empty operations takes a fifth of a second.
- * False for malformed bytes too: decoding says what is wrong with them.
+ * Applies the operation limit of `checkTxnRequest` to an encoded transaction, because decoding a million empty
+ * operations takes a fifth of a second. Returns false for malformed bytes, which the decoder reports later.
  */
 export function hasTooManyOps(txn: Uint8Array, opsMax: number): boolean {
   try {
@@ -42,7 +42,9 @@ export function hasTooManyOps(txn: Uint8Array, opsMax: number): boolean {
   }
 }
 
-/** Reads a transaction twice, and makes nothing: there may be half a million within it. */
+/**
+ * Makes two passes over a transaction without allocating, because it may contain half a million nested transactions.
+ */
 function exceeds(reader: Reader, opsMax: number): boolean {
   const start = reader.at;
   let compares = 0;
@@ -66,7 +68,9 @@ function exceeds(reader: Reader, opsMax: number): boolean {
   return false;
 }
 
-/** The reader is behind the tag of a RequestOp. */
+/**
+ * Whether a transaction nested in this RequestOp exceeds the limit. The reader must be just after the RequestOp's tag.
+ */
 function nestedExceeds(reader: Reader, opsMax: number): boolean {
   const txnEnd = reader.enter();
   while (reader.at < reader.end) {

@@ -1,6 +1,6 @@
 /**
- * Whether the operations of a transaction fit into one turn of the event loop, judged by the index alone
- * (`KeyEntry.weight`).
+ * Decides whether a transaction's operations fit into one event-loop iteration, using only the index. Work is measured
+ * as weight: one per key, and more for large values (`KeyEntry.weight`).
  */
 import { latin1 } from "../../base/bytes.ts";
 import type { PutRequest, RangeRequest, RequestOp } from "../../proto/generated/rpc.ts";
@@ -12,16 +12,16 @@ import { deletionWeight } from "./delete-range.ts";
 import { fetchLimit } from "./range.ts";
 
 /**
- * True when they weigh more than `keysPerStep` together. `ops`: all on the path, checked, with nested transactions
- * flattened. Writes weigh what they replace, which the response or a watcher may want. Ranges count only with
- * `respond`.
+ * True if the operations' total weight exceeds `keysPerStep`. `ops` are the validated operations of the branches taken,
+ * with nested transactions flattened. A write weighs as much as the values it replaces, which the response or a watcher
+ * may need. Ranges count only if `respond` is true.
  */
 export function isHeavy(store: Store, ops: readonly RequestOp[], respond: boolean, keysPerStep: number): boolean {
-  // One value cannot be divided. These are the transactions of kube-apiserver.
+  // An operation on a single key cannot be split. kube-apiserver's transactions are of this kind.
   if (ops.length === 1 && isOnOneKey(ops[0]!)) return false;
   if (ops.length > keysPerStep) return true;
   let weight = 0;
-  // Of the values put so far. The index lacks them, and any range may find them.
+  // The weight of the values put so far. They are not in the index yet, and any later range may return them.
   let putWeight = 0;
   for (const { requestRange, requestPut, requestDeleteRange } of ops) {
     if (requestPut !== undefined) {
@@ -34,7 +34,7 @@ export function isHeavy(store: Store, ops: readonly RequestOp[], respond: boolea
   return false;
 }
 
-/** Of the value that a put replaces; 1 for a new key. */
+/** The weight of the value that a put replaces, or 1 for a new key. */
 export function replacedWeight(store: Store, request: PutRequest): number {
   return store.index.get(latin1(request.key))?.weight ?? 1;
 }
@@ -44,7 +44,10 @@ function isOnOneKey({ requestRange, requestDeleteRange }: RequestOp): boolean {
   return ranged === undefined || ranged.rangeEnd.length === 0;
 }
 
-/** Of the keys that it reads or sorts; infinite when it takes more than a step to find or to count them. */
+/**
+ * The weight of the keys that a range reads or sorts. Returns Infinity if finding or counting them takes more than one
+ * step.
+ */
 function rangeWeight(store: Store, request: RangeRequest, keysPerStep: number): number {
   const atRevision = store.resolveRevision(request.revision);
   const key = latin1(request.key);

@@ -1,10 +1,12 @@
 /**
- * Execution of a transaction (etcd server/etcdserver/txn/txn.go):
+ * Executes a transaction (etcd server/etcdserver/txn/txn.go):
  *
- * 1. The path: the compares of the transaction and of all nested ones on its path, all on the state before it.
- * 2. The check: bad revisions of ranges and missing leases or keys of puts fail here, before anything is written.
- * 3. The operations in order; ranges see the writes before them. All writes get one revision.
- * 4. The response (`txn-response.ts`).
+ * 1. Find the path: evaluate the compares of the transaction and of the nested ones it reaches, all against the state
+ *    before the transaction.
+ * 2. Check the operations: a range with a bad revision, or a put with a missing lease or key, fails here before
+ *    anything is written.
+ * 3. Execute the operations in order. Ranges see the writes before them, and all writes get one revision.
+ * 4. Encode the response (`txn-response.ts`).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -28,21 +30,24 @@ import { flatOps, opsOf, type TxnPath, TxnPathFinder } from "./txn-path.ts";
 import { encodeTxnResponse, type OpResult, TxnResult, txnResponsePieces, unreadListsOf } from "./txn-response.ts";
 import { isHeavy } from "./txn-weight.ts";
 
-/** A transaction of ranges alone: served without consensus. Nested transactions never count as such. */
+/**
+ * Whether the transaction has only ranges, and so is served without consensus. One with a nested transaction never
+ * qualifies.
+ */
 export function isTxnReadonly(request: TxnRequest): boolean {
   const isRange = (op: RequestOp): boolean => op.requestRange !== undefined;
   return request.success.every(isRange) && request.failure.every(isRange);
 }
 
-/** Every operation is a serializable range: served without a read index. */
+/** Whether every operation is a serializable range, so that the transaction is served without a ReadIndex request. */
 export function isTxnSerializable(request: TxnRequest): boolean {
   const isSerializable = (op: RequestOp): boolean => op.requestRange?.serializable === true;
   return request.success.every(isSerializable) && request.failure.every(isSerializable);
 }
 
 /**
- * Executes a transaction with writes. Without a header no response is made and ranges are passed over.
- * Throws FutureRev, Compacted, LeaseNotFound or KeyNotFound before anything is written.
+ * Executes a transaction with writes. If `header` is undefined, no response is built and ranges are skipped. Throws
+ * FutureRev, Compacted, LeaseNotFound or KeyNotFound before anything is written.
  */
 export function applyTxn(store: Store, request: TxnRequest, header: ResponseHeaderEncoder | undefined): Applied {
   const writing = new TxnInSteps(store, request, header !== undefined, Number.POSITIVE_INFINITY);
@@ -51,8 +56,8 @@ export function applyTxn(store: Store, request: TxnRequest, header: ResponseHead
 }
 
 /**
- * {@link applyTxn} in as many turns of the event loop as its conditions and operations need. Light operations are all
- * executed by `finish`.
+ * Like {@link applyTxn}, spread over as many event-loop iterations as its compares and operations need. If the
+ * operations fit into one step, `finish` executes them all.
  */
 export class TxnInSteps implements WriteInSteps {
   readonly #store: Store;
@@ -73,7 +78,7 @@ export class TxnInSteps implements WriteInSteps {
     this.#staged = undefined;
   }
 
-  /** Throws as {@link applyTxn}. */
+  /** Runs one step. Throws the same errors as {@link applyTxn}. */
   step(): boolean {
     if (this.#path === undefined) {
       const path = this.#finder.step();
@@ -113,7 +118,7 @@ export class TxnInSteps implements WriteInSteps {
     const { revision } = this.#store;
     const lists = result.hasEncoded ? unreadListsOf(result) : [];
     const refusal = header && refuseWriteResponse(this.#store, header.size(revision) + result.bodySize, lists);
-    // The caller may have left while the write was staged.
+    // The caller may have stopped waiting while the write's steps ran.
     if (header === undefined || refusal !== undefined) {
       for (const list of lists) list.close();
       return new Applied(undefined, events, revision, refusal);
@@ -126,13 +131,13 @@ export class TxnInSteps implements WriteInSteps {
 export interface ReadonlyTxnPlan {
   /** The encoded response of a small transaction. */
   readonly response: Uint8Array | undefined;
-  /** The plan of a large one; exactly one of the two is set. */
+  /** The plan of a large transaction. Exactly one of `response` and `large` is set. */
   readonly large: LargeAnswer | undefined;
 }
 
 /**
- * For a transaction for which {@link isTxnReadonly} holds. `slice` takes the place of what all ranges of a small one
- * may cost together. Throws FutureRev or Compacted.
+ * Plans a transaction for which {@link isTxnReadonly} is true. `slice` overrides the limits that all ranges of a small
+ * transaction share. Throws FutureRev or Compacted.
  */
 export function planReadonlyTxn(
   store: Store,

@@ -1,7 +1,7 @@
 /**
- * A long list in the response of a write. Its keys, their order and their sizes were found within the transaction; its
- * values are read when they are sent (ADR 0050). They are the same then: a stored revision never changes, and only a
- * compaction takes it away.
+ * A large range result in the response of a write. Its keys, their order and their sizes are determined within the
+ * transaction, but its values are read only when they are sent (ADR 0050). That is safe because a stored revision never
+ * changes, and only a compaction removes it.
  */
 import { assert } from "../../base/assert.ts";
 import type { BackendReader } from "../mvcc/backend.ts";
@@ -9,17 +9,17 @@ import type { Store } from "../mvcc/store.ts";
 import { type LargeAnswer, NO_HEADER } from "./large-answer.ts";
 
 export class UnreadList {
-  /** Bytes of its RangeResponse behind the header. */
+  /** The size of the RangeResponse without its header. */
   readonly length: number;
   /**
-   * A compaction above this revision may take some of its values: later operations of its own transaction may have
-   * replaced them.
+   * A compaction above this revision may remove some of the result's values, because later operations of the same
+   * transaction may have overwritten them.
    */
   readonly oldestRevision: number;
   readonly #store: Store;
   readonly #list: LargeAnswer;
 
-  /** Before the transaction ends. `list` is prepared, and belongs to this from now on. */
+  /** Call before the transaction ends. `list` must be prepared, and this object takes ownership of it. */
   constructor(store: Store, list: LargeAnswer, length: number) {
     this.length = length;
     this.oldestRevision = Math.min(list.atRevision, store.revision);
@@ -31,7 +31,7 @@ export class UnreadList {
     return this.#list.heldBytes;
   }
 
-  /** As {@link LargeAnswer.nextPiece}. The reader has the whole transaction. */
+  /** See {@link LargeAnswer.nextPiece}. The reader must see all writes of the transaction. */
   nextPiece(
     reader: BackendReader,
     bytesMax?: number,
@@ -44,7 +44,7 @@ export class UnreadList {
     return this.#list.isWritten;
   }
 
-  /** All pieces at once, in the turn in which the transaction has ended. Closes it. */
+  /** Reads all chunks at once and closes the list. Call in the event-loop iteration in which the transaction ended. */
   readAll(): Uint8Array[] {
     assert(!this.isWritten, "a list is read once");
     const pieces: Uint8Array[] = [];
@@ -53,7 +53,7 @@ export class UnreadList {
     return pieces;
   }
 
-  /** Must be called, also if it is not sent; repeated calls do nothing. */
+  /** Must be called, even if the list is never sent. Repeated calls do nothing. */
   close(): void {
     this.#list.close();
   }

@@ -1,51 +1,51 @@
 /**
- * A stable sort by values that are read as needed and not held (ADR 0005). Each is compared with a pivot, and leaves a
- * record of fixed length: on which side of the pivot it lies, where it departs from it, and a window of its bytes from
- * there. Records are in the order of their values.
+ * A stable sort by value that reads values on demand instead of keeping them in memory (ADR 0005). Each value is
+ * compared with a pivot and summarized in a fixed-length record: which side of the pivot it is on, the offset where it
+ * first differs, and a window of its bytes from that offset. Records sort in the same order as their values.
  *
  *   kind: Job, name: x      below, at 6     "Job, nam"     tied: these two are read again in the next round,
  *   kind: Job, name: w      below, at 6     "Job, nam"     with one of them as the pivot and a longer window
  *   kind: Pod, name: a      the pivot
  *   kind: Pod, name: b      above, at 17    "b"
  *
- * So a long common beginning costs no round. It takes 37 bytes for each value, or 13 and up to 8 MiB, and a copy of the
- * pivot.
+ * So a long common prefix costs no extra round. The sort needs a copy of the pivot plus 37 bytes per value, or 13 bytes
+ * per value and up to 8 MiB of longer windows.
  */
 import { compareBytes, sharedPrefixLength } from "../../base/bytes.ts";
 import { SlicedSort } from "../../base/collections/sliced-sort.ts";
 import type { RangeSlice } from "./range.ts";
 
 const WINDOW_BYTES_MIN = 16;
-/** From round to round, so that values which were made to defeat each pivot take few rounds too. */
+/** The window grows by this factor each round, so that even values crafted to defeat every pivot take few rounds. */
 const WINDOW_GROWTH = 4;
-/** Windows grow only while all of a group fit into so many bytes. */
+/** Windows grow only while all windows of a group of tied values fit into this many bytes. */
 const WINDOWS_BYTES = 8 << 20;
 /** Bytes of records that one slice compares. */
 const COMPARED_BYTES = 96 << 10;
-/** Places in the order that one slice passes over. */
+/** Number of positions in the sort order that one slice initializes or scans. */
 const PASSED_PLACES = 1 << 15;
-/** Its place in the order, its mark, and two places in a {@link SlicedSort}. */
+/** Memory per value: its entry in the order array, its tie flag, and two entries in a {@link SlicedSort}. */
 const BYTES_PER_VALUE = 13;
 
 export interface SortedValues {
   readonly count: number;
-  /** Only so many at the front need to be in order. */
+  /** Only the first this many values need to be sorted. */
   readonly wanted: number;
-  /** -1 for a descending order. */
+  /** 1 for an ascending order, -1 for a descending one. */
   readonly sign: 1 | -1;
-  /** A view, which is not used after the next step. */
+  /** Returns the value at `position`. A view is enough, because the sort does not use it after the next step. */
   valueAt(position: number): Uint8Array;
 }
 
-/** Each step reads one value at most, and tells what share of a slice it took. */
+/** Each step reads at most one value, and yields the fraction of a slice's budget that it used. */
 export type SortSteps<Result> = Generator<number, Result, void>;
 
 export class ValueSort {
-  /** Their result is the positions in order. */
+  /** The sort's steps. The generator returns the values' positions in sorted order. */
   readonly steps: SortSteps<Uint32Array>;
   readonly #values: SortedValues;
   readonly #slice: RangeSlice;
-  /** Of the present records and their pivot. */
+  /** Memory used by the current group's records and pivot. */
   #groupBytes = 0;
 
   constructor(values: SortedValues, slice: RangeSlice) {
@@ -54,7 +54,7 @@ export class ValueSort {
     this.steps = values.wanted === 1 ? this.#findFirst() : this.#sort();
   }
 
-  /** Its memory, about. */
+  /** Approximate memory used by the sort. */
   get heldBytes(): number {
     return this.#values.count * BYTES_PER_VALUE + this.#groupBytes;
   }
@@ -96,7 +96,7 @@ export class ValueSort {
     return order;
   }
 
-  /** Sorts tied positions as far as their records tell, and marks those that stay tied. */
+  /** Sorts a group of tied positions by their records, and marks those that are still tied. */
   *#sortGroup(group: Uint32Array, ties: Uint8Array, windowBytesMax: number): SortSteps<void> {
     const { sign } = this.#values;
     const records = yield* this.#read(group, windowBytesMax);
@@ -134,12 +134,15 @@ export class ValueSort {
   }
 }
 
-/** Of a value that equals the pivot. The longer another one goes with the pivot, the nearer is its rank. */
+/**
+ * The rank of a value that equals the pivot. The longer a value's common prefix with the pivot, the closer its rank is
+ * to this.
+ */
 const PIVOT_RANK = 2 ** 31;
 
 /**
- * rank u32 | window, filled up with zeros | bytes in the window u32, one more if the value goes on. Big-endian, so
- * words compare as their bytes do.
+ * Fixed-length sort records. Each has the rank (u32), the zero-padded window, and the number of bytes in the window
+ * (u32, plus one if the value continues). They are big-endian, so that comparing words equals comparing bytes.
  */
 class Records {
   readonly recordBytes: number;
@@ -147,7 +150,7 @@ class Records {
   readonly #bytes: Uint8Array;
   readonly #words: DataView;
 
-  /** `windowBytes`: a multiple of four. */
+  /** `windowBytes` must be a multiple of four. */
   constructor(count: number, windowBytes: number) {
     this.recordBytes = windowBytes + 8;
     this.#windowBytes = windowBytes;
@@ -174,7 +177,7 @@ class Records {
     return 0;
   }
 
-  /** Their values may differ behind the window, and only there. */
+  /** True if two records are equal but their values continue past the window, so that the values may still differ. */
   areTied(a: number, b: number): boolean {
     return this.#words.getUint32((a + 1) * this.recordBytes - 4) > this.#windowBytes && this.compare(a, b) === 0;
   }

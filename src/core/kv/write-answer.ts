@@ -1,10 +1,10 @@
 /**
- * The response of a write that has lists yet to be read (`unread-list.ts`), as an answer that is sent like a long read:
- * over a pinned reader, as fast as its client takes it, while further writes are applied.
+ * The response of a write that contains range results whose values are not read yet (`unread-list.ts`). It is sent like
+ * a large read: from a pinned reader, as fast as the client reads, while further writes are applied.
  *
- * From construction until the reader is pinned, what the lists need is held against compactions.
- * DIVERGES: etcd builds the whole response within the write. This one can fail after its write has succeeded (ADR
- * 0050).
+ * From construction until the reader is pinned, the revisions that those results need are held against compaction.
+ * DIVERGES: etcd builds the whole response within the write. Here sending the response can fail after the write has
+ * succeeded (ADR 0050).
  */
 import type { BackendReader } from "../mvcc/backend.ts";
 import type { Store } from "../mvcc/store.ts";
@@ -17,11 +17,11 @@ export class WriteAnswer implements LargeAnswer {
   readonly atRevision: number;
   readonly #store: Store;
   readonly #response: EncodedPieces;
-  /** The piece that is sent next, or the list that is being sent. */
+  /** Index of the next chunk to send, or of the range result that is being sent. */
   #at: number;
   #isHeld: boolean;
 
-  /** In the turn in which the write has ended, before the next one is applied. */
+  /** Call in the event-loop iteration in which the write finished, before the next write is applied. */
   constructor(store: Store, response: EncodedPieces) {
     this.atRevision = response.unreadLists.reduce((min, list) => Math.min(min, list.oldestRevision), store.revision);
     this.#store = store;
@@ -40,7 +40,7 @@ export class WriteAnswer implements LargeAnswer {
     return true;
   }
 
-  /** Its header is that of the write. */
+  /** The size of the whole message, whose header the write has already encoded. */
   messageBytes(): number {
     return this.#response.length;
   }
@@ -49,7 +49,7 @@ export class WriteAnswer implements LargeAnswer {
     return this.#at === this.#response.pieces.length;
   }
 
-  /** What was encoded within the write comes as it is. */
+  /** Returns the next chunk. Chunks that were encoded during the write are returned unchanged. */
   nextPiece(
     reader: BackendReader,
     _header: HeaderField,

@@ -1,13 +1,14 @@
 /**
- * Binary heap of timers that know their place in it, so that moving one costs O(log n). Times are milliseconds of the
- * caller's clock. To forget all timers, call {@link DueHeap.discard} and take a new heap, into which they may go.
+ * A binary min-heap of timers. Each timer stores its heap index, so rescheduling it costs O(log n). Times are
+ * milliseconds of the caller's clock. To drop all timers, call {@link DueHeap.discard} and create a new heap, to which
+ * the old timers may be added again.
  */
 import { assert } from "../../base/assert.ts";
 
 export class DueTimer<T> {
   readonly owner: T;
   dueMs: number;
-  /** The one it is in, or was in when that was discarded. */
+  /** The heap that contains this timer, which may since have been discarded. */
   heap: DueHeap<T> | undefined;
   /** Index in the heap. */
   at: number;
@@ -37,14 +38,14 @@ export class DueHeap<T> {
   }
 
   /**
-   * Drops all timers at once; the heap is of no use afterwards. Through its old heap a timer in use would keep those of
-   * ended leases in memory: 140 MB for 200,000 leases.
+   * Drops all timers. The heap must not be used afterwards. Without this, a live timer's reference to its old heap
+   * would keep the timers of revoked leases in memory: 140 MB for 200,000 leases.
    */
   discard(): void {
     this.#timers.length = 0;
   }
 
-  /** Adds the timer, or moves it when it is in the heap. */
+  /** Adds the timer, or reschedules it if it is already in the heap. */
   set(timer: DueTimer<T>, dueMs: number): void {
     if (timer.heap !== this) {
       timer.heap = this;
@@ -52,11 +53,11 @@ export class DueHeap<T> {
     }
     const later = dueMs > timer.dueMs;
     timer.dueMs = dueMs;
-    // A new one stands at the bottom, where sinking does nothing.
+    // A newly added timer is a leaf, so sifting it down does nothing and it is sifted up.
     if (!later || !this.#sink(timer)) this.#rise(timer);
   }
 
-  /** Takes the timer out; nothing happens when it is not in the heap. */
+  /** Removes the timer. Does nothing if it is not in this heap. */
   remove(timer: DueTimer<T>): void {
     if (timer.heap !== this) return;
     const { at } = timer;
@@ -83,7 +84,7 @@ export class DueHeap<T> {
     timer.at = at;
   }
 
-  /** Returns whether it moved. */
+  /** Sifts the timer down. Returns whether it moved. */
   #sink(timer: DueTimer<T>): boolean {
     const timers = this.#timers;
     const from = timer.at;

@@ -1,11 +1,13 @@
-/** Leases in the order of their expiry, in slices: a member may have hundreds of thousands. */
+/**
+ * Sorts leases by expiry time. The work is done in slices, because a member may have hundreds of thousands of leases.
+ */
 import { SlicedSort } from "../../base/collections/sliced-sort.ts";
 import type { Lease } from "./lease.ts";
 
-/** Sorting steps in a slice for each lease that it may handle: a step is cheap. */
+/** A slice does this many sort steps per lease in its budget, because a sort step is cheap. */
 const MOVES_PER_LEASE = 4;
 
-/** Sorts by the expiry that each lease had when it was looked at. */
+/** Reads each lease's expiry once and sorts by that value, even if the lease is renewed during the sort. */
 export function* inOrderOfExpiry(leases: readonly Lease[], perSlice: number): Generator<void, Lease[], void> {
   const { length } = leases;
   const expiries = new Float64Array(length);
@@ -13,7 +15,7 @@ export function* inOrderOfExpiry(leases: readonly Lease[], perSlice: number): Ge
     expiries[i] = leases[i]!.expiryMs;
     if ((i + 1) % perSlice === 0) yield;
   }
-  // Of two that never end neither is first.
+  // `|| 0` makes two leases that never expire compare equal (Infinity - Infinity is NaN).
   const sort = new SlicedSort(length, (a, b) => expiries[a]! - expiries[b]! || 0);
   while (!sort.step(perSlice * MOVES_PER_LEASE)) yield;
   const sorted: Lease[] = [];

@@ -1,17 +1,17 @@
 /**
- * Spreads leases that would end together after a change of leader, so that no second sees more than 3/4 of the
- * revocations that the primary can do (etcd server/lease/lessor.go Promote).
+ * Spreads out leases that would expire together after a leader change, so that expirations stay within 3/4 of the
+ * revocations that the primary can perform per second (etcd server/lease/lessor.go Promote).
  */
 import type { Lease } from "./lease.ts";
 
 interface SpreadOptions {
   readonly nowMs: number;
-  /** What every lease was extended by already. */
+  /** The extension that every lease has already received at the promotion. */
   readonly extendMs: number;
   readonly revokesPerSecond: number;
 }
 
-/** Windows of a second hold the target number; what is beyond gets a delay. */
+/** Allows a target number of expirations per one-second window, and delays the leases beyond that number. */
 export class ExpirySpread {
   readonly #nowMs: number;
   readonly #extendMs: number;
@@ -29,7 +29,7 @@ export class ExpirySpread {
     this.#expires = 0;
   }
 
-  /** When the next lease is to end. They come in the order of their expiry. */
+  /** Returns the lease's new expiry time. Leases must be passed in order of expiry. */
   expiryOf(lease: Lease): number {
     const remainingMs = lease.expiryMs - this.#nowMs;
     if (remainingMs > this.#nextMs) {
@@ -40,8 +40,8 @@ export class ExpirySpread {
     }
     this.#expires++;
     if (this.#expires <= this.#target) return lease.expiryMs;
-    // A lease n seconds into the window is moved n seconds less: the window grows by what it holds too much, not by
-    // both.
+    // Subtract the lease's offset into the window, so that the window grows only by its excess of leases, not by excess
+    // plus offset.
     const delayMs = 1000 * (this.#expires / this.#target) - (remainingMs - this.#baseMs);
     this.#nextMs = this.#baseMs + delayMs;
     return this.#nowMs + delayMs + this.#extendMs + lease.effectiveTtlSeconds * 1000;

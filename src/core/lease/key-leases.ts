@@ -6,13 +6,13 @@ import { FROM_KEY } from "../mvcc/ordered-keys.ts";
 export class KeyLeases {
   readonly #table: KeyTable<LeaseIds> = new KeyTable((capacity) => new LeaseIds(capacity));
 
-  /** 0n for a key without a lease. */
+  /** Returns the key's lease ID, or 0n if it has no lease. */
   get(key: string): bigint {
     const table = this.#table;
     return table.size > 0 && table.seek(key) ? table.block.values.get(table.slot) : 0n;
   }
 
-  /** As `LeaseHooks.hasKeysIn`. */
+  /** See `LeaseHooks.hasKeysIn`. */
   hasKeysIn(key: string, end: string): boolean {
     const { blocks } = this.#table;
     for (let at = this.#table.blockIndexOf(key); at < blocks.length; at++) {
@@ -23,13 +23,13 @@ export class KeyLeases {
     return false;
   }
 
-  /** In key order. The map must not change meanwhile. */
+  /** Iterates in key order. The map must not change during the iteration. */
   *entries(): Generator<[key: string, lease: bigint], void, void> {
     for (const block of this.#table.blocks)
       for (const slot of block.slots()) yield [block.key(slot), block.values.get(slot)];
   }
 
-  /** `lease` is signed. */
+  /** `lease` is a signed 64-bit ID. */
   set(key: string, lease: bigint): void {
     const table = this.#table;
     if (table.add(key)) table.block.values.push(lease);

@@ -1,15 +1,18 @@
-/** The ordered set of one lease's keys. A few are strings; more move to a table outside V8's heap (ADR 0010). */
+/**
+ * The ordered set of one lease's keys. A small set is an array of strings. A larger one is a table outside V8's heap
+ * (ADR 0010).
+ */
 import { countBelow } from "../../base/collections/sorted-keys.ts";
 import { KeyTable } from "../mvcc/key-table.ts";
 
-/** The objects of a table take about as much heap as so many strings. */
+/** Maximum size of the array form. A table's own objects take about as much heap as this many strings. */
 const FEW_KEYS_MAX = 16;
 
 const NO_VALUES = { pushFrom: (): void => undefined };
 const noValues = (): typeof NO_VALUES => NO_VALUES;
 
 export class KeySet implements Iterable<string> {
-  /** An array is replaced, never changed, so it is its own snapshot. */
+  /** The array form is replaced and never mutated, so it can serve as its own snapshot. */
   #keys: readonly string[] | KeyTable<typeof NO_VALUES> = [];
 
   get size(): number {
@@ -37,18 +40,20 @@ export class KeySet implements Iterable<string> {
     else if (keys.includes(key)) this.#keys = keys.toSpliced(keys.indexOf(key), 1);
   }
 
-  /** In byte order. The set may change meanwhile: a key that stays throughout is yielded once. */
+  /**
+   * Iterates in byte order. The set may change during the iteration: a key that is present throughout is yielded once.
+   */
   [Symbol.iterator](): Iterator<string> {
     return this.#keys instanceof KeyTable ? this.#keys.keys() : this.#keys.values();
   }
 
-  /** The present keys in byte order, unaffected by later changes. */
+  /** The current keys in byte order, unaffected by later changes. */
   snapshot(): Iterable<string> {
     return this.#keys instanceof KeyTable ? this.#keys.snapshot() : this.#keys;
   }
 }
 
-/** The keys of two ordered sets, in order. */
+/** Merges two sorted key sequences. */
 export function* mergedKeys(some: Iterable<string>, others: Iterable<string>): Generator<string, void, void> {
   const rest = others[Symbol.iterator]();
   let other = rest.next();

@@ -1,17 +1,17 @@
 /**
- * Checkpoints of long leases: their remaining time is replicated now and then, so that a new leader does not grant them
- * their whole time again. The primary proposes them (feature gate LeaseCheckpoint); they count once they are applied.
+ * Lease checkpoints periodically replicate the remaining TTL of long leases, so that a new leader does not reset them
+ * to their full TTL. The primary proposes them (feature gate LeaseCheckpoint), and they take effect when applied.
  */
 import type { LeaseCheckpoint } from "../../proto/generated/rpc.ts";
 import { DueHeap, DueTimer } from "./due-heap.ts";
 import type { Lease } from "./lease.ts";
 
-/** Checkpoints in one raft entry. */
+/** Maximum number of checkpoints in one Raft entry. */
 const CHECKPOINTS_MAX = 1000;
 
 /**
- * A checkpoint without a remaining time, from its proposal on. It takes back those that were proposed before it, and no
- * later ones.
+ * Tracks a proposed checkpoint with a remaining TTL of 0, which clears the lease's checkpoint. Once applied, it cancels
+ * the checkpoints proposed before it, but not later ones.
  */
 export class CheckpointClearing {
   readonly checkpoint: LeaseCheckpoint;
@@ -33,13 +33,13 @@ export class LeaseCheckpoints {
   readonly #intervalMs: number;
   #timers: DueHeap<Lease>;
 
-  /** Infinity: never. */
+  /** An interval of Infinity disables checkpoints. */
   constructor(intervalMs: number) {
     this.#intervalMs = intervalMs;
     this.#timers = new DueHeap();
   }
 
-  /** DIVERGES from etcd, which queues a further timer each time: here a lease has one. */
+  /** DIVERGES: a lease has a single checkpoint timer. etcd adds another timer on each call. */
   schedule(lease: Lease, nowMs: number): void {
     if (lease.effectiveTtlSeconds * 1000 <= this.#intervalMs) return;
     lease.checkpointTimer ??= new DueTimer<Lease>(lease);
@@ -55,7 +55,7 @@ export class LeaseCheckpoints {
     this.#timers = new DueHeap();
   }
 
-  /** Those that are due, for one raft entry; call again until there are none. */
+  /** Returns the checkpoints that are due, as many as fit in one Raft entry. Call again until the result is empty. */
   due(nowMs: number): LeaseCheckpoint[] {
     const due: LeaseCheckpoint[] = [];
     while (due.length < CHECKPOINTS_MAX) {
@@ -66,8 +66,8 @@ export class LeaseCheckpoints {
       if (remainingTTL <= 0) {
         this.#timers.remove(timer);
       } else {
-        // Until the checkpoint is applied (which sets the timer anew) or, when it was just renewed, until there is
-        // something to record.
+        // Check again after one interval. Applying the checkpoint resets the timer. A lease that was just renewed has
+        // nothing to record yet.
         this.#timers.set(timer, nowMs + this.#intervalMs);
         if (remainingTTL >= lease.ttlSeconds) continue;
         lease.proposedCheckpoints++;

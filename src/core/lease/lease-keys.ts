@@ -1,33 +1,36 @@
 /**
- * The keys of a lease, as latin1 strings, and who may write all of them. Each put with the lease and each keep-alive
- * has to check that permission, which took 26 ms for 100,000 keys. So only keys attached since a user's last check are
- * looked at, until users or roles change.
+ * The keys of a lease, as latin1 strings, with a cache of which users may write all of them. Every put with the lease
+ * and every keep-alive checks that permission, and a full check took 26 ms for 100,000 keys. So only the keys attached
+ * since the user's last check are checked, until users or roles change.
  */
 import type { AuthInfo } from "../auth/auth-info.ts";
 import { KeySet } from "./key-set.ts";
 
 interface KnownUser {
-  /** May write all keys but those from this index of `#since` on. Undefined: was never allowed. */
+  /**
+   * Index in `#since` of the first key not yet checked for this user. Undefined if the user has never passed a check.
+   */
   readonly checked: number | undefined;
-  /** What the last check failed for. */
+  /** The key on which the user's last check failed. */
   readonly refusedKey: string | undefined;
 }
 
 export class LeaseKeys extends KeySet {
   #users: Map<string, KnownUser> | undefined = undefined;
-  /** At the time of their checks. */
+  /** The auth revision at which the cached checks were made. */
   #authRevision: number = 0;
-  /** Keys in the order in which they were attached, from the oldest of those checks on. */
+  /** The keys attached since the oldest cached check, in order of attachment. */
   #since: string[] = [];
 
   override add(key: string): void {
     if (this.#users !== undefined) this.#since.push(key);
-    // Others attach and detach keys, and a user is never checked again: do not gather them for ever.
+    // Bound the list: it would grow forever if keys keep being attached and detached while a cached user is never
+    // checked again.
     if (this.#since.length > this.size + 1) this.#forget();
     super.add(key);
   }
 
-  /** Those that are still to be checked for this user. */
+  /** Returns the keys whose write permission still has to be checked for this user. */
   toCheck({ username, revision }: AuthInfo, authRevision: number): Iterable<string> {
     const isValid = revision >= authRevision && authRevision === this.#authRevision;
     const known = isValid ? this.#users?.get(username) : undefined;
@@ -42,14 +45,14 @@ export class LeaseKeys extends KeySet {
     yield* this;
   }
 
-  /** The user may write all of them. */
+  /** Records that the user may write all current keys. */
   markWritable({ username }: AuthInfo, authRevision: number): void {
     const users = this.#usersAt(authRevision);
     if (users.size === 1 && users.has(username)) this.#since = [];
     users.set(username, { checked: this.#since.length, refusedKey: undefined });
   }
 
-  /** The user may not write this one. */
+  /** Records that the user may not write `refusedKey`. */
   markRefused({ username }: AuthInfo, authRevision: number, refusedKey: string): void {
     const users = this.#usersAt(authRevision);
     users.set(username, { checked: users.get(username)?.checked, refusedKey });

@@ -27,8 +27,8 @@ export function deleteLeaseRecord(backend: Backend, id: bigint): void {
 }
 
 /**
- * All leases in the order of their keys, in slices. Throws ProtoError for a value that is not a lease, as etcd stops
- * there.
+ * Reads all lease records in bucket order, `perSlice` at a time. Throws ProtoError for a value that is not a lease;
+ * etcd fails on it too.
  */
 export function* readLeaseRecords(reader: BackendReader, perSlice: number): Generator<LeaseRecord[], void, void> {
   let from: Uint8Array = EMPTY_BYTES;

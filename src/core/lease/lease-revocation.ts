@@ -1,4 +1,7 @@
-/** The end of a lease: its keys go in one revision, in order. Very many of them, or large ones, take several turns. */
+/**
+ * Revokes a lease, deleting its keys in key order in one revision. With very many keys or large values, this takes
+ * several event-loop iterations.
+ */
 import { Applied, type WriteInSteps } from "../kv/applied.ts";
 import type { ResponseHeaderEncoder } from "../kv/response-header.ts";
 import { liveAmong } from "../mvcc/live-entries.ts";

@@ -1,6 +1,6 @@
 /**
- * The answer to LeaseTimeToLive. A lease may have 100,000 keys, and an object for each would take a third of a second:
- * so they are kept encoded, as the end of the message, and are measured and encoded in slices.
+ * Encodes the LeaseTimeToLive response. A lease may have 100,000 keys, and creating an object for each would take a
+ * third of a second. So the keys are kept encoded, as the tail of the message, and are measured and encoded in slices.
  *
  *   LeaseTimeToLiveResponse := header ID TTL grantedTTL (0x2a length key)*
  */
@@ -17,10 +17,10 @@ const KEYS_PER_SLICE = 5000;
 
 export interface LeaseTime {
   readonly id: bigint;
-  /** Seconds left, and as granted. */
+  /** The remaining TTL in seconds. `grantedTTL` is the TTL that the lease was granted with. */
   readonly ttl: number;
   readonly grantedTTL: number;
-  /** As encoded; empty unless asked for. */
+  /** The encoded `keys` fields of the response. Empty unless the request asked for keys. */
   readonly keys: Uint8Array;
 }
 
@@ -28,7 +28,10 @@ export function encodeLeaseTime({ id, ttl, grantedTTL, keys }: LeaseTime, header
   return concatBytes([LeaseTimeToLiveResponse.encode({ header, id, ttl, grantedTTL }), keys]);
 }
 
-/** A LeaseInternalResponse, which is the answer within a message. The header is the asking member's to fill. */
+/**
+ * Encodes a LeaseInternalResponse, which wraps the LeaseTimeToLiveResponse. The member that forwarded the request fills
+ * in the header.
+ */
 export function encodeInternalLeaseTime(time: LeaseTime): Uint8Array {
   const answer = encodeLeaseTime(time, ResponseHeader.create());
   const head = new Uint8Array(1 + sizeOfUint32(answer.length));
@@ -37,7 +40,7 @@ export function encodeInternalLeaseTime(time: LeaseTime): Uint8Array {
   return concatBytes([head, answer]);
 }
 
-/** Undefined when there is no answer inside. Throws ProtoError. */
+/** Returns undefined if the message contains no LeaseTimeToLiveResponse. Throws ProtoError if it is malformed. */
 export function decodeInternalLeaseTime(bytes: Uint8Array): LeaseTime | undefined {
   const reader = new Reader(bytes, 0, bytes.length);
   while (reader.at < reader.end) {
@@ -62,7 +65,7 @@ function decodeLeaseTime(bytes: Uint8Array): LeaseTime {
   return { id, ttl, grantedTTL, keys: bytes.subarray(keysAt) };
 }
 
-/** The length that {@link encodeLeaseKeys} gives. Stops once `bytesMax` is exceeded. */
+/** Computes the size of {@link encodeLeaseKeys}'s output. Stops once `bytesMax` is exceeded. */
 export function* measureLeaseKeys(keys: Iterable<string>, bytesMax: number): Generator<void, number, void> {
   let size = 0;
   let count = 0;
@@ -75,7 +78,7 @@ export function* measureLeaseKeys(keys: Iterable<string>, bytesMax: number): Gen
 }
 
 /**
- * Keys of a lease (a character a byte) as {@link LeaseTime} has them. They must not have changed since `size` was
+ * Encodes a lease's keys (latin1 strings) for {@link LeaseTime}. The keys must not have changed since `size` was
  * measured.
  */
 export function* encodeLeaseKeys(keys: Iterable<string>, size: number): Generator<void, Uint8Array, void> {
@@ -90,7 +93,7 @@ export function* encodeLeaseKeys(keys: Iterable<string>, size: number): Generato
   return bytes;
 }
 
-/** One after another, as they are asked for. */
+/** Decodes the keys lazily, one at a time. */
 export function* decodeLeaseKeys(encoded: Uint8Array): Generator<string, void, void> {
   const reader = new Reader(encoded, 0, encoded.length);
   while (reader.at < reader.end) {
@@ -99,7 +102,7 @@ export function* decodeLeaseKeys(encoded: Uint8Array): Generator<string, void, v
   }
 }
 
-/** Returns where it ends. */
+/** Writes one key field, and returns the offset after it. */
 function putKey(key: string, into: Uint8Array, start: number): number {
   into[start] = KEYS_TAG;
   let at = start + 1 + sizeOfUint32(key.length);

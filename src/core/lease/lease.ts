@@ -1,28 +1,25 @@
-/**
- * One lease: its time to live, when it ends, and the keys that end with it. Changed by the lessor and its checkpoints
- * only.
- */
+/** One lease: its TTL, its expiry time and its attached keys. Only the lessor and `LeaseCheckpoints` change it. */
 import { DueTimer } from "./due-heap.ts";
 import type { LeaseKeys } from "./lease-keys.ts";
 
-/** How a wait for the end of an expired lease came out. */
+/** The outcome of waiting for an expired lease to be revoked. */
 export type RevocationOutcome = "revoked" | "demoted";
 
-/** Waits for an expired lease to be revoked (a keepalive that came too late). Called once. */
+/** A callback for a keep-alive that arrived too late and waits for the expired lease to be revoked. Called once. */
 export interface RevocationWaiter {
   settled(outcome: RevocationOutcome): void;
 }
 
 /**
- * What all leases of a member have in common, so that none has to be touched when this member becomes the primary or
- * stops being it: 200,000 leases would block the event loop for a tenth of a second.
+ * State shared by all leases of a member, so that no lease has to be updated when the member is promoted to primary or
+ * demoted. Updating 200,000 leases would block the event loop for a tenth of a second.
  */
 export class PrimaryTerm {
-  /** Grows with each change. */
+  /** Incremented at each promotion and demotion. */
   number: number = 0;
   /**
-   * Every lease has its whole time from then on, unless it got another end in this term. Forever on a member that is
-   * not the primary.
+   * The time from which every lease's TTL counts, unless its expiry was set during this term. Infinity on a member that
+   * is not the primary.
    */
   fromMs: number = Number.POSITIVE_INFINITY;
 
@@ -34,13 +31,16 @@ export class PrimaryTerm {
 
 export class Lease {
   readonly #term: PrimaryTerm;
-  /** Signed 64-bit, never 0. */
+  /** The lease ID: signed 64-bit, never 0. */
   readonly id: bigint;
-  /** As granted. */
+  /** The TTL that the lease was granted with. */
   readonly ttlSeconds: number;
-  /** Last checkpoint; 0: none, the whole time to live counts. */
+  /** The remaining TTL at the last checkpoint, or 0 if there is none and the full TTL applies. */
   remainingTtlSeconds: number;
-  /** How many checkpoints this member has proposed, and how many of them came before a clearing that is applied. */
+  /**
+   * The number of checkpoints that this member has proposed for the lease. `clearedCheckpoints` counts those that an
+   * applied `CheckpointClearing` has cancelled.
+   */
   proposedCheckpoints: number;
   clearedCheckpoints: number;
   /** Number of the primary term in which `#expiryMs` was set. */
@@ -48,7 +48,7 @@ export class Lease {
   #expiryMs: number;
   readonly expiryTimer: DueTimer<Lease>;
   checkpointTimer: DueTimer<Lease> | undefined;
-  /** Undefined until the first. */
+  /** The attached keys. Undefined until the first key is attached. */
   keys: LeaseKeys | undefined;
   waiters: Set<RevocationWaiter> | undefined;
 
@@ -77,12 +77,12 @@ export class Lease {
     this.#expiryMs = expiryMs;
   }
 
-  /** A checkpoint counts, or may be on its way through the log. */
+  /** True if a checkpoint is in effect, or has been proposed and may still be applied. */
   get hasCheckpoint(): boolean {
     return this.remainingTtlSeconds > 0 || this.proposedCheckpoints > this.clearedCheckpoints;
   }
 
-  /** The checkpointed rest, or the whole time to live. */
+  /** The remaining TTL of the last checkpoint, or the full TTL if there is none. */
   get effectiveTtlSeconds(): number {
     return this.remainingTtlSeconds > 0 ? this.remainingTtlSeconds : this.ttlSeconds;
   }
@@ -91,9 +91,11 @@ export class Lease {
     return this.expiryMs <= nowMs;
   }
 
-  /** Whole seconds left, cut towards zero as Go's int64() does; negative when expiry is more than a second ago. */
+  /**
+   * Whole seconds left, truncated towards zero like Go's int64(). Negative if the lease expired more than a second ago.
+   */
   remainingSeconds(nowMs: number): number {
-    // Plus zero: no negative zero.
+    // Adding 0 turns -0 into 0.
     return Math.trunc((this.expiryMs - nowMs) / 1000) + 0;
   }
 }

@@ -1,14 +1,14 @@
 /**
- * The lessor: grants leases, knows their keys, and on the primary (the raft leader) lets them expire. Keeps the
- * behaviour of etcd server/lease/lessor.go.
+ * The lessor grants leases, tracks their keys and, on the primary (the Raft leader), expires them. Keeps the behaviour
+ * of etcd server/lease/lessor.go.
  *
  * Invariants:
- * - What a lease is (id, time to live, keys) is replicated state, changed only by applied entries; when it ends is the
- *   primary's own knowledge and is not replicated, except for checkpoints.
- * - An expired lease lives until its revocation is applied. Its renewals wait for that.
- * - The item map and the key sets of the leases say the same, but for keys of a lease that is being revoked.
+ * - A lease's ID, TTL and keys are replicated state, changed only by applied entries. Its expiry time is local to the
+ *   primary, and is replicated only through checkpoints.
+ * - An expired lease exists until its revocation is applied. Renewals of it wait for the revocation.
+ * - The key-to-lease map and the leases' key sets agree, except for the keys of a lease that is being revoked.
  *
- * Time comes in as milliseconds of a monotonic clock. IDs are signed 64-bit.
+ * Times are milliseconds of a monotonic clock. IDs are signed 64-bit.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -30,23 +30,23 @@ import { deleteLeaseRecord, putLeaseRecord, readLeaseRecords } from "./lease-rec
 export const LEASE_TTL_SECONDS_MAX = 9_000_000_000;
 /** Leases to revoke per second; half of it per {@link Lessor.tick}, which is called every 500 ms. */
 export const REVOKES_PER_SECOND = 1000;
-/** An expired lease is named again after this time while it is still there. */
+/** An expired lease that has not been revoked after this time is reported again. */
 const REVOKE_RETRY_MS = 3000;
 
 export interface LessorOptions {
   readonly backend: Backend;
-  /** Shorter grants are raised to this (etcd: ceil(3 * electionTicks / 2 * tick)). */
+  /** The minimum TTL. Shorter TTLs are raised to it (etcd: ceil(3 * electionTicks / 2 * tick)). */
   readonly minTtlSeconds: number;
-  /** How often what is left of a long lease is written down; Infinity (the default): never. */
+  /** How often the remaining TTL of a long lease is checkpointed. The default, Infinity, disables checkpoints. */
   readonly checkpointIntervalMs?: number;
 }
 
 /**
- * - renewed: `ttlSeconds` is the granted time to live.
+ * The result of a renewal:
+ * - renewed: `ttlSeconds` is the granted TTL.
  * - notFound, notPrimary: as etcd's errors.
- * - expired: wait for its revocation with {@link Lessor.awaitRevocation}; revoked is then notFound, demoted is
- *   notPrimary.
- * - checkpointed: a `CheckpointClearing` has to be applied first; then call again.
+ * - expired: wait with {@link Lessor.awaitRevocation}. Then treat "revoked" as notFound and "demoted" as notPrimary.
+ * - checkpointed: apply a `CheckpointClearing` first, then renew again.
  */
 export type RenewResult =
   | { readonly kind: "renewed"; readonly ttlSeconds: number }
@@ -58,11 +58,11 @@ const NOT_PRIMARY: RenewResult = { kind: "notPrimary" };
 const EXPIRED: RenewResult = { kind: "expired" };
 const CHECKPOINTED: RenewResult = { kind: "checkpointed" };
 
-/** What the objects of a lease with a few keys take on the heap. */
+/** Heap size of a lease with a few keys. */
 export const LEASE_BYTES = 500;
 
 export class Lessor implements LeaseHooks {
-  /** etcd_debugging_lease_ttl_total. */
+  /** The metric etcd_debugging_lease_ttl_total. */
   readonly ttlSeconds: Histogram = new Histogram(exponentialBounds(1, 2, 24));
   readonly checkpoints: LeaseCheckpoints;
   readonly #backend: Backend;
@@ -70,25 +70,25 @@ export class Lessor implements LeaseHooks {
   readonly #leases: Map<bigint, Lease>;
   readonly #leaseOfKey: KeyLeases;
   /**
-   * By their lease: keys that a long deletion has taken before its end. Checks of permissions leave them out already,
-   * since it is committed.
+   * Keys, by lease ID, that an unfinished multi-step deletion has already detached. Readers still see them. Permission
+   * checks already ignore them, because the deletion is committed.
    */
   readonly #detachedAhead: Map<bigint, KeySet>;
-  /** Timers of the leases. After a promotion {@link #ordering} adds them in slices. */
+  /** The expiry timers of the leases. After a promotion, {@link #ordering} adds them in slices. */
   #expiries: DueHeap<Lease>;
-  /** Leases whose revocation somebody waits for. */
+  /** Expired leases whose revocation a renewal is waiting for. */
   readonly #awaited: Set<Lease>;
   readonly #term: PrimaryTerm;
   #primary: boolean;
-  /** What is left to do after a promotion. */
+  /** The unfinished job that schedules the expiry timers after a promotion. */
   #ordering: Generator<void, void, void> | undefined;
-  /** Until then the last leader may have renewed leases as well. */
+  /** Until this time, the previous leader may still have been renewing leases. */
   #overlapEndMs: number;
   #grantedTotal: number;
   #revokedTotal: number;
   #renewedTotal: number;
 
-  /** Of a backend without leases; else {@link load} comes first. */
+  /** Creates a lessor without leases. If the backend has leases, run {@link load} before anything else. */
   constructor(options: LessorOptions) {
     this.checkpoints = new LeaseCheckpoints(options.checkpointIntervalMs ?? Number.POSITIVE_INFINITY);
     this.#backend = options.backend;
@@ -107,7 +107,7 @@ export class Lessor implements LeaseHooks {
     this.#renewedTotal = 0;
   }
 
-  /** Reads the leases of the backend, in slices; they are attached to their keys by the restore of the store. */
+  /** Reads the leases from the backend in slices. Restoring the store then attaches their keys. */
   *load(perSlice: number): Generator<void, void, void> {
     for (const records of readLeaseRecords(this.#backend, perSlice)) {
       for (const { id, ttlSeconds, remainingTtlSeconds } of records)
@@ -122,20 +122,20 @@ export class Lessor implements LeaseHooks {
   get size(): number {
     return this.#leases.size;
   }
-  /** etcd_debugging_lease_granted_total. */
+  /** The metric etcd_debugging_lease_granted_total. */
   get grantedTotal(): number {
     return this.#grantedTotal;
   }
-  /** etcd_debugging_lease_revoked_total. */
+  /** The metric etcd_debugging_lease_revoked_total. */
   get revokedTotal(): number {
     return this.#revokedTotal;
   }
-  /** etcd_debugging_lease_renewed_total. */
+  /** The metric etcd_debugging_lease_renewed_total. */
   get renewedTotal(): number {
     return this.#renewedTotal;
   }
 
-  /** Applies a grant. Refusals: LeaseNotFound (id 0), LeaseTTLTooLarge, LeaseExist. */
+  /** Applies a grant. Throws LeaseNotFound (for ID 0), LeaseTTLTooLarge or LeaseExist. */
   grant(id: bigint, ttlSeconds: number, nowMs: number): Lease {
     if (id === 0n) throw etcdError("LeaseNotFound");
     if (ttlSeconds > LEASE_TTL_SECONDS_MAX) throw etcdError("LeaseTTLTooLarge");
@@ -153,8 +153,8 @@ export class Lessor implements LeaseHooks {
   }
 
   /**
-   * Applies a revocation: forgets the lease here and in the backend, and returns its keys. The caller deletes them in
-   * one write transaction of the same backend batch (none when there are none), which also detaches them. Refusal:
+   * Applies a revocation: removes the lease from memory and the backend, and returns its keys. The caller must delete
+   * the keys, if any, in one write transaction of the same backend batch, which also detaches them. Throws
    * LeaseNotFound.
    */
   revoke(id: bigint): Iterable<string> {
@@ -173,32 +173,34 @@ export class Lessor implements LeaseHooks {
   checkpoint(id: bigint, remainingTtlSeconds: number, nowMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
-    // The expiry of one that is not in order yet follows from its rest: it must not move with it.
+    // A lease without a timer yet derives its expiry from the remaining TTL. Fix the expiry first, so that the
+    // checkpoint does not move it.
     if (this.#primary && lease.expiryTimer.heap !== this.#expiries) this.#expireAt(lease, lease.expiryMs);
-    // Only stored: the next promotion turns it into an expiry.
+    // The remaining TTL is only stored here. The next promotion computes an expiry from it.
     lease.remainingTtlSeconds = remainingTtlSeconds;
     putLeaseRecord(this.#backend, lease);
     if (this.#primary) this.checkpoints.schedule(lease, nowMs);
   }
 
-  /** Prolongs a lease on the primary. */
+  /** Renews a lease. Only the primary can do so. */
   renew(id: bigint, nowMs: number): RenewResult {
     if (!this.#primary) return NOT_PRIMARY;
     const lease = this.#leases.get(id);
     if (lease === undefined) return NOT_FOUND;
     if (lease.expired(nowMs)) return EXPIRED;
-    // DIVERGES: etcd looks at it with its own feature gate on only. Else each renewal gives what was left at the last
-    // checkpoint. One that is under way would end the lease early at the next leader, too.
+    // DIVERGES: etcd clears the checkpoint only if its own feature gate is on. Otherwise each renewal gives just the
+    // TTL that remained at the last checkpoint. A checkpoint still in flight counts here too, because it would expire
+    // the lease early under the next leader.
     if (lease.hasCheckpoint) return CHECKPOINTED;
-    // DIVERGES: etcd takes back the time that the promotion added.
+    // DIVERGES: a renewal keeps the extension that the promotion added. In etcd, a renewal drops it.
     this.#expireAt(lease, Math.max(nowMs, this.#overlapEndMs) + lease.ttlSeconds * 1000);
     this.#renewedTotal++;
     return { kind: "renewed", ttlSeconds: lease.ttlSeconds };
   }
 
   /**
-   * After a renew that gave "expired": calls back when the lease is revoked, or this member stops being the primary.
-   * The returned function ends the wait.
+   * Call after `renew` returned "expired". Notifies `waiter` when the lease is revoked or this member stops being the
+   * primary. The returned function cancels the wait.
    */
   awaitRevocation(id: bigint, waiter: RevocationWaiter): () => void {
     const lease = this.#leases.get(id);
@@ -213,7 +215,7 @@ export class Lessor implements LeaseHooks {
     return this.#leases.get(id);
   }
 
-  /** All leases of now, those that end first in front, in slices. */
+  /** Returns all current leases, earliest expiry first. Sorts in slices. */
   list(perSlice: number): Generator<void, Lease[], void> {
     return inOrderOfExpiry([...this.#leases.values()], perSlice);
   }
@@ -230,7 +232,7 @@ export class Lessor implements LeaseHooks {
     return this.#leaseOfKey.hasKeysIn(key, end);
   }
 
-  /** As {@link KeyLeases.entries}. */
+  /** See {@link KeyLeases.entries}. */
   attachedKeys(): Iterable<[key: string, lease: bigint]> {
     return this.#leaseOfKey.entries();
   }
@@ -268,12 +270,15 @@ export class Lessor implements LeaseHooks {
     return { [Symbol.iterator]: () => mergedKeys(detached, attached) };
   }
 
-  /** Its memory in bytes, about, in steps. A key is held twice: with the ID of its lease, and by that lease. */
+  /**
+   * Estimates the lessor's memory in bytes, in steps. Each key is stored twice: in the key-to-lease map and in its
+   * lease's key set.
+   */
   *weigh(): Generator<void, number, void> {
     return 2 * (yield* this.#leaseOfKey.weigh()) + LEASE_BYTES * this.#leases.size;
   }
 
-  /** Frees its memory, for a member that has stopped. */
+  /** Frees the lessor's memory after the member has stopped. */
   release(): void {
     this.#leaseOfKey.release();
     this.#leases.clear();
@@ -285,9 +290,9 @@ export class Lessor implements LeaseHooks {
   }
 
   /**
-   * This member became the leader: every lease gets its whole time (or its checkpointed rest) again plus `extendMs`.
-   * When so many end together that they could not be revoked in time, they are spread. None is named by {@link tick}
-   * before {@link orderSome} has put it in order, `perSlice` at a time.
+   * Called when this member becomes the leader. Every lease restarts with its full TTL (or its checkpointed remaining
+   * TTL) plus `extendMs`. Expirations are spread out if too many coincide to be revoked in time. {@link tick} reports a
+   * lease only after {@link orderSome} has scheduled its timer, `perSlice` leases at a time.
    */
   promote(extendMs: number, nowMs: number, perSlice: number): void {
     this.#primary = true;
@@ -296,7 +301,7 @@ export class Lessor implements LeaseHooks {
     this.#ordering = this.#order(extendMs, nowMs, perSlice);
   }
 
-  /** Puts some leases in the order of their expiry. To be called after a promotion until it returns true. */
+  /** Schedules the expiry timers of the next slice of leases. After a promotion, call it until it returns true. */
   orderSome(): boolean {
     if (this.#ordering?.next().done === true) this.#ordering = undefined;
     return this.#ordering === undefined;
@@ -306,10 +311,10 @@ export class Lessor implements LeaseHooks {
     const all = [...this.#leases.values()];
     const spread = new ExpirySpread({ nowMs, extendMs, revokesPerSecond: REVOKES_PER_SECOND });
     let done = 0;
-    // From the earliest on, so that each new timer is at its place at once.
+    // Add the timers earliest first, so that none has to move within the heap.
     for (const lease of yield* inOrderOfExpiry(all, perSlice)) {
       if (this.#leases.get(lease.id) === lease) {
-        // One that was renewed meanwhile has its time.
+        // A lease that was renewed in the meantime already has its timer.
         if (lease.expiryTimer.heap !== this.#expiries)
           this.#expireAt(lease, all.length < REVOKES_PER_SECOND ? lease.expiryMs : spread.expiryOf(lease));
         this.checkpoints.schedule(lease, nowMs);
@@ -325,7 +330,10 @@ export class Lessor implements LeaseHooks {
     this.checkpoints.clear();
   }
 
-  /** No longer the leader: nothing expires here, and renewals that wait for a revocation go to the new primary. */
+  /**
+   * Called when this member stops being the leader. Leases no longer expire here, and renewals that wait for a
+   * revocation are redirected to the new primary.
+   */
   demote(): void {
     if (!this.#primary) return;
     this.#primary = false;
@@ -335,9 +343,9 @@ export class Lessor implements LeaseHooks {
   }
 
   /**
-   * To be called every 500 ms: leases whose time is over and that are to be revoked through raft, no more than
-   * {@link REVOKES_PER_SECOND}. A lease that is still there 3 s later is named again. Empty on a member that is not the
-   * primary.
+   * Call every 500 ms. Returns the expired leases to revoke through Raft, at a rate of at most
+   * {@link REVOKES_PER_SECOND}. A lease that still exists 3 s later is returned again. Returns nothing on a member that
+   * is not the primary.
    */
   tick(nowMs: number): bigint[] {
     const expired: bigint[] = [];

@@ -1,14 +1,14 @@
 /**
- * What the deciding code knows of storage: named buckets of sorted byte keys, buffered writes, batch commits. Real:
- * `storage/bolt` (etcd's bbolt file). Twin for tests: `test/support/memory-backend.ts`.
+ * The storage interface of the core layer: named buckets of sorted byte keys, buffered writes and batched commits.
+ * `storage/bolt` implements it on etcd's bbolt file, and `test/support/memory-backend.ts` in memory for tests.
  *
  * Semantics (etcd server/storage/backend: BatchTx and ReadTx):
- * - `put` and `delete` go to a buffer that `get` and `scan` see at once. All writes between two `endBatch()` calls land
- *   in the same durable transaction or not at all: a commit never cuts a batch in two.
- * - The backend commits by itself (after batchIntervalMs or batchLimit writes); `commit()` forces it.
- * - Slices returned by `get` and passed to a `scan` visitor are views. They stay valid until the caller's turn of the
- *   event loop ends (no await in between); copy what must live longer.
- * - `put` takes ownership of key and value: the caller never changes them afterwards.
+ * - `put` and `delete` go to a buffer that `get` and `scan` see immediately. All writes between two `endBatch()` calls
+ *   become durable in the same transaction or not at all: a commit never splits a batch.
+ * - The backend commits on its own after batchIntervalMs or batchLimit writes. `commit()` forces a commit.
+ * - The bytes returned by `get` and passed to a `scan` visitor are views. They are valid until the caller awaits or
+ *   returns to the event loop. Copy whatever must live longer.
+ * - `put` takes ownership of the key and value: the caller must not change them afterwards.
  */
 import type { Sequence } from "../../base/collections/sequence.ts";
 
@@ -26,16 +26,16 @@ export const Bucket = {
 } as const;
 export type Bucket = (typeof Bucket)[keyof typeof Bucket];
 
-/** Longest key that a bucket takes (bbolt's MaxKeySize). */
+/** The longest key that a bucket accepts (bbolt's MaxKeySize). */
 export const BUCKET_KEY_BYTES_MAX = 32768;
 
-/** Synchronous reading in byte order. */
+/** Synchronous reads, with keys in byte order. */
 export interface BackendReader {
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
   /**
-   * Visits entries with from <= key < to in order (`to` undefined: to the end of the bucket) until the visitor returns
-   * false. Returns true when it reached the end of the range. The visitor must not write. Callers slice long scans
-   * themselves: stop, yield, go on after the last key.
+   * Visits the entries with from <= key < to in order, until the visitor returns false. An undefined `to` means the end
+   * of the bucket. Returns true if the scan reached the end of the range. The visitor must not write. Callers split
+   * long scans themselves: they stop, yield, and resume after the last key.
    */
   scan(
     bucket: Bucket,
@@ -45,28 +45,33 @@ export interface BackendReader {
   ): boolean;
 }
 
-/** For those who only look keys up. */
+/** A reader for callers that only need point lookups. */
 export type KeyReader = Pick<BackendReader, "get">;
 
-/** Longest that one turn waits for the disk, in milliseconds: see {@link Backend.waitedMs}. */
+/** The longest time that one step of work may block the event loop on disk reads (see {@link Backend.waitedMs}). */
 export const WAIT_MS_MAX = 3;
 
-/** A transaction that no later write changes. Costs file space while held: its pages are not reused. */
+/**
+ * A read-only snapshot of the backend, unaffected by later writes. Holding it costs file space, because its pages
+ * cannot be reused.
+ */
 export interface PinnedReader extends BackendReader {
   release(): void;
 }
 
-/** An entry that writes its bytes where they are needed, as often as it is asked, and always the same. */
+/**
+ * A bucket entry that is encoded on demand, directly into the destination buffer. Every call must write the same bytes.
+ */
 export interface LazyEntry {
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** The value, if the entry holds it anyway: then readers need no copy. */
+  /** The encoded value, if the entry already has it in memory. Readers can then avoid a copy. */
   readonly value?: Uint8Array;
   writeKey(into: Uint8Array, at: number): void;
   writeValue(into: Uint8Array, at: number): void;
 }
 
-/** Entries in ascending key order, all behind the last key of their bucket. */
+/** Entries in ascending key order, all greater than the last key in their bucket. */
 export interface SortedEntries<Entry extends LazyEntry = LazyEntry> {
   readonly entries: Sequence<Entry>;
   /** Total length of keys and values. */

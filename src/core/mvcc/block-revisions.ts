@@ -1,13 +1,14 @@
 /**
- * The revisions of the keys in one block of the index, by slot (etcd server/storage/mvcc/key_index.go), and how many
- * of those keys exist. A key's history is one ascending list. After put, put, delete, put:
+ * The revisions of the keys in one block of the index (etcd server/storage/mvcc/key_index.go), and the number of those
+ * keys that exist. A key is addressed by its slot in the block, and its history is one ascending list. After put, put,
+ * delete, put:
  *
  *   main.sub   2.0   3.0   4.0         6.0
  *   created    2     2     0           6
  *   version    1     2     TOMBSTONE   1
  *              `-- older revisions --' newest
  *
- * Most keys of a large store have only a newest revision, which is one row of a table.
+ * Most keys of a large store have only a newest revision, which takes one row of a table.
  */
 import { assert } from "../../base/assert.ts";
 import { NumberRows } from "../../base/collections/number-rows.ts";
@@ -17,11 +18,13 @@ import { OlderRevisions } from "./older-revisions.ts";
 import { CREATED, MAIN, NEWEST_COLUMNS, OLDER_COUNT, STORED_BYTES, SUB, VERSION } from "./revision-columns.ts";
 import { Fate, type RevisionFates } from "./revision-fates.ts";
 
-/** In place of a version: the revision is a deletion. */
+/** A special version that marks the revision as a deletion. */
 export const TOMBSTONE = -1;
-/** In place of the newest version: a compaction has left nothing of the key. */
+/** A special newest version that marks a key whose revisions have all been compacted away. */
 const FORGOTTEN = -2;
-/** Bounds the time to compact one key, which may have millions of revisions. */
+/**
+ * Maximum number of dropped revisions recorded per key. It bounds the time to compact a key with millions of revisions.
+ */
 const NOTED_REVISIONS_MAX = 128;
 
 /** One revision of a key. */
@@ -37,9 +40,12 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
   readonly #newest: NumberRows;
   #older: OlderRevisions | undefined;
   #live: number;
-  /** No key here was created or deleted after this revision. */
+  /** No key in this block was created or deleted after this revision. */
   #changedAt: number;
-  /** The last count at a past revision: all pages of a list ask for the same one. No key exists at revision 0. */
+  /**
+   * Caches the last key count at a past revision, because all pages of a list request the same one. The initial value
+   * is valid: no key exists at revision 0.
+   */
   #pastCount: number;
   #pastRevision: number;
 
@@ -58,22 +64,22 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
 
   // --- Counts ---
 
-  /** Keys that exist now. */
+  /** Number of keys that currently exist. */
   get live(): number {
     return this.#live;
   }
 
-  /** Whether the same keys exist at the revision as now. */
+  /** Whether the same keys existed at `revision` as exist currently. */
   isUnchangedSince(revision: number): boolean {
     return this.#changedAt <= revision;
   }
 
-  /** Whether {@link countAt} need not look at each key. */
+  /** Whether {@link countAt} can return the count without visiting each key. */
   knowsCountAt(revision: number): boolean {
     return this.isUnchangedSince(revision) || this.#pastRevision === revision;
   }
 
-  /** Keys that exist at a revision that is not compacted. */
+  /** Number of keys that existed at `revision`, which must not be compacted. */
   countAt(revision: number): number {
     if (this.isUnchangedSince(revision)) return this.#live;
     if (this.#pastRevision !== revision) {
@@ -144,7 +150,7 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
     return found.version >= 0;
   }
 
-  /** Oldest first, tombstones included. */
+  /** The key's revisions, oldest first, including tombstones. */
   revisions(slot: number): Omit<KeyRevision, "created">[] {
     const length = this.#olderCount(slot) + 1;
     return Array.from({ length }, (_, i) => ({
@@ -206,16 +212,16 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
     this.#newest.set(slot, STORED_BYTES, storedBytes);
   }
 
-  /** The key must exist. */
+  /** Records the deletion of a key, which must exist. */
   tombstone(slot: number, main: number, sub: number): void {
     this.#append(slot, main, sub, 0, TOMBSTONE);
     this.#changeLive(-1, main);
   }
 
   /**
-   * Forgets the revisions that no read at or after `revision` can see. True if one at or before it stays: a put, or a
-   * tombstone exactly at the revision. If nothing stays ({@link isForgotten}), the caller removes the key.
-   * `fates` learns of the put that stays, and of the newest revisions that go.
+   * Drops the key's revisions that no read at or after `revision` can see. Returns true if a revision at or before
+   * `revision` remains: a put, or a tombstone exactly at `revision`. If none remains at all ({@link isForgotten}), the
+   * caller removes the key. The kept put and the newest dropped revisions are recorded in `fates`.
    */
   compact(slot: number, revision: number, fates?: RevisionFates): boolean {
     const i = this.#compactionPoint(slot, revision);
@@ -259,7 +265,7 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
     if (this.#changedAt < revision) this.#changedAt = revision;
   }
 
-  // --- A history as one list: i counts from the oldest revision, and -1 is none ---
+  // --- A key's history as one list: index i counts from the oldest revision, and -1 means none ---
 
   #olderCount(slot: number): number {
     return this.#newest.get(slot, OLDER_COUNT);
@@ -285,7 +291,10 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
     return low - 1;
   }
 
-  /** A compaction drops everything before it: the first tombstone at the revision, or else the last change up to it. */
+  /**
+   * The history index before which a compaction drops everything: that of the first tombstone at `revision`, or else
+   * that of the last change at or before `revision`.
+   */
   #compactionPoint(slot: number, revision: number): number {
     let point = this.#lastAtOrBefore(slot, revision);
     for (let i = point - 1; i >= 0 && this.#get(slot, i, MAIN) === revision; i--) if (!this.#isPut(slot, i)) point = i;

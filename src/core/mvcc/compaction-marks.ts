@@ -1,6 +1,7 @@
 /**
- * The two marks of a compaction in the `meta` bucket (etcd server/storage/mvcc/store.go): the target is written before
- * anything is deleted, the end after everything is. A restart that finds them different goes on with the deletion.
+ * The two compaction markers in the `meta` bucket (etcd server/storage/mvcc/store.go). The scheduled revision is
+ * written before anything is deleted, and the finished revision after everything is. If they differ at a restart, the
+ * compaction resumes.
  */
 import { utf8 } from "../../base/bytes.ts";
 import { type Backend, type BackendReader, Bucket } from "./backend.ts";
@@ -10,12 +11,12 @@ const SCHEDULED = "scheduledCompactRev";
 const FINISHED = "finishedCompactRev";
 
 export interface CompactionMarks {
-  /** Undefined when there never was a compaction. */
+  /** The revision of the last scheduled compaction, or undefined if there has been none. */
   readonly scheduled: number | undefined;
   readonly finished: number | undefined;
 }
 
-/** Reads both; a mark that is no revision counts as absent. */
+/** Reads both markers. A marker that is not a valid revision counts as absent. */
 export function readCompactionMarks(reader: BackendReader): CompactionMarks {
   return { scheduled: readMark(reader, SCHEDULED), finished: readMark(reader, FINISHED) };
 }

@@ -1,11 +1,11 @@
 /**
- * Deletes the revisions that a compaction made unreadable, in steps (etcd server/storage/mvcc/kvstore_compaction.go):
- * first from the index, then from the backend in batches; the mark of completion comes last. Writes may run between any
- * two steps: they only add revisions above the target.
+ * Deletes the revisions that a compaction made unreadable, in steps (etcd server/storage/mvcc/kvstore_compaction.go).
+ * It compacts the index first, then deletes from the backend in batches, and writes the finished marker last. Writes
+ * may run between any two steps, because they only add revisions above the target.
  *
- * etcd gathers the revisions to keep in a set. Here the index tells: once compacted, it knows no others at or below the
- * target. It is asked only about keys that may have had more (`history-filter.ts`), and about revisions whose fate it
- * has not noted (`revision-fates.ts`).
+ * etcd collects the revisions to keep in a set. Here the compacted index serves as that set: at or below the target, it
+ * contains only the revisions to keep. Two filters avoid most index lookups: `history-filter.ts` identifies keys with a
+ * single revision, and `revision-fates.ts` records whether recent revisions were kept or dropped.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
@@ -20,11 +20,11 @@ import type { IndexCompaction } from "./ordered-keys.ts";
 import { Fate, RevisionFates } from "./revision-fates.ts";
 import { isTombstoneKey, mainOf, revisionKey, subOf } from "./revision-key.ts";
 
-/** What the driver does after a step. */
+/** What the caller must do after a step. */
 export const CompactionStep = {
-  /** Not this job's turn (an older one runs, or an older revision is held): try again a little later. */
+  /** The job cannot run yet, because an older job is running or an older revision is held. Retry a little later. */
   Waiting: "waiting",
-  /** More of the index is left: step again, now or in a later turn. */
+  /** Part of the index remains. Call `step` again, now or in a later event-loop iteration. */
   Again: "again",
   /** The index is done: pass the entries of the backend to `add`. */
   Entries: "entries",
@@ -34,13 +34,13 @@ export type CompactionStep = (typeof CompactionStep)[keyof typeof CompactionStep
 
 export interface CompactionPlan {
   readonly revision: number;
-  /** The compaction before; -1 when this is the first. */
+  /** The revision of the previous compaction, or -1 if this is the first. */
   readonly previous: number;
-  /** The compaction before ran to its end. Only then does the hash cover all revisions since. */
+  /** True if the previous compaction finished. Only then does the hash cover all revisions since that compaction. */
   readonly previousDone: boolean;
 }
 
-/** What a compaction works on: the store. */
+/** The part of the store that a compaction uses. */
 export interface CompactedStore {
   readonly counts: { readonly puts: number };
   readonly backend: Backend;
@@ -53,12 +53,15 @@ export interface CompactedStore {
   compactionDone(job: CompactionJob, hash: KeyValueHash | undefined): void;
 }
 
-/** An entry takes 0.1 us, or 2 us when its key leaves the index. */
+/** Compacting an index entry takes 0.1 us, or 2 us if its key is removed from the index. */
 const INDEX_ENTRIES_PER_STEP = 256;
 
 /**
+ * One compaction, which the caller runs in steps:
+ *
  *     while (job.step() !== CompactionStep.Entries) await yieldTurn();
- *     reader.scan(Bucket.Key, EMPTY_BYTES, job.end, (key, value) => job.add(key, value));       job.deleteBatch(false) now and then
+ *     // Call job.deleteBatch(false) periodically during this scan.
+ *     reader.scan(Bucket.Key, EMPTY_BYTES, job.end, (key, value) => job.add(key, value));
  *     job.deleteBatch(true);
  */
 export class CompactionJob {
@@ -73,13 +76,15 @@ export class CompactionJob {
   };
   #indexKey: string | undefined;
   #indexStarted: boolean;
-  /** Entries seen since the last batch of deletions, and the keys among them to delete. */
+  /**
+   * The number of entries seen since the last deletion batch. `#doomed` holds the backend keys to delete among them.
+   */
   #batchEntries: number;
   readonly #doomed: Uint8Array[];
   #deleted: number;
-  /** Of the entries from the first one to delete on, since {@link beginSpan}. */
+  /** Bytes scanned since {@link beginSpan}, counted from the first entry that is to be deleted. */
   #spanBytes: number;
-  /** An entry was seen that HashKV counts as kept. */
+  /** True once the scan has seen an entry that HashKV counts as kept. */
   #keepsAny: boolean;
   #hash: KeyValueHash | undefined;
 
@@ -98,26 +103,27 @@ export class CompactionJob {
     this.#hash = undefined;
   }
 
-  /** The target. It may rise until the job's turn has come. */
+  /** The target revision. It may be raised until the job starts running. */
   get revision(): number {
     return this.#plan.revision;
   }
 
   /**
-   * Once its turn has come, the changes from this revision on are still stored. One that is resumed has deleted some.
+   * The oldest revision whose changes are still stored, valid once this job is first in the queue. A job resumed after
+   * a restart is assumed to have deleted entries already.
    */
   get retainedRevision(): number {
     return this.#indexStarted || !this.#plan.previousDone ? this.#plan.revision : this.#plan.previous;
   }
 
-  /** Keys of the backend from here on are not looked at. */
+  /** The exclusive upper bound of the backend keys to scan. */
   get end(): Uint8Array {
     return revisionKey(this.revision + 1, 0).subarray(0, 8);
   }
 
   /**
-   * Does a later compaction instead, which deletes all that this one would. No hash is lost: that of a job that waited
-   * is never kept.
+   * Retargets a waiting job to a later compaction, which deletes everything that this one would. No hash is lost,
+   * because the hash of a job that had to wait is never stored.
    */
   raise(plan: CompactionPlan): void {
     assert(!this.#indexStarted && !this.#plan.previousDone, "only a compaction that waits for another is raised");
@@ -133,7 +139,7 @@ export class CompactionJob {
     return this.#deleted;
   }
 
-  /** Entries that were found to be deleted so far, those of the current batch included. */
+  /** Number of entries marked for deletion so far, including the current batch. */
   get doomedEntries(): number {
     return this.#deleted + this.#doomed.length;
   }
@@ -143,14 +149,15 @@ export class CompactionJob {
     return this.#hash;
   }
 
-  /** Entries since the last batch of deletions. */
+  /** Number of entries added since the last deletion batch. */
   get batchEntries(): number {
     return this.#batchEntries;
   }
 
   /**
-   * The deletions so far should be committed, and their reader released, before more entries are added. A commit copies
-   * each page that loses an entry, so small deletions between large values can double the file.
+   * True if the caller should commit the deletions so far and release its reader before adding more entries. A commit
+   * copies every page that loses an entry, so small deletions between large values could otherwise double the file's
+   * size.
    */
   get isSpanFull(): boolean {
     return this.#spanBytes >= this.#store.compactionSpanBytes;
@@ -160,7 +167,7 @@ export class CompactionJob {
     this.#spanBytes = 0;
   }
 
-  /** One short step of work on the index, or what else is to be done. */
+  /** Runs one short step of the index compaction, and returns what the caller must do next. */
   step(): CompactionStep {
     if (this.isDone) return CompactionStep.Done;
     if (this.#store.compaction !== this) return CompactionStep.Waiting;
@@ -175,7 +182,7 @@ export class CompactionJob {
     return CompactionStep.Again;
   }
 
-  /** The next entry of the backend, from the first one on. */
+  /** Processes the next backend entry. The caller passes all entries in order, starting with the first. */
   add(key: Uint8Array, value: Uint8Array): void {
     this.#batchEntries++;
     const isDoomed = this.#visit(key, value);
@@ -184,14 +191,14 @@ export class CompactionJob {
   }
 
   /**
-   * Deletes what was found since the last time, as a batch of the backend. `isLast`: all entries before {@link end}
-   * were added.
+   * Deletes the entries marked since the last call, as one backend batch. `isLast` means that all entries before
+   * {@link end} have been added.
    */
   deleteBatch(isLast: boolean): void {
     const { backend } = this.#store;
     for (const key of this.#doomed) backend.delete(Bucket.Key, key);
     this.#deleted += this.#doomed.length;
-    // Not a new list: a dead one in V8's old generation would keep its keys alive through each scavenge.
+    // Reuse the array. A dead array in V8's old generation would keep its keys alive through every scavenge.
     this.#doomed.length = 0;
     this.#batchEntries = 0;
     if (isLast) {
@@ -204,12 +211,12 @@ export class CompactionJob {
     backend.endBatch();
   }
 
-  /** Puts that its store has taken so far. */
+  /** Number of puts that the store has applied so far. */
   get storePuts(): number {
     return this.#store.counts.puts;
   }
 
-  /** Hashes an entry; true when it is to be deleted. */
+  /** Adds an entry to the hash where required. Returns true if the entry must be deleted. */
   #visit(key: Uint8Array, value: Uint8Array): boolean {
     const main = mainOf(key);
     assert(main <= this.revision, "compaction stays below its target");
@@ -224,7 +231,7 @@ export class CompactionJob {
     return !stays;
   }
 
-  /** Of the entry whose value was parsed last. */
+  /** Whether the entry survives the compaction. `#kv` must have just parsed its value. */
   #stays(key: Uint8Array, main: number, valueBytes: number): boolean {
     const fate = this.#found.fates!.of(main, subOf(key));
     if (fate === Fate.KeptPut || (fate === Fate.Unknown && this.#found.history!.isSolePut(key, this.#kv))) {

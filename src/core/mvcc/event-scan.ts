@@ -1,5 +1,5 @@
 /**
- * The changes of past revisions in order, read from the backend for watchers that must catch up (etcd
+ * Reads the changes of past revisions from the backend, in order, for watchers that must catch up (etcd
  * server/storage/mvcc/watchable_store.go `kvsToEvents`).
  */
 import { assert } from "../../base/assert.ts";
@@ -10,35 +10,38 @@ import { KeyValueReader } from "./key-value.ts";
 import { isTombstoneKey, mainOf, revisionKey, subOf } from "./revision-key.ts";
 import type { WatchEvent } from "./watch-event.ts";
 
-/** The next change to look at; `subRevision` 0 is the start of a revision. */
+/** The position of the next change to scan. `subRevision` 0 is the start of a revision. */
 export interface EventPosition {
   revision: number;
   subRevision: number;
 }
 
 export interface EventVisitor {
-  /** Whether the change of this key is wanted: an event is built only then. */
+  /** Whether the visitor wants changes of this key. An event is built only if so. */
   wants(key: string): boolean;
-  /** A wanted change; the event is a copy to keep. */
+  /** Receives a wanted change. The event is a copy, which the visitor may keep. */
   visit(event: WatchEvent): void;
 }
 
 /** Where a scan stops. */
 export interface ScanEnd {
-  /** Inclusive. */
+  /** The last revision to scan, inclusive. */
   readonly toRevision: number;
   readonly changesMax: number;
-  /** Asked before each change but the first. */
+  /** Called before each change except the first. Returning true stops the scan because its time is up. */
   readonly isLate: (() => boolean) | undefined;
 }
 
-/** A scan stops beyond this: 500 values of a megabyte blocked the event loop for two seconds. */
+/**
+ * A scan stops after this many bytes. Without the limit, 500 values of a megabyte blocked the event loop for two
+ * seconds.
+ */
 const BYTES_MAX = 2 * 1024 * 1024;
 
 /**
- * Visits the changes from a position on, and moves the position behind the last one: to {toRevision + 1, 0} when none
- * is left. Stops after `changesMax` changes, and sooner when they are large or it is late, maybe in the middle of a
- * revision.
+ * Visits the changes from `position` on, and advances `position` past the last one visited, or to {toRevision + 1, 0}
+ * if none is left. Stops after `changesMax` changes, or earlier at the byte limit or when `isLate` returns true. It may
+ * stop in the middle of a revision.
  */
 export function scanEvents(
   backend: Backend,

@@ -1,13 +1,13 @@
 /**
- * Hashes of the key space that members compare (etcd server/storage/mvcc/hash.go): CRC32C over the bucket name and the
- * raw backend keys and values up to a revision, in order. Left out: revisions at or below the last compaction that a
- * compaction at the hashed revision would not keep, and a tombstone exactly at the last compaction. So members agree
- * however far their deletion of compacted entries has come.
+ * Hashes of the key space, which members compare (etcd server/storage/mvcc/hash.go). A hash is the CRC32C of the bucket
+ * name and the raw backend keys and values up to a revision, in order. It excludes revisions at or below the last
+ * compaction that a compaction at the hashed revision would drop, and any tombstone exactly at the last compaction. So
+ * members agree regardless of how far each has got in deleting compacted entries.
  *
- * If no key exists at the hashed revision (one that was deleted and put again in it does not count), what the last
- * compaction keeps counts instead.
- * DIVERGES: etcd then hashes whatever is stored, which is the same only once that compaction has ended. Until then its
- * members disagree, and may raise the alarm CORRUPT.
+ * If no key exists at the hashed revision, the hash covers what the last compaction keeps instead. A key that was
+ * deleted and put again within that revision does not count as existing.
+ * DIVERGES: in that case etcd hashes whatever is stored, which gives the same hash only once that compaction has
+ * finished. Until then its members disagree, and may raise the CORRUPT alarm.
  */
 import { assert } from "../../base/assert.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -21,13 +21,13 @@ import { isTombstoneKey, mainOf, revisionKey, subOf } from "./revision-key.ts";
 
 export interface KeyValueHash {
   readonly hash: number;
-  /** Last compaction before the hash was made; -1 when there was none. */
+  /** The revision of the last compaction before the hash was computed, or -1 if there was none. */
   readonly compactRevision: number;
   readonly revision: number;
   /**
-   * No key is kept at the revision, and there was a compaction before. As in etcd, HashKV then covers what that
-   * compaction left, and the hash of a compaction at the revision does not. A member answers with either, so another
-   * hash than this one is no sign of damage. Known of own hashes only.
+   * True if no key is kept at the revision and there was an earlier compaction. As in etcd, HashKV then covers what
+   * that compaction left, but the hash computed by a compaction at the revision does not. A member may respond with
+   * either, so a mismatch does not indicate corruption. Set only on hashes that this member computed.
    */
   readonly isAmbiguous?: boolean;
 }
@@ -35,7 +35,7 @@ export interface KeyValueHash {
 const GATHER_BYTES = 64 * 1024;
 
 /**
- * Hashes entries in order. Short entries are gathered, because a call into a native CRC costs more than the CRC of a
+ * Hashes entries in order. Short entries are buffered, because calling the native CRC costs more than the CRC of a
  * short entry.
  */
 export class KeyValueHasher {
@@ -44,7 +44,7 @@ export class KeyValueHasher {
   #gatheredBytes = 0;
   #hash: number;
 
-  /** `hash`: of what comes before; absent: of the bucket's name. */
+  /** `hash` is the CRC to continue from. It defaults to the CRC of the bucket's name. */
   constructor(crc32c: Crc32c, hash: number = crc32c(utf8("key"), 0)) {
     this.#crc32c = crc32c;
     this.#hash = hash;
@@ -77,18 +77,18 @@ export interface HashTarget {
   readonly compactRevision: number;
 }
 
-/** What a hash asks of the store. */
+/** The part of the store that a hash job uses. */
 export interface HashedStore {
   readonly index: KeyIndex;
-  /** Undefined when all compactions have ended. */
+  /** The unfinished compaction, or undefined if there is none. */
   readonly compaction: object | undefined;
   hold(revision: number): void;
   release(revision: number): void;
 }
 
 /**
- * One HashKV request. Until it is closed no later compaction starts: one at or below the hashed revision could delete
- * entries that belong to the hash before the reader is pinned.
+ * One HashKV request. No later compaction starts until the job is closed, because one at or below the hashed revision
+ * could delete entries that belong to the hash before the reader is pinned.
  *
  *     const job = store.startHash(0);
  *     const reader = await backend.pin();
@@ -98,15 +98,19 @@ export interface HashedStore {
  */
 export class HashJob {
   readonly target: HashTarget;
-  /** Keys of the backend from here on are not hashed. */
+  /** The exclusive upper bound of the backend keys to hash. */
   readonly end: Uint8Array;
   readonly #store: HashedStore;
   readonly #hasher: KeyValueHasher;
   readonly #kv: KeyValueReader = new KeyValueReader();
-  /** Undefined before the first compaction, and while one has yet to delete what the index has forgotten. */
+  /**
+   * A filter that avoids index lookups. Undefined before the first compaction, and while a compaction is unfinished,
+   * because the backend may then hold entries that the index has dropped.
+   */
   readonly #history: HistoryFilter | undefined;
   /**
-   * Where the search of the index goes on, for keys with a history and for one that is kept; undefined when it is over.
+   * The key at which `prepare` resumes its index scan, or undefined when the scan is done. The scan fills the history
+   * filter and finds out whether any key is kept.
    */
   #searchFrom: string | undefined;
   #keepsAny: boolean;
@@ -116,7 +120,7 @@ export class HashJob {
     this.#store = store;
     this.target = target;
     this.#hasher = new KeyValueHasher(crc32c);
-    // Clients may ask for negative revisions, which hold nothing.
+    // Clients may request a negative revision, which covers no entries.
     this.end = revisionKey(Math.max(target.revision + 1, 0), 0).subarray(0, 8);
     this.#searchFrom = target.compactRevision > 0 ? "" : undefined;
     const isCompacted = target.compactRevision > 0 && store.compaction === undefined;
@@ -125,7 +129,7 @@ export class HashJob {
     store.hold(target.compactRevision);
   }
 
-  /** Looks at up to `keysMax` keys of the index; true when entries may be added. */
+  /** Scans up to `keysMax` keys of the index. Returns true when preparation is done and entries may be added. */
   prepare(keysMax: number): boolean {
     if (this.#searchFrom === undefined) return true;
     const { revision } = this.target;
@@ -138,7 +142,7 @@ export class HashJob {
     return this.#searchFrom === undefined;
   }
 
-  /** The next entry of the backend, from the first one on. */
+  /** Processes the next backend entry. The caller passes all entries in order, starting with the first. */
   add(key: Uint8Array, value: Uint8Array): void {
     if (!this.#covers(key, value)) return;
     this.#hasher.add(key);
@@ -166,7 +170,7 @@ export class HashJob {
     };
   }
 
-  /** Lets compactions go on. Must be called, once. */
+  /** Allows compactions to proceed. Must be called exactly once. */
   close(): void {
     this.#store.release(this.target.compactRevision);
   }
@@ -189,7 +193,7 @@ export class HashHistory {
     return this.#hashes.find((hash) => hash.revision === revision);
   }
 
-  /** All, oldest revision first. */
+  /** All stored hashes, oldest revision first. */
   list(): readonly KeyValueHash[] {
     return this.#hashes.slice();
   }

@@ -1,6 +1,6 @@
 /**
- * The key index as records, block by block and in key order (docs/internals/saved-index.md). Reading them compares no
- * keys, and allocates each block once.
+ * Serializes the key index as records, block by block in key order (docs/internals/saved-index.md). Reading them back
+ * compares no keys, and allocates each block once.
  */
 import type { ChunkSteps, RecordReader, RecordWriter } from "../../codec/chunked-records.ts";
 import { BlockRevisions, TOMBSTONE } from "./block-revisions.ts";
@@ -8,13 +8,13 @@ import { KeyBlock } from "./key-block.ts";
 import { FoundRevision } from "./key-entry.ts";
 import { KeyIndex } from "./key-index.ts";
 
-/** What was written, for a comparison with the store. */
+/** Totals over the written index, which the caller checks against the store. */
 export interface IndexTotals {
   revisions: number;
   mainMax: number;
 }
 
-/** The index must not change meanwhile. */
+/** Writes the index in steps. The index must not change until the last step. */
 export function* writeIndex(index: KeyIndex, out: RecordWriter): ChunkSteps<IndexTotals> {
   const totals: IndexTotals = { revisions: 0, mainMax: 0 };
   const revision = new FoundRevision();
@@ -37,7 +37,7 @@ export function* writeIndex(index: KeyIndex, out: RecordWriter): ChunkSteps<Inde
       out.number(revision.created);
       out.number(revision.version - TOMBSTONE);
       for (let i = 1; i < count; i++) {
-        // One key may have tens of millions.
+        // A single key may have tens of millions of revisions.
         if (out.isFull) yield;
         const { main } = revision;
         values.revisionAt(slot, i, revision);

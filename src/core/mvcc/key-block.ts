@@ -1,7 +1,8 @@
 /**
- * Up to 256 neighbouring keys of a `KeyTable` in typed arrays, with their common prefix stored once (ADR 0010).
+ * A block holds up to 256 adjacent keys of a `KeyTable` in typed arrays, with their common prefix stored once (ADR
+ * 0010).
  *
- * A key's *slot* is its number in order of arrival; its *position* is its rank in byte order. After the insertion of
+ * A key's *slot* is its number in order of insertion; its *position* is its rank in byte order. After inserting
  * /pods/web, /pods/db and /pods/cache:
  *
  *   bytes     /pods/ web db cache
@@ -9,7 +10,7 @@
  *   order     [cac 2] [db 1] [web 0]     by position: the *head* (three bytes of the suffix) and the slot
  *
  * A search compares heads, and reads a suffix only if its head matches. A slot is never reused, so a block and a slot
- * name the same key forever, even after the key's removal or the block's retirement.
+ * identify the same key forever, even after the key is removed or the block is retired (replaced by new blocks).
  */
 import { assert } from "../../base/assert.ts";
 import { compareRanges, copyRange, joinKey, readRange, viewOfKey } from "./key-bytes.ts";
@@ -17,11 +18,11 @@ import { compareRanges, copyRange, joinKey, readRange, viewOfKey } from "./key-b
 export const BLOCK_KEYS_MAX = 256;
 const SLOT_MASK = BLOCK_KEYS_MAX - 1;
 const HEAD_BYTES = 3;
-/** Flipped in a head, so that signed comparison gives byte order. */
+/** This bit is flipped in each head, so that signed integer comparison gives byte order. */
 const SIGN_BIT = 1 << 31;
 
 export interface BlockShape {
-  /** All keys of the block start with it. */
+  /** The prefix common to all keys of the block. */
   readonly prefix: string;
   /** Slots and suffix bytes to allocate now. Both grow on demand. */
   readonly slots: number;
@@ -52,7 +53,7 @@ export class KeyBlock<Values = unknown> {
     return this.#size;
   }
 
-  /** Includes the slots of removed keys. */
+  /** Number of slots assigned so far, including those of removed keys. */
   get usedSlots(): number {
     return this.#usedSlots;
   }
@@ -62,7 +63,7 @@ export class KeyBlock<Values = unknown> {
     return this.#offsets[this.#usedSlots]! + (this.#usedSlots - 1) * this.prefixLength;
   }
 
-  /** Without its values. */
+  /** Memory used by the block's keys, excluding its values. */
   get heldBytes(): number {
     return this.#bytes.buffer.byteLength;
   }
@@ -72,7 +73,7 @@ export class KeyBlock<Values = unknown> {
     return this.#values;
   }
 
-  /** Other blocks have taken over its keys and values. */
+  /** True once the block's keys and values have been moved to other blocks. */
   get isRetired(): boolean {
     return this.#values === undefined;
   }
@@ -87,7 +88,7 @@ export class KeyBlock<Values = unknown> {
 
   /** A copy of the slots in key order. */
   slots(): Uint8Array {
-    // The conversion keeps the low byte.
+    // Converting to Uint8Array keeps the low byte, which is the slot.
     return new Uint8Array(this.#order.subarray(0, this.#size));
   }
 
@@ -99,7 +100,10 @@ export class KeyBlock<Values = unknown> {
     return joinKey(this.#bytes, this.prefixLength, this.#offsets[slot]!, this.#offsets[slot + 1]!);
   }
 
-  /** The end of a key, at least `length` bytes if it has so many. A whole key may have megabytes. */
+  /**
+   * Returns at least the last `length` bytes of a key, or the whole key if it is shorter. This avoids copying keys of
+   * megabytes.
+   */
   keyTail(slot: number, length: number): string {
     const end = this.#offsets[slot + 1]!;
     return end - this.#offsets[slot]! < length ? this.key(slot) : joinKey(this.#bytes, 0, end - length, end);
@@ -115,13 +119,13 @@ export class KeyBlock<Values = unknown> {
     return joinKey(this.#bytes, this.prefixLength, 0, 0);
   }
 
-  /** Copies what follows the prefix in a key. */
+  /** Copies the key's suffix, the part after the block's prefix. */
   writeSuffix(slot: number, into: DataView, at: number): void {
     const start = this.#offsets[slot]!;
     copyRange(into, at, this.#bytes, start, this.#offsets[slot + 1]! - start);
   }
 
-  /** Gives the next slot to the key with this suffix, which sorts after all keys here. */
+  /** Appends the key with this suffix in the next slot. It must sort after all keys in the block. */
   pushSuffix(source: DataView, start: number, length: number): void {
     const slot = this.#takeSlot(this.prefixLength + length);
     copyRange(this.#bytes, this.#offsets[slot]!, source, start, length);
@@ -158,23 +162,27 @@ export class KeyBlock<Values = unknown> {
     return found < 0 ? ~found : found;
   }
 
-  /** Whether a key that belongs at this position starts with the prefix. Between two keys it must. */
+  /**
+   * Whether a key that sorts at `position` starts with the block's prefix. One that sorts between two of the block's
+   * keys always does.
+   */
   sharesPrefix(position: number, key: string): boolean {
     return (position > 0 && position < this.#size) || this.#comparePrefix(viewOfKey(key), key.length) === 0;
   }
 
-  /** Gives the next slot to a key that shares the prefix. */
+  /** Inserts a key in the next slot. The key must start with the block's prefix. */
   insert(position: number, key: string): void {
     const slot = this.#takeSlot(key.length);
     copyRange(this.#bytes, this.#offsets[slot]!, viewOfKey(key), this.prefixLength, key.length - this.prefixLength);
     this.#place(position, slot);
   }
 
-  /** As {@link insert}, for a key of another block that sorts after all keys here. */
+  /** Like {@link insert}, but copies the key from another block. It must sort after all keys in this block. */
   pushFrom(source: KeyBlock, sourceSlot: number): void {
     const slot = this.#takeSlot(source.keyLength(sourceSlot));
     const at = this.#offsets[slot]!;
-    // A shorter prefix moves bytes into the suffix, and a longer one takes them from it.
+    // If this block's prefix is shorter than the source's, the difference joins the suffix. If it is longer, the suffix
+    // shrinks.
     const moved = Math.max(0, source.prefixLength - this.prefixLength);
     const start = source.#offsets[sourceSlot]! + Math.max(0, this.prefixLength - source.prefixLength);
     copyRange(this.#bytes, at, source.#bytes, this.prefixLength, moved);
@@ -198,7 +206,7 @@ export class KeyBlock<Values = unknown> {
   #grow(usedBytes: number): void {
     const used = this.#usedSlots;
     const slots = Math.min(2 * used, BLOCK_KEYS_MAX);
-    // Two more keys of average length absorb the variation.
+    // Reserve space for two extra keys of average length, to absorb variation in key length.
     const [order, offsets, bytes] = allocate(slots, Math.ceil(usedBytes * Math.min(2, (slots + 2) / used)));
     order.set(this.#order.subarray(0, this.#size));
     offsets.set(this.#offsets.subarray(0, used));
@@ -228,7 +236,10 @@ export class KeyBlock<Values = unknown> {
   }
 }
 
-/** One buffer for all three: each buffer costs an allocation, and an object that the collector must track. */
+/**
+ * Allocates all three arrays in one buffer. Each buffer costs an allocation and an object that the garbage collector
+ * must track.
+ */
 function allocate(slots: number, bytes: number): [order: Int32Array, offsets: Int32Array, bytes: DataView] {
   const bytesStart = 4 * (2 * slots + 1);
   const buffer = new ArrayBuffer(bytesStart + bytes);
@@ -239,7 +250,10 @@ function allocate(slots: number, bytes: number): [order: Int32Array, offsets: In
   ];
 }
 
-/** Padded with zeros, so equal heads decide nothing. */
+/**
+ * Packs the first three bytes into an integer. Short suffixes are zero-padded, so equal heads require a full
+ * comparison.
+ */
 function headOf(bytes: DataView, start: number, end: number): number {
   let head = 0;
   for (let i = start; i < start + HEAD_BYTES; i++) head = (head | (i < end ? bytes.getUint8(i) : 0)) << 8;

@@ -1,4 +1,4 @@
-/** Compares and copies the bytes of keys, four at a time. At their usual lengths that beats a native call. */
+/** Compares and copies key bytes, four at a time. For typical key lengths this is faster than a native call. */
 import { latin1Between, latin1Bytes } from "../../base/bytes.ts";
 import { latin1Write } from "../../base/platform.ts";
 
@@ -8,7 +8,7 @@ const SCRATCH_BYTES = 4096;
 
 const scratchBytes = new Uint8Array(SCRATCH_BYTES);
 const scratch = new DataView(scratchBytes.buffer);
-/** The key in `scratch`. One write looks its key up in several tables. */
+/** The key that `scratch` currently holds. It is cached because one write looks up its key in several tables. */
 let scratchKey = "";
 
 /** A view that starts with the bytes of a latin1 key. Valid until the next call of this or {@link joinKey}. */
@@ -22,7 +22,7 @@ export function viewOfKey(key: string): DataView {
   return scratch;
 }
 
-/** The string of the first `prefixLength` bytes of a view, followed by those from `start` to `end`. */
+/** Builds a key string from the first `prefixLength` bytes of `source`, followed by the bytes from `start` to `end`. */
 export function joinKey(source: DataView, prefixLength: number, start: number, end: number): string {
   const length = prefixLength + end - start;
   const view = length <= SCRATCH_BYTES ? scratch : new DataView(new ArrayBuffer(length));
@@ -33,7 +33,7 @@ export function joinKey(source: DataView, prefixLength: number, start: number, e
   return scratchKey;
 }
 
-/** Byte order: negative, 0 or positive. */
+/** Compares two byte ranges. Returns a negative number, 0 or a positive number. */
 export function compareRanges(a: DataView, aStart: number, b: DataView, bStart: number, length: number): number {
   let i = 0;
   while (i + 4 <= length && a.getInt32(aStart + i, true) === b.getInt32(bStart + i, true)) i += 4;
@@ -54,7 +54,7 @@ export function copyRange(into: DataView, at: number, source: DataView, start: n
   for (; i < length; i++) into.setUint8(at + i, source.getUint8(start + i));
 }
 
-/** As {@link copyRange}, into an array. */
+/** Like {@link copyRange}, but the destination is a Uint8Array. */
 export function readRange(into: Uint8Array, at: number, source: DataView, start: number, length: number): void {
   if (length >= NATIVE_COPY_BYTES) into.set(bytesOf(source, start, length), at);
   else for (let i = 0; i < length; i++) into[at + i] = source.getUint8(start + i);

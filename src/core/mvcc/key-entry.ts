@@ -1,18 +1,18 @@
 /**
- * A handle to one key of the index. The index keeps no object per key: it makes a handle for each lookup or visit.
+ * A handle to one key of the index. The index keeps no object per key: it creates a handle for each lookup or visit.
  *
  * A handle always shows the key's current state, and follows the key when it moves to another block. Once a compaction
- * has removed the key, only the key itself may be read.
+ * has removed the key, only the handle's `key` may be read.
  */
 import { assert } from "../../base/assert.ts";
 import type { BlockRevisions, KeyRevision } from "./block-revisions.ts";
 import type { KeyBlock } from "./key-block.ts";
 import type { KeyTable } from "./key-table.ts";
 
-/** Reading and copying them takes about as long as deleting a key. */
+/** Reading and copying this many value bytes takes about as long as deleting one key. */
 export const BYTES_PER_WEIGHT = 2048;
 
-/** Where a key stood at a revision; filled by {@link KeyEntry.find}, reused by callers. */
+/** A key's state at some revision. {@link KeyEntry.find} fills it, and callers reuse the object. */
 export class FoundRevision implements KeyRevision {
   main = 0;
   sub = 0;
@@ -26,7 +26,7 @@ export class KeyEntry {
   #slot: number;
   #key: string | undefined;
 
-  /** For the index. `key`: if the caller has the string already. */
+  /** Only the index creates entries. Pass `key` if the string is already at hand. */
   constructor(table: KeyTable<BlockRevisions>, block: KeyBlock<BlockRevisions>, slot: number, key?: string) {
     this.#table = table;
     this.#block = block;
@@ -34,7 +34,10 @@ export class KeyEntry {
     this.#key = key;
   }
 
-  /** One character per byte. Makes a string; {@link block} and {@link slot} give the bytes without one. */
+  /**
+   * The key as a latin1 string, allocated on first use. {@link block} and {@link slot} give the bytes without
+   * allocating.
+   */
   get key(): string {
     return (this.#key ??= this.#block.key(this.#slot));
   }
@@ -47,7 +50,10 @@ export class KeyEntry {
     return this.#slot;
   }
 
-  /** For the index: the revisions of the key's current block. Call it before reading {@link slot}, which it updates. */
+  /**
+   * Returns the revisions of the block that currently holds the key, and updates {@link slot}. The index calls this
+   * before reading the slot.
+   */
   locate(): BlockRevisions {
     if (this.#block.isRetired) this.#follow();
     return this.#block.values;
@@ -59,7 +65,7 @@ export class KeyEntry {
     this.#slot = this.#table.slot;
   }
 
-  /** The newest revision, tombstones included. */
+  /** The main revision of the key's newest change, which may be a tombstone. */
   get modMain(): number {
     return this.locate().modMain(this.#slot);
   }
@@ -68,39 +74,40 @@ export class KeyEntry {
     return this.locate().modSub(this.#slot);
   }
 
-  /** Of a live key: the main revision of the put that created it. */
+  /** The key's create revision. Valid only for a live key. */
   get created(): number {
     return this.locate().created(this.#slot);
   }
 
-  /** Of a live key: the puts since its creation. */
+  /** The number of puts since the key was created. Valid only for a live key. */
   get version(): number {
     return this.locate().version(this.#slot);
   }
 
-  /** Length of the stored bytes of the newest put: sizes of long lists are known without reading them. */
+  /** The stored size of the newest put. It lets a large range compute its response size without reading the values. */
   get newestBytes(): number {
     return this.locate().newestBytes(this.#slot);
   }
 
   /**
-   * For how many keys it counts where work is divided by keys, and may read their values: 1, or more for a large value.
+   * The key's cost when work is divided into steps by key count and may read values: 1, plus 1 per
+   * {@link BYTES_PER_WEIGHT} stored bytes.
    */
   get weight(): number {
     return 1 + Math.floor(this.newestBytes / BYTES_PER_WEIGHT);
   }
 
-  /** The key exists after its newest revision. */
+  /** True if the key currently exists: its newest revision is not a tombstone. */
   get isLive(): boolean {
     return this.locate().isLive(this.#slot);
   }
 
-  /** It knows a tombstone, or more than one revision. */
+  /** True if the key has a tombstone or more than one revision. */
   get hasHistory(): boolean {
     return this.locate().hasHistory(this.#slot);
   }
 
-  /** Oldest first, tombstones included. */
+  /** The key's revisions, oldest first, including tombstones. */
   revisions(): Omit<KeyRevision, "created">[] {
     return this.locate().revisions(this.#slot);
   }
@@ -110,7 +117,7 @@ export class KeyEntry {
     return this.locate().find(this.#slot, atRevision, found);
   }
 
-  /** Length of the stored bytes of a revision that was found; -1 unless it is the newest. */
+  /** The stored size of a revision returned by `find`, or -1 if it is not the key's newest revision. */
   storedBytesOf({ main, sub }: FoundRevision): number {
     const revisions = this.locate();
     const slot = this.#slot;
@@ -123,17 +130,17 @@ export class KeyEntry {
   }
 
   /**
-   * True when (main, sub) is known here. After a compaction that is what stays of the revisions at or below its target:
-   * one, or two when the key was deleted and put again in the transaction of exactly that revision (DIVERGES: etcd
-   * keeps the tombstone only and cannot read the key any more; ADR 0011).
+   * True if the index still has the revision (main, sub) of this key. A compaction leaves one revision at or below its
+   * target, or two if the key was deleted and put again in the transaction at exactly the target revision.
+   * DIVERGES: in that case etcd keeps only the tombstone, and can no longer read the key (ADR 0011).
    */
   retains(main: number, sub: number): boolean {
     return this.locate().retains(this.#slot, main, sub);
   }
 
   /**
-   * True when a compaction at a revision would keep (main, sub) and it is no tombstone: etcd leaves tombstones out here
-   * so that hashes equal those of versions that deleted them (key_index.go `keep`).
+   * True if (main, sub) is a put that a compaction at `atRevision` would keep. etcd excludes tombstones here, so that
+   * hashes match those of releases that deleted them (key_index.go `keep`).
    */
   keepsAt(atRevision: number, main: number, sub: number): boolean {
     return this.locate().keepsAt(this.#slot, atRevision, main, sub);

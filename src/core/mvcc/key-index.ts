@@ -1,9 +1,9 @@
 /**
- * All keys of the store in byte order, with their revisions (etcd server/storage/mvcc/index.go). They are kept outside
- * V8's heap (ADR 0010): the keys in `key-table.ts`, the revisions in `block-revisions.ts`.
+ * The key index: all keys of the store in byte order, with their revisions (etcd server/storage/mvcc/index.go). They
+ * are kept outside V8's heap (ADR 0010): the keys in `key-table.ts`, the revisions in `block-revisions.ts`.
  *
- * Ranges are given as on the wire: `end` empty = the single key, `"\0"` = everything from the key on, else key <= k <
- * end.
+ * Ranges are given as on the wire: an empty `end` means the single key, `"\0"` means all keys from `key` on, and
+ * anything else means key <= k < end.
  */
 import { assert } from "../../base/assert.ts";
 import { BlockRevisions, type KeyRevision, TOMBSTONE } from "./block-revisions.ts";
@@ -12,23 +12,23 @@ import { FoundRevision, KeyEntry } from "./key-entry.ts";
 import { KeyTable } from "./key-table.ts";
 import { CountCursor, compactBlocks, countBlocks, type IndexCompaction, scanBlocks } from "./ordered-keys.ts";
 
-/** Takes what {@link KeyIndex.collect} finds; `found` is reused for the next key. */
+/** Receives the keys that {@link KeyIndex.collect} finds. `found` is reused for the next key. */
 export interface HitSink {
   add(entry: KeyEntry, found: FoundRevision): void;
 }
 
 export class KeyIndex {
   readonly #table: KeyTable<BlockRevisions> = new KeyTable((capacity) => new BlockRevisions(capacity));
-  /** Of the key that a range has come to. */
+  /** Scratch object for the revision of the key that `collect` is visiting. */
   readonly #found: FoundRevision = new FoundRevision();
   #liveKeys = 0;
 
-  /** Known keys, including deleted ones that are not compacted yet. */
+  /** Number of keys in the index, including deleted keys that are not compacted yet. */
   get size(): number {
     return this.#table.size;
   }
 
-  /** Keys that exist now. */
+  /** Number of keys that currently exist. */
   get liveKeys(): number {
     return this.#liveKeys;
   }
@@ -38,13 +38,13 @@ export class KeyIndex {
     return table.seek(key) ? new KeyEntry(table, table.block, table.slot, key) : undefined;
   }
 
-  /** Records a put of a key that {@link get} did not know. */
+  /** Records a put of a key that is not in the index. */
   create(key: string, revision: Readonly<KeyRevision>, newestBytes: number): void {
     this.#add(key).push(revision, newestBytes);
     this.#liveKeys++;
   }
 
-  /** Records a key whose first known revision is a tombstone, as a restart after a compaction may find it. */
+  /** Records a key whose oldest stored revision is a tombstone. A restart after a compaction can find such keys. */
   createDeleted(key: string, main: number, sub: number): void {
     this.#add(key).push({ main, sub, created: 0, version: TOMBSTONE }, 0);
   }
@@ -54,7 +54,7 @@ export class KeyIndex {
     return this.#table.block.values;
   }
 
-  /** Records a put of a known key. */
+  /** Records a put of a key that is already in the index. */
   put(entry: KeyEntry, main: number, sub: number, newestBytes: number): void {
     const wasLive = entry.isLive;
     entry.locate().put(entry.slot, main, sub, newestBytes);
@@ -70,9 +70,9 @@ export class KeyIndex {
   }
 
   /**
-   * Visits the entries of a range in key order, live or not, at most `entriesMax` of them and none after the visitor
-   * returned false. Returns the key to go on from, undefined at the end. The visitor must not change the index.
-   * `atRevision`: those that do not exist then may be left out.
+   * Visits the entries of a range in key order, including deleted keys. Stops after `entriesMax` entries, or when the
+   * visitor returns false. Returns the key to resume from, or undefined at the end of the range. The visitor must not
+   * change the index. If `atRevision` is given, keys that did not exist at that revision may be skipped.
    */
   scan(
     key: string,
@@ -88,9 +88,8 @@ export class KeyIndex {
   }
 
   /**
-   * Collects the keys of a range that exist at a revision into `hits`, up to `limit` (0: all), looking at no more than
-   * `entriesMax` entries. Returns the key to go on from when it stopped early for either reason, undefined at the end
-   * of the range.
+   * Passes the keys of a range that exist at `atRevision` to `hits`. Stops after `limit` keys (0 means no limit), or
+   * after examining `entriesMax` entries. Returns the key to resume from, or undefined at the end of the range.
    */
   collect(
     key: string,
@@ -113,8 +112,8 @@ export class KeyIndex {
   }
 
   /**
-   * The weight of the keys that {@link collect} would find; infinite when it would have to look at more than
-   * `entriesMax` entries.
+   * The total {@link KeyEntry.weight} of the keys that {@link collect} would find. Returns Infinity if finding them
+   * means examining more than `entriesMax` entries.
    */
   weighCollected(key: string, end: string, atRevision: number, limit: number, entriesMax: number): number {
     let count = 0;
@@ -137,27 +136,30 @@ export class KeyIndex {
   }
 
   /**
-   * The same in slices: looks at about `entriesMax` entries or blocks; true when the range is counted. `end` is not
-   * empty here.
+   * Like {@link count}, in slices. Examines about `entriesMax` entries or blocks, and returns true when the whole range
+   * is counted. The cursor's `end` must not be empty.
    */
   countSome(cursor: CountCursor, entriesMax: number): boolean {
     return countBlocks(this.#table, cursor, entriesMax);
   }
 
   /**
-   * Compacts the keys from one on until about `entriesMax` entries were seen. Returns the key to go on from, undefined
-   * at the end, and adds to `result`.
+   * Compacts about `entriesMax` entries, starting at the key `from`, and accumulates into `result`. Returns the key to
+   * resume from, or undefined at the end of the index.
    */
   compactSome(from: string, atRevision: number, entriesMax: number, result: IndexCompaction): string | undefined {
     return compactBlocks(this.#table, from, atRevision, entriesMax, result);
   }
 
-  /** In key order, each with the lower bound of its range. The index must not change meanwhile. */
+  /**
+   * The blocks in key order, each with the lower bound of its key range. The index must not change while they are in
+   * use.
+   */
   blocks(): { readonly block: KeyBlock<BlockRevisions>; readonly bound: string }[] {
     return this.#table.blocks.map((block, at) => ({ block, bound: this.#table.bounds[at]! }));
   }
 
-  /** As {@link KeyTable.appendBlock}. */
+  /** See {@link KeyTable.appendBlock}. */
   appendBlock(block: KeyBlock<BlockRevisions>, bound: string): void {
     this.#table.appendBlock(block, bound);
     this.#liveKeys += block.values.live;
@@ -173,7 +175,7 @@ export class KeyIndex {
     this.#table.release();
   }
 
-  /** Broken invariants as text, for tests; undefined when all hold. Costs a full walk. */
+  /** For tests: describes a broken invariant, or returns undefined if all hold. Walks the whole index. */
   check(): string | undefined {
     let liveKeys = 0;
     for (const [at, block] of this.#table.blocks.entries()) {

@@ -1,15 +1,21 @@
 /**
- * A map from keys of the store that may hold millions of them. V8 copies a whole Map when it grows, and again whenever
- * as many entries have come and gone as it holds: with 600,000 keys that stops the event loop for 0.1 to 0.2 s. So the
- * keys are spread over 64 maps.
+ * A map for up to millions of store keys, sharded over 64 Maps. V8 copies a whole Map when it grows, and again after as
+ * many entries have been added and deleted as it holds. With 600,000 keys in one Map, that blocks the event loop for
+ * 0.1 to 0.2 s.
  */
 import { isLongKey, LongKeys } from "./long-keys.ts";
 
 const SHARD_BITS = 6;
-/** Of a longer key only the end counts: a million keys that share it are a gigabyte. */
+/**
+ * Only the last this many bytes of a key are hashed. A million keys sharing such a suffix would already take a
+ * gigabyte.
+ */
 const HASHED_BYTES_MAX = 1024;
 
-/** Which of the maps holds a key. Keys of one store often begin alike and end alike (`/services/ID/status`). */
+/**
+ * Returns the shard that holds a key. It hashes the middle too, because keys often share both prefix and suffix
+ * (`/services/ID/status`).
+ */
 export function shardOf(key: string): number {
   let hash = 0;
   for (let i = Math.max(0, key.length - HASHED_BYTES_MAX); i < key.length; i++)
@@ -40,7 +46,7 @@ export class KeyMap<Value> {
     if (this.#size > 0 && this.#mapOf(key).delete(key)) this.#size--;
   }
 
-  /** In no useful order, but the same one wherever the same changes were made. */
+  /** Iterates in an arbitrary but deterministic order: the same sequence of changes gives the same order. */
   *entries(): IterableIterator<[string, Value]> {
     for (const shard of this.#shards) yield* shard;
     yield* this.#long.entries();

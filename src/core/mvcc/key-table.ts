@@ -1,12 +1,13 @@
 /**
- * An ordered set of keys outside V8's heap: a B+ tree of two levels, whose leaves are `KeyBlock`s (ADR 0010). The key
- * index and the keys of leases are such tables.
+ * An ordered set of keys outside V8's heap: a two-level B+ tree whose leaves are `KeyBlock`s (ADR 0010). It stores the
+ * key index and the keys of leases.
  *
  *   bounds   [""            "k"             "t"]
  *   blocks   [[a c d e h]   [kl lo o p r]   [tu u x y]]
  *
- * Block i holds the keys from bound i up to bound i + 1. There is always a block, and only a sole block may be empty.
- * To split, merge or shrink blocks, or to shorten a prefix, the table copies keys to new blocks and retires the old.
+ * Block i holds the keys from bound i up to bound i + 1. There is always at least one block, and a block may be empty
+ * only if it is the only one. To split, merge or shrink blocks, or to shorten a prefix, the table copies the keys to
+ * new blocks and retires the old ones.
  */
 import { assert } from "../../base/assert.ts";
 import { latin1, latin1Bytes } from "../../base/bytes.ts";
@@ -15,13 +16,16 @@ import { BLOCK_KEYS_MAX, KeyBlock } from "./key-block.ts";
 
 /** Bounds the time to copy a block of long keys. A block's first two keys may exceed it. */
 const BLOCK_KEY_BYTES_MAX = 128 << 10;
-/** Each key that shortens a prefix costs a copy of the block. This bounds how often that can happen. */
+/**
+ * Maximum length of a block's prefix. Each inserted key that shortens the prefix costs a copy of the block, and this
+ * bounds how often that can happen.
+ */
 const PREFIX_BYTES_MAX = 256;
 /** A new block's capacity relative to its contents. */
 const HEADROOM = 1.5;
-/** What the objects of a block and of its values take on the heap. */
+/** Heap overhead of the objects for one block and its values. */
 const BLOCK_OBJECTS_BYTES = 1000;
-/** In one step. */
+/** Number of blocks that `weigh` measures per step. */
 const WEIGHED_BLOCKS_MAX = 4096;
 
 /** The owner's data for each slot of a block. */
@@ -30,7 +34,7 @@ export interface BlockValues<Self> {
   pushFrom(source: Self, slot: number): void;
 }
 
-/** Some keys of a block, in order. */
+/** A subset of one block's keys, in key order. */
 interface Run<Values> {
   readonly block: KeyBlock<Values>;
   readonly slots: Uint8Array;
@@ -41,11 +45,14 @@ export class KeyTable<Values extends BlockValues<Values>> {
   readonly #blocks: KeyBlock<Values>[];
   readonly #bounds: string[];
   #size: number;
-  /** The last key sought, with its block and `KeyBlock.search` result. A write seeks its key several times. */
+  /**
+   * Caches the last key searched for, with its block and `KeyBlock.search` result. One write seeks its key several
+   * times.
+   */
   #sought: string | undefined;
   #at: number;
   #found: number;
-  /** The last two searches ended in the same block, so the next one tries it first. */
+  /** True if the last two searches ended in the same block. The next search then tries that block first. */
   #isSequential: boolean;
 
   constructor(newValues: (capacity: number) => Values) {
@@ -71,12 +78,12 @@ export class KeyTable<Values extends BlockValues<Values>> {
     return this.#bounds;
   }
 
-  /** Of the key that {@link seek} has just found, or that {@link add} was just given. */
+  /** The block of the key that {@link seek} just found, or that was just passed to {@link add}. */
   get block(): KeyBlock<Values> {
     return this.#blocks[this.#at]!;
   }
 
-  /** That key's slot in {@link block}. */
+  /** The slot in {@link block} of the key that was just found or added. */
   get slot(): number {
     return this.block.slotAt(this.#found);
   }
@@ -94,7 +101,7 @@ export class KeyTable<Values extends BlockValues<Values>> {
     return low - 1;
   }
 
-  /** Whether the key is present. */
+  /** Searches for a key, and returns whether it is present. If so, {@link block} and {@link slot} locate it. */
   seek(key: string): boolean {
     if (key !== this.#sought) {
       const at = this.#isSequential && this.#covers(this.#at, key) ? this.#at : this.blockIndexOf(key);
@@ -106,7 +113,10 @@ export class KeyTable<Values extends BlockValues<Values>> {
     return this.#found >= 0;
   }
 
-  /** Adds a key unless it is present. If it was new (true), the caller fills the next slot of the block's values. */
+  /**
+   * Adds a key unless it is present. Returns true if the key is new: the caller must then fill the next slot of the
+   * block's values.
+   */
   add(key: string): boolean {
     if (this.seek(key)) return false;
     while (!hasSpace(this.block, key) || !this.block.sharesPrefix(~this.#found, key)) {
@@ -119,7 +129,9 @@ export class KeyTable<Values extends BlockValues<Values>> {
     return true;
   }
 
-  /** Adds a block that is not empty. `bound` is after all present keys, and not after the block's first. */
+  /**
+   * Appends a non-empty block. `bound` must be greater than all keys in the table, and at most the block's first key.
+   */
   appendBlock(block: KeyBlock<Values>, bound: string): void {
     if (this.#size === 0) this.#replace(0, block);
     else this.#insertBlock(this.#blocks.length, block, bound);
@@ -131,8 +143,9 @@ export class KeyTable<Values extends BlockValues<Values>> {
   }
 
   /**
-   * Removes the keys at ascending positions of a block. A block that has lost half of its keys shrinks, or joins the
-   * previous one. Later blocks are left alone; returns the new index of the first of them.
+   * Removes the keys at the given ascending positions from block `at`. A block that has lost half of its keys is
+   * shrunk, or merged into the previous block. Later blocks are unchanged. Returns the new index of the first later
+   * block.
    */
   remove(at: number, positions: readonly number[]): number {
     const block = this.#blocks[at]!;
@@ -156,7 +169,10 @@ export class KeyTable<Values extends BlockValues<Values>> {
     return at;
   }
 
-  /** The keys in order. The table may change meanwhile: a key that stays throughout is yielded once. */
+  /**
+   * Iterates over the keys in order. The table may change during the iteration: a key that is present throughout is
+   * yielded once.
+   */
   *keys(): Generator<string, void, void> {
     for (let from: string | undefined = ""; from !== undefined; ) {
       const at = this.blockIndexOf(from);
@@ -167,7 +183,7 @@ export class KeyTable<Values extends BlockValues<Values>> {
     }
   }
 
-  /** The present keys in order, unaffected by later changes. Copies one byte per key. */
+  /** The current keys in order, unaffected by later changes. Copies one byte per key. */
   snapshot(): Iterable<string> {
     const runs = this.#blocks.map(runOf);
     return {
@@ -177,7 +193,7 @@ export class KeyTable<Values extends BlockValues<Values>> {
     };
   }
 
-  /** Its memory in bytes, about, in steps. The table may change meanwhile. */
+  /** Estimates the table's memory in bytes, in steps. The table may change between steps. */
   *weigh(bytesOf: (values: Values) => number): Generator<void, number, void> {
     let bytes = 0;
     for (let at = 0; at < this.#blocks.length; at++) {
@@ -188,7 +204,7 @@ export class KeyTable<Values extends BlockValues<Values>> {
     return bytes;
   }
 
-  /** Frees its memory although somebody still refers to the table. Every later search or walk throws. */
+  /** Frees the table's memory even if references to the table remain. Every later search or iteration throws. */
   release(): void {
     this.#blocks.length = 0;
     this.#bounds.length = 1;
@@ -196,7 +212,7 @@ export class KeyTable<Values extends BlockValues<Values>> {
     this.#isSequential = false;
   }
 
-  /** A broken invariant as text, for tests. Reads every key. */
+  /** For tests: describes a broken invariant, or returns undefined if all hold. Reads every key. */
   check(): string | undefined {
     let size = 0;
     let last: string | undefined;
@@ -217,14 +233,17 @@ export class KeyTable<Values extends BlockValues<Values>> {
     return bounds[at]! <= key && (at + 1 === bounds.length || key < bounds[at + 1]!);
   }
 
-  /** One step towards a block that can take the absent key that was just sought. */
+  /**
+   * Repacks, appends or splits a block to make space for an absent key that was just sought. It may take several calls.
+   */
   #makeSpace(key: string): void {
     const at = this.#at;
     const { block, slots } = runOf(this.block);
     if (hasSpace(block, key) || 4 * block.size <= 3 * block.usedSlots) {
       this.#replace(at, this.#pack([{ block, slots }], key));
     } else if (at === this.#blocks.length - 1 && ~this.#found === block.size) {
-      // Keys that arrive in order fill their blocks completely. The next block will resemble this one.
+      // Start a new block instead of splitting, so that keys inserted in order fill their blocks. Size it like the
+      // current block.
       const prefix = commonPrefix(block.key(slots[0]!), key);
       const suffixBytes = Math.max(0, block.usedKeyBytes - block.usedSlots * prefix.length);
       const next = new KeyBlock({ prefix, slots: block.size, suffixBytes }, this.#newValues(block.size));
@@ -237,7 +256,7 @@ export class KeyTable<Values extends BlockValues<Values>> {
     }
   }
 
-  /** A new block with the keys and values of runs, none of them empty. Its prefix also suits `comingKey`. */
+  /** Builds a new block from the keys and values of non-empty runs. Its prefix is also a prefix of `comingKey`. */
   #pack(runs: readonly Run<Values>[], comingKey?: string): KeyBlock<Values> {
     const [first, last] = [runs[0]!, runs.at(-1)!];
     assert(first.slots.length > 0 && last.slots.length > 0, "a packed run has keys");
@@ -275,7 +294,7 @@ export class KeyTable<Values extends BlockValues<Values>> {
     this.#sought = undefined;
   }
 
-  /** Its range goes to the previous block, or from the first block to the second. */
+  /** Removes a block. The previous block takes over its key range, or the second block if the first is removed. */
   #dropBlock(at: number): void {
     this.#blocks.splice(at, 1)[0]!.retire();
     this.#bounds.splice(Math.max(at, 1), 1);
@@ -300,8 +319,8 @@ function commonPrefix(a: string, b: string): string {
   return a.slice(0, commonLength(a.slice(0, PREFIX_BYTES_MAX), b));
 }
 
-/** The shortest string after `lower` and not after `upper`. */
+/** The shortest string that is greater than `lower` and at most `upper`. */
 function separator(lower: string, upper: string): string {
-  // Copied: a slice would keep the whole key alive, and V8 compares slices more slowly.
+  // Copy the string. A V8 string slice would keep the whole key alive, and is slower to compare.
   return latin1(latin1Bytes(upper.slice(0, commonLength(lower, upper) + 1)));
 }

@@ -1,6 +1,7 @@
 /**
- * `mvccpb.KeyValue` on the byte level. The bytes are made once per put and are what the disk, range responses, watch
- * events and HashKV hold, so they must equal what Go's protobuf writes: fields ascending, zero fields left out.
+ * Hand-written codec for `mvccpb.KeyValue`. The bytes are encoded once per put and used for the database, range
+ * responses, watch events and HashKV. So they must equal what Go's protobuf writes: fields in ascending order, zero
+ * fields omitted.
  *
  *   0a len key | 10 create_revision | 18 mod_revision | 20 version | 2a len value | 30 lease (int64 as 64-bit varint)
  */
@@ -11,7 +12,7 @@ import { signedWord } from "../../proto/word.ts";
 import { putBig, putBytes, putInt64, putUint32, sizeOfBig, sizeOfDelimited, sizeOfInt64 } from "../../proto/writer.ts";
 import type { KeyBlock } from "./key-block.ts";
 
-/** Length of what {@link encodeKeyValue} makes. */
+/** The size of {@link encodeKeyValue}'s output. */
 export function keyValueSize(
   keyBytes: number,
   createRevision: number,
@@ -29,7 +30,7 @@ export function keyValueSize(
   return size;
 }
 
-/** Fields 2 to 4, ending before `at`. */
+/** Writes fields 2 to 4 so that they end at offset `at`. Returns their start offset. */
 export function putRevisions(
   out: Uint8Array,
   at: number,
@@ -52,7 +53,7 @@ export function putRevisions(
   return at;
 }
 
-/** Field 6, ending before `at`. Returns where it starts. */
+/** Writes the lease (field 6) so that it ends at offset `at`. Returns its start offset. */
 export function putLease(out: Uint8Array, at: number, lease: bigint): number {
   if (lease === 0n) return at;
   at = putBig(out, at, lease);
@@ -60,7 +61,10 @@ export function putLease(out: Uint8Array, at: number, lease: bigint): number {
   return at;
 }
 
-/** A KeyValue without value and lease, its key a latin1 string, ending before `at`. Returns where it starts. */
+/**
+ * Writes a KeyValue without value and lease so that it ends at offset `at`. `key` is a latin1 string. Returns the start
+ * offset.
+ */
 function putKeyOnly(
   out: Uint8Array,
   at: number,
@@ -79,7 +83,7 @@ function putKeyOnly(
   return at;
 }
 
-/** Field 1, copied from a block of the index, ending before `at`. Returns where it starts. */
+/** Writes the key (field 1) from an index block so that it ends at offset `at`. Returns its start offset. */
 export function putIndexedKey(out: Uint8Array, at: number, block: KeyBlock, slot: number): number {
   const length = block.keyLength(slot);
   if (length === 0) return at;
@@ -89,7 +93,7 @@ export function putIndexedKey(out: Uint8Array, at: number, block: KeyBlock, slot
   return at;
 }
 
-/** The bytes of a KeyValue, cut from the slab if there is one. */
+/** Encodes a KeyValue. The memory comes from `slab` if one is given. */
 export function encodeKeyValue(
   slab: ByteSlab | undefined,
   key: Uint8Array,
@@ -116,17 +120,17 @@ export function encodeKeyValue(
   return out;
 }
 
-/** Bytes of a stored tombstone: a KeyValue with nothing but the key. */
+/** The size of a stored tombstone, which is a KeyValue with only the key. */
 export function tombstoneSize(keyLength: number): number {
   return keyValueSize(keyLength, 0, 0, 0, 0, 0n);
 }
 
-/** Writes a stored tombstone from `start` on. */
+/** Writes a stored tombstone at offset `start`. */
 export function writeTombstone(into: Uint8Array, start: number, key: string): void {
   putKeyOnly(into, start + tombstoneSize(key.length), key, 0, 0, 0);
 }
 
-/** A deletion as a watch event carries it: {key, mod_revision}. */
+/** Encodes the KeyValue of a delete event: {key, mod_revision}. */
 export function encodeDeletion(key: string, modRevision: number): Uint8Array {
   const out = new Uint8Array(keyValueSize(key.length, 0, modRevision, 0, 0, 0n));
   putKeyOnly(out, out.length, key, 0, modRevision, 0);
@@ -134,8 +138,8 @@ export function encodeDeletion(key: string, modRevision: number): Uint8Array {
 }
 
 /**
- * Reads stored bytes without making objects: parse, then look at the fields. One instance is reused for many entries.
- * Unknown fields are skipped, as protobuf demands.
+ * Parses a stored KeyValue without allocating: call `parse`, then read the fields. One instance is reused for many
+ * entries. Unknown fields are skipped, as protobuf requires.
  */
 export class KeyValueReader {
   bytes: Uint8Array = new Uint8Array(0);
@@ -149,7 +153,7 @@ export class KeyValueReader {
   #leaseAt = -1;
   #at = 0;
 
-  /** False when the bytes from `start` to `end` are not a KeyValue; the fields then mean nothing. */
+  /** Returns false if the bytes from `start` to `end` are not a valid KeyValue. The fields are then meaningless. */
   parse(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
     this.bytes = bytes;
     this.keyStart = 0;
@@ -196,7 +200,10 @@ export class KeyValueReader {
     return this.#at === end;
   }
 
-  /** Unsafe integers (negative int64 among them) come out as large doubles; callers that care check. */
+  /**
+   * Values beyond the safe integer range, including negative int64s, are returned as large doubles. Callers check if it
+   * matters.
+   */
   #varint(): number {
     const bytes = this.bytes;
     let byte = bytes[this.#at++]!;
@@ -209,7 +216,7 @@ export class KeyValueReader {
       value += (byte & 0x7f) * scale;
       scale *= 128;
     }
-    // An endless or cut varint: step behind the end so that the loop ends and the length test fails.
+    // The varint is overlong or truncated. Move past the end, so that the parse loop exits and its length check fails.
     this.#at = Number.POSITIVE_INFINITY;
     return 0;
   }
@@ -239,12 +246,12 @@ export class KeyValueReader {
     return latin1Between(this.bytes, this.keyStart, this.keyEnd);
   }
 
-  /** A view of the parsed bytes. */
+  /** The key, as a view into the parsed bytes. */
   get keyBytes(): Uint8Array {
     return this.bytes.subarray(this.keyStart, this.keyEnd);
   }
 
-  /** A view of the parsed bytes. */
+  /** The value, as a view into the parsed bytes. */
   get value(): Uint8Array {
     return this.bytes.subarray(this.valueStart, this.valueEnd);
   }
@@ -258,7 +265,7 @@ export class KeyValueReader {
       const bits = byte & 0x7f;
       if (shift < 32) low |= bits << shift;
       else high |= bits << (shift - 32);
-      // The fifth byte has a part in both halves.
+      // The fifth byte spans both 32-bit halves.
       if (shift === 28) high = bits >>> 4;
       if (byte < 0x80) break;
     }

@@ -1,7 +1,7 @@
 /**
- * What the store asks of the leases. Implemented by core/lease; all calls are synchronous and made while a write is
- * applied or a store is restored (etcd server/lease: Lessor.Attach, Detach, GetLease, Lookup). Lease 0 means none. Keys
- * are latin1 strings.
+ * The store's interface to the lessor, implemented in core/lease (etcd server/lease: Lessor.Attach, Detach, GetLease,
+ * Lookup). All calls are synchronous, and are made while a write is applied or a store is restored. Lease 0 means no
+ * lease. Keys are latin1 strings.
  */
 import { assert } from "../../base/assert.ts";
 
@@ -16,15 +16,22 @@ export interface LeaseHooks {
   attach(lease: bigint, key: string): boolean;
   /** Detaches a key; nothing happens when there is no such lease. */
   detach(lease: bigint, key: string): void;
-  /** As {@link detach}, for a deletion that readers do not see yet: to them the key still belongs to the lease. */
+  /**
+   * Like {@link detach}, for a deletion that is not visible yet. Readers still see the key as attached to the lease.
+   */
   detachAhead(lease: bigint, key: string): void;
-  /** The deletion has ended: for readers too, the keys that were detached ahead have left their leases. */
+  /**
+   * Called when the deletion becomes visible. Readers then see the keys passed to {@link detachAhead} as detached too.
+   */
   showDetached(): void;
-  /** The key has no lease from now on ({@link leaseOf}), though its lease still lists it: that one is being revoked. */
+  /**
+   * Makes {@link leaseOf} return no lease for the key, without updating the lease's key set. Used while that lease is
+   * being revoked.
+   */
   forget(key: string): void;
 }
 
-/** For a key that was put. Its new lease must exist. */
+/** Moves a key that was just put from one lease to another. The new lease must exist. */
 export function changeLease(leases: LeaseHooks, key: string, from: bigint, to: bigint): void {
   if (from === to) return;
   if (from !== 0n) leases.detach(from, key);

@@ -1,21 +1,24 @@
 /**
- * Entries of live keys in byte order, in slices: the input of `StagedWrite.delete`. No other key may be created or
- * deleted between slices.
+ * Iterates over the index entries of live keys in byte order, in slices, as input for `StagedWrite.delete`. No other
+ * key may be created or deleted between slices.
  *
- * A slice ends when its keys weigh `perSlice` ({@link KeyEntry.weight}): the response, or a watcher, may want their
- * values.
+ * A slice ends when the total {@link KeyEntry.weight} of its keys reaches `perSlice`. Large values count more, because
+ * the response or a watcher may need them.
  */
 import { assert } from "../../base/assert.ts";
 import type { KeyEntry } from "./key-entry.ts";
 import type { KeyIndex } from "./key-index.ts";
 
-/** May be empty. */
+/** The entries for one step. A slice may be empty. */
 export type EntrySlice = readonly KeyEntry[];
 
-/** Entries of deleted keys that a slice may skip for each live one that it may return: skipping costs a fifth. */
+/**
+ * A slice may examine this many index entries per live key in its budget, because skipping a deleted key costs a fifth
+ * as much.
+ */
 export const PASSED_PER_ENTRY = 5;
 
-/** Those of a range, given as to {@link KeyIndex}. */
+/** Yields the live keys of a range, which is specified as for {@link KeyIndex}. */
 export function* liveInRange(
   index: KeyIndex,
   key: string,
@@ -36,7 +39,7 @@ export function* liveInRange(
   }
 }
 
-/** Those among some keys, which must ascend. */
+/** Yields the live keys among `keys`, which must be in ascending order. */
 export function* liveAmong(
   index: KeyIndex,
   keys: Iterable<string>,

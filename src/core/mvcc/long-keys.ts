@@ -1,7 +1,7 @@
 /**
- * A map for keys that are too long for a `Map` or a `Set`. V8 hashes such a string by its length alone, so each look-up
- * would compare it with all others of that length: 8000 keys of 17 kB on one lease took a minute. They are kept sorted
- * instead; a database has room for few enough of them.
+ * A map for keys that are too long for a `Map` or a `Set`. V8 hashes such a string by its length alone, so each lookup
+ * would compare it with all other keys of that length: attaching 8000 keys of 17 kB to one lease took a minute. A
+ * sorted array is fast enough, because few such keys fit in a database.
  */
 import { countBelow } from "../../base/collections/sorted-keys.ts";
 
@@ -43,7 +43,7 @@ export class LongKeys<Value> {
     return true;
   }
 
-  /** A copy, in order. */
+  /** Returns a copy of the entries, in key order. */
   entries(): [string, Value][] {
     return this.#keys.map((key, at) => [key, this.#values[at]!]);
   }

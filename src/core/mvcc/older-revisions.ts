@@ -1,32 +1,34 @@
 /**
- * For each slot of a block of the index, the list of its key's revisions before the newest one, oldest first.
+ * The older revisions (all but the newest) of each key in an index block, as one list per slot, oldest first.
  *
- * Short lists share one table. Each has a run of rows there, whose capacity is a power of two. A list that outgrows
- * its run moves to the end, and a full table is repacked without the gaps:
+ * Short lists share one table. Each owns a contiguous run of rows whose capacity is a power of two. A list that
+ * outgrows its run moves to the end of the table, and a full table is repacked without the gaps:
  *
- *   rows   [. .] [b1 b2] [a1 a2 a3 .]      a3 has moved the list of a
+ *   rows   [. .] [b1 b2] [a1 a2 a3 .]      appending a3 moved list a to the end
  *
- * A long list has chunks of its own, which are never copied: one key may have tens of millions of revisions.
+ * A long list has its own chunks, which are never copied, because one key may have tens of millions of revisions.
  */
 import { NumberRows } from "../../base/collections/number-rows.ts";
 import { OLDER_COUNT, OLDER_START, REVISION_COLUMNS } from "./revision-columns.ts";
 
 const SHORT_ROWS_MAX = 128;
 const CHUNK_ROWS = 1024;
-/** What the objects around a table take on the heap. */
+/** Heap overhead of the objects that wrap one table. */
 const OBJECTS_BYTES = 300;
-/** Of a repacked table: its spare rows, and their share of the used ones if that is more. */
+/** A repacked table gets this many spare rows, or `SPARE_SHARE` of its used rows if that is more. */
 const SPARE_ROWS_MIN = 96;
 const SPARE_SHARE = 0.75;
 
 export class OlderRevisions {
   readonly #newest: NumberRows;
   #rows: NumberRows = new NumberRows({ columns: REVISION_COLUMNS, capacity: SPARE_ROWS_MIN });
-  /** By slot: exactly the lists of more than {@link SHORT_ROWS_MAX} revisions. */
+  /** The lists with more than {@link SHORT_ROWS_MAX} revisions, by slot. */
   #long: Map<number, LongList> | undefined = undefined;
   #total = 0;
 
-  /** `newest`: the block's row for each slot. This class maintains its OLDER_ columns. */
+  /**
+   * `newest` is the block's table of newest revisions, with one row per slot. This class maintains its OLDER_ columns.
+   */
   constructor(newest: NumberRows) {
     this.#newest = newest;
   }
@@ -67,7 +69,10 @@ export class OlderRevisions {
     this.#setLength(slot, length + 1);
   }
 
-  /** Gives an empty slot the list of another block's slot, which must not be used afterwards. */
+  /**
+   * Moves the list of another block's slot into an empty slot of this block. The source slot must not be used
+   * afterwards.
+   */
   adopt(slot: number, source: OlderRevisions, sourceSlot: number): void {
     const length = source.length(sourceSlot);
     if (length > SHORT_ROWS_MAX) {
@@ -117,7 +122,7 @@ export class OlderRevisions {
     (this.#long ??= new Map()).set(slot, long);
   }
 
-  /** For a slot that has no run. Returns the first row. */
+  /** Allocates a run of rows for a slot that has none. Returns the run's first row. */
   #newRun(slot: number, length: number): number {
     this.#reserve(capacityFor(length));
     this.#newest.set(slot, OLDER_START, this.#rows.extend(capacityFor(length)));
@@ -154,13 +159,13 @@ export class OlderRevisions {
   }
 }
 
-/** The rows of the shared table that a list of this length owns. */
+/** The number of rows that a list of this length owns in the shared table. */
 function capacityFor(length: number): number {
   return length === 0 || length > SHORT_ROWS_MAX ? 0 : 1 << (32 - Math.clz32(length - 1));
 }
 
 class LongList {
-  /** All but the last are full. */
+  /** All chunks except the last are full. */
   readonly #chunks: NumberRows[] = [newChunk()];
   /** Dropped rows at the start of the first chunk. */
   #dropped = 0;
@@ -181,7 +186,7 @@ class LongList {
     last.copyRow(last.extend(1), source, row);
   }
 
-  /** At least one row must stay. */
+  /** Drops the oldest `count` rows. At least one row must remain. */
   dropFirst(count: number): void {
     this.#chunks.splice(0, Math.floor((this.#dropped + count) / CHUNK_ROWS));
     this.#dropped = (this.#dropped + count) % CHUNK_ROWS;

@@ -1,14 +1,14 @@
 /**
- * Walks over the index in key order: scans, counts and compactions. Each block knows how many of its keys are live and
- * when that last changed, so a count looks at blocks, not at keys. etcd walks the whole range for the `count` of every
- * page of a list (ADR 0010).
+ * Scans, counts and compacts the index in key order. Each block stores how many of its keys are live and when that last
+ * changed, so a count visits blocks, not keys. etcd walks the whole range to compute the `count` of every page of a
+ * list (ADR 0010).
  *
  *   blocks     [a c d e h j]   [k l o p r s]   [t u x y]
  *   live       6               5 (p deleted)   4
  *   changedAt  812             934             77          a count at revision 900 walks only the second block, once
  *
- * Ranges: key <= k < end, and with {@link FROM_KEY} as their end everything from the key on. A walk in slices resumes
- * from a key, so puts and deletions between slices do not disturb it. `KeyIndex` documents the arguments.
+ * A range is key <= k < end, or all keys from `key` on if `end` is {@link FROM_KEY}. A sliced scan resumes from a key,
+ * so puts and deletions between slices do not disturb it. `KeyIndex` documents the arguments.
  */
 import type { BlockRevisions } from "./block-revisions.ts";
 import type { HistoryFilter } from "./history-filter.ts";
@@ -17,27 +17,27 @@ import { KeyEntry } from "./key-entry.ts";
 import type { KeyTable } from "./key-table.ts";
 import type { RevisionFates } from "./revision-fates.ts";
 
-/** To add the count of a block that knows it costs as much as to look at so many entries. */
+/** The cost of adding a block's cached count, relative to examining one entry. */
 const KNOWN_COUNT_ENTRIES = 0.25;
 
-/** The end that means "no upper bound". */
+/** The range end that means "no upper bound". */
 export const FROM_KEY = "\0";
 
-/** What a compaction of the index finds out. */
+/** Collects the results of compacting the index. */
 export interface IndexCompaction {
-  /** Revisions at or below the target that stay. */
+  /** Number of revisions at or below the target that are kept. */
   kept: number;
-  /** Is shown each entry with a history, as it was before. */
+  /** Receives each entry that has a tombstone or several revisions, before that entry is compacted. */
   history?: Pick<HistoryFilter, "note"> | undefined;
-  /** Learns what becomes of the revisions of those entries. */
+  /** Records which revisions of the compacted entries were dropped or kept. */
   fates?: RevisionFates | undefined;
 }
 
 type IndexTable = KeyTable<BlockRevisions>;
 
 /**
- * A block without a key that exists at `atRevision` is skipped as one entry. In a queue, all keys that were deleted
- * since the last compaction come before the first live one.
+ * Implements `KeyIndex.scan`. A block with no live key at `atRevision` is skipped at the cost of one entry. This
+ * matters when etcd is used as a queue: all keys deleted since the last compaction then precede the first live key.
  */
 export function scanBlocks(
   table: IndexTable,
@@ -123,7 +123,7 @@ export function compactBlocks(
   return undefined;
 }
 
-/** The block in which a range ends. For a short range that is usually its first. */
+/** The index of the block in which a range ends. A short range usually ends in its first block. */
 function lastBlockOf(table: IndexTable, first: number, end: string): number {
   const { bounds } = table;
   if (end === FROM_KEY || first === bounds.length - 1) return bounds.length - 1;
@@ -134,7 +134,7 @@ function stopIn(lastBlock: KeyBlock, end: string): number {
   return end === FROM_KEY ? lastBlock.size : lastBlock.lowerBound(end);
 }
 
-/** How far a count in slices has come. */
+/** The progress of a count that runs in slices. */
 export class CountCursor {
   /** The next key to look at. */
   key: string;

@@ -1,7 +1,7 @@
 /**
- * Revisions that a restore has read and not yet put into the index. They come out sorted by key, so that a block of the
- * index takes many while it is in the processor's cache. In the order of the database, nearly each revision of
- * scattered keys waits for memory several times.
+ * Buffers the revisions that a restore has read but not yet inserted into the index. They are drained in key order, so
+ * that an index block receives many of them while it is in the CPU cache. In database order, almost every revision of
+ * scattered keys would cause several cache misses. Each buffered row has this layout:
  *
  *   offset 0  main, sub, created, version   f64 each
  *         32  stored bytes, key length      u32 each
@@ -13,13 +13,16 @@ import { FoundRevision } from "./key-entry.ts";
 
 export const BATCH_REVISIONS_MAX: number = 2 ** 18;
 const KEY_AT = 40;
-/** A batch of longer keys is full earlier. */
+/** Key bytes reserved per row. A batch with longer keys fills up before reaching its row capacity. */
 const USUAL_KEY_BYTES = 64;
 const WORD_BYTES = 4;
-/** A rank is a word of the key, the number of bytes left (up to this, which means more than a word), and the row. */
+/**
+ * A rank is a sort key that packs four bytes of the key, the number of key bytes left, and the row number. The byte
+ * count is capped at this value, which means that the key continues past those four bytes.
+ */
 const GOES_ON = WORD_BYTES + 1;
 const LENGTHS = 8;
-/** Fewer ranks are sorted faster without a native call. */
+/** Below this many ranks, insertion sort is faster than the native sort. */
 const NATIVE_SORT_MIN = 16;
 
 export type RevisionVisitor = (key: string, revision: Readonly<KeyRevision>, storedBytes: number) => void;
@@ -28,14 +31,14 @@ export class RevisionBatch {
   readonly capacity: number;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  /** By row. */
+  /** The byte offset of each row. */
   readonly #starts: Int32Array;
-  /** By position in the sorted order; 53 bits each. */
+  /** The 53-bit sort key of the row at each position of the sorted order. */
   readonly #ranks: Float64Array;
   #size: number;
   #usedBytes: number;
 
-  /** `capacity`: at most {@link BATCH_REVISIONS_MAX}. Each takes 116 bytes. */
+  /** `capacity` is the number of revisions, at most {@link BATCH_REVISIONS_MAX}. Each takes 116 bytes. */
   constructor(capacity: number) {
     this.capacity = capacity;
     this.#bytes = new Uint8Array(capacity * (KEY_AT + USUAL_KEY_BYTES));
@@ -65,7 +68,7 @@ export class RevisionBatch {
     return true;
   }
 
-  /** Empties the batch in key order, and for one key in the order of arrival. */
+  /** Visits and removes all revisions in key order. Revisions of the same key keep their insertion order. */
   drain(visit: RevisionVisitor): void {
     this.#sort();
     const view = this.#view;
@@ -83,7 +86,7 @@ export class RevisionBatch {
     this.#usedBytes = 0;
   }
 
-  /** Sorts by one word of the keys, and then each run of equal words by the next one. */
+  /** Sorts by the first four bytes of the keys, then sorts each run of ties by the next four bytes, and so on. */
   #sort(): void {
     const ranks = this.#ranks;
     const runs = [0, this.#size, 0];
@@ -102,7 +105,10 @@ export class RevisionBatch {
     }
   }
 
-  /** Ranks some positions by the word at `depth` in their keys. True if they are in order already. */
+  /**
+   * Computes the ranks of positions [start, end) from the four key bytes at offset `depth`. Returns true if they are
+   * already sorted.
+   */
   #rank(start: number, end: number, depth: number): boolean {
     const ranks = this.#ranks;
     const view = this.#view;

@@ -8,8 +8,8 @@ export const VERSION = 3;
 export const REVISION_COLUMNS = 4;
 
 export const STORED_BYTES = 4;
-/** Where the key's older revisions are. In the same row, they cost a write no further cache miss. */
+/** The location and count of the key's older revisions. Keeping them in the same row saves a cache miss per write. */
 export const OLDER_START = 5;
 export const OLDER_COUNT = 6;
-/** The newest revision of a key has all columns. */
+/** The row of a key's newest revision has all seven columns. */
 export const NEWEST_COLUMNS = 7;

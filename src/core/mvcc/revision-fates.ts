@@ -1,20 +1,20 @@
 /**
- * Which recent revisions a compaction of the index has dropped, and which puts it has kept: two bits for each main
- * revision, about its first change only. The walk over the backend meets revisions in order, so it reads these bits
- * in order too, whereas a lookup in the index takes several misses of the processor's cache (ADR 0010).
+ * Records which recent revisions the index compaction dropped, and which puts it kept. It uses two bits per main
+ * revision, and covers only sub revision 0. The backend scan visits revisions in order, so it reads these bits
+ * sequentially, whereas an index lookup costs several CPU cache misses (ADR 0010).
  *
- * A revision that was not noted, or does not fit here, is unknown. The walk then asks the index.
+ * A revision that was not recorded, or is not covered, is `Unknown`. The scan then looks it up in the index.
  */
 
 export const Fate = { Unknown: 0, Dropped: 1, KeptPut: 2 } as const;
 export type Fate = (typeof Fate)[keyof typeof Fate];
 
-/** They take 1 MiB. */
+/** Maximum number of revisions covered, which take 1 MiB. */
 const REVISIONS_MAX = 4 << 20;
 
 export class RevisionFates {
   readonly #target: number;
-  /** Four revisions in a byte, from the target downwards. */
+  /** Four revisions per byte, from the compaction's target revision downwards. */
   readonly #bits: Uint8Array;
 
   constructor(target: number) {
@@ -22,7 +22,7 @@ export class RevisionFates {
     this.#bits = new Uint8Array(Math.ceil(Math.min(Math.max(target, 0), REVISIONS_MAX) / 4));
   }
 
-  /** At most once for each revision. */
+  /** Records a revision's fate. Call at most once per revision. */
   note(main: number, sub: number, fate: Fate): void {
     const age = this.#target - main;
     if (this.#covers(age, sub)) this.#bits[age >>> 2]! |= fate << (2 * (age & 3));

@@ -23,19 +23,19 @@ export function writeRevisionKey(into: Uint8Array, at: number, main: number, sub
   putUint64(into, at + 9, sub);
 }
 
-/** Writes the tombstone mark behind a revision written at the same offset. */
+/** Writes the tombstone mark after the revision key that starts at offset `at`. */
 export function markTombstone(into: Uint8Array, at: number): void {
   into[at + REVISION_KEY_BYTES] = TOMBSTONE_MARK;
 }
 
-/** A fresh 17-byte key. */
+/** Allocates the 17-byte backend key of a revision. */
 export function revisionKey(main: number, sub: number): Uint8Array {
   const key = new Uint8Array(REVISION_KEY_BYTES);
   writeRevisionKey(key, 0, main, sub);
   return key;
 }
 
-/** A fresh 18-byte key of a deletion. */
+/** Allocates the 18-byte backend key of a deletion. */
 export function tombstoneKey(main: number, sub: number): Uint8Array {
   const key = new Uint8Array(TOMBSTONE_KEY_BYTES);
   writeRevisionKey(key, 0, main, sub);
@@ -43,13 +43,13 @@ export function tombstoneKey(main: number, sub: number): Uint8Array {
   return key;
 }
 
-/** True when the bytes have the form above and both numbers are safe integers. */
+/** True if the bytes have the format of a revision key, and main and sub are both safe integers. */
 export function isRevisionKey(key: Uint8Array, start: number = 0, end: number = key.length): boolean {
   if (end - start !== REVISION_KEY_BYTES && end - start !== TOMBSTONE_KEY_BYTES) return false;
   return key[start + 8] === UNDERSCORE && isSafeAt(key, start) && isSafeAt(key, start + 9);
 }
 
-/** Below 2^53. */
+/** Whether the big-endian uint64 at `at` is below 2^53. */
 function isSafeAt(key: Uint8Array, at: number): boolean {
   return key[at] === 0 && key[at + 1]! < 0x20;
 }

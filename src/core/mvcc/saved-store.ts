@@ -1,9 +1,9 @@
 /**
- * What `store-restore.ts` builds from all entries of a backend, as records for the next start (ADR 0064): the revision,
- * the counts by resource, the key index and the keys' leases.
+ * Saves and loads the state that `store-restore.ts` would otherwise rebuild from all backend entries at the next start
+ * (ADR 0064): the revision, the usage per resource, the key index and the keys' leases.
  *
- * Only a store that holds exactly what its backend holds can be saved. A staged write is in the index before it is in
- * the backend, and a compaction leaves the index first.
+ * A store can be saved only while its index matches its backend. That is not so during a multi-step (staged) write or a
+ * compaction, which both change the index before the backend.
  */
 import { type ChunkSteps, RecordReader, type RecordWriter } from "../../codec/chunked-records.ts";
 import { ResourceUsage, type SavedUsage } from "../space/resource-usage.ts";
@@ -13,12 +13,12 @@ import type { OrphanedKey, RestoredStore } from "./store-restore.ts";
 
 const LEASE_BYTES = 8;
 
-/** A saved index is not written, or not used. The message says why. */
+/** Thrown when the saved index cannot be written or used. The message gives the reason. */
 export class UnusableIndexError extends Error {
   override readonly name = "UnusableIndexError";
 }
 
-/** Writes all but the leases. Throws UnusableIndexError, maybe after the last record. */
+/** Writes everything except the leases. Throws UnusableIndexError, possibly after the last record was written. */
 export function* writeStore(store: Store, out: RecordWriter): ChunkSteps {
   const { usage } = store;
   if (store.compaction !== undefined) throw new UnusableIndexError("a compaction is unfinished");
@@ -34,7 +34,9 @@ export function* writeStore(store: Store, out: RecordWriter): ChunkSteps {
     throw new UnusableIndexError(`the index has ${revisions} revisions, and the database ${entries}`);
 }
 
-/** These records must begin a chunk, and come last. `attached`: keys in order, with their leases. */
+/**
+ * Writes each key in `attached` with its lease, in key order. These records must start a new chunk, and must come last.
+ */
 export function* writeLeases(attached: Iterable<readonly [string, bigint]>, out: RecordWriter): ChunkSteps {
   for (const [key, lease] of attached) {
     if (out.isFull) yield;
@@ -46,7 +48,10 @@ export function* writeLeases(attached: Iterable<readonly [string, bigint]>, out:
 
 export class SavedStore {
   readonly #state: StoreState;
-  /** The leases themselves are in the backend, which is not open yet. */
+  /**
+   * Buffered key-to-lease records. They cannot be attached yet, because the leases are in the backend, which is not
+   * open.
+   */
   readonly #leaseChunks: Uint8Array[];
 
   private constructor(state: StoreState) {
@@ -65,12 +70,12 @@ export class SavedStore {
     return new SavedStore({ index: yield* readIndex(input), revision, compactRevision, usage });
   }
 
-  /** Copies a chunk of {@link writeLeases}. */
+  /** Buffers a copy of one chunk written by {@link writeLeases}. */
   addLeases(chunk: Uint8Array): void {
     this.#leaseChunks.push(new Uint8Array(chunk));
   }
 
-  /** As `StoreRestore.finish()`. */
+  /** Attaches the keys to their leases and builds the store, like `StoreRestore.finish()`. */
   *finish(parts: StoreParts, keysPerSlice: number): Generator<void, RestoredStore, void> {
     const orphans: OrphanedKey[] = [];
     const input = new RecordReader();

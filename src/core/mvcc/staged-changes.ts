@@ -1,6 +1,6 @@
 /**
- * The changes of a staged write, by sub revision. A deletion takes one byte: the slot of its key in a block of the
- * index, which names that key forever (`key-block.ts`). With an object for each, two million deletions took 230 MB of
+ * The changes of a staged (multi-step) write, by sub revision. A deletion takes one byte: its key's slot in an index
+ * block, which identifies that key forever (`key-block.ts`). With one object each, two million deletions took 230 MB of
  * heap.
  *
  *   sub revision   0       1  2  3     4  5
@@ -23,7 +23,7 @@ export class StagedChanges implements Sequence<StagedChange> {
   #slots: Uint8Array = new Uint8Array(64);
   #length = 0;
   #bytes = 0;
-  /** The source that was read last. Most reads are in order. */
+  /** Index of the last element of `#sources` that was read. Most reads are sequential. */
   #cursor = 0;
 
   constructor(revision: number) {
@@ -34,7 +34,7 @@ export class StagedChanges implements Sequence<StagedChange> {
     return this.#length;
   }
 
-  /** What the changes take in the backend. */
+  /** Total size of the changes' backend keys and values. */
   get bytes(): number {
     return this.#bytes;
   }

@@ -1,6 +1,5 @@
 /**
- * Takes the work on one {@link StagedWrite} from its first step to its end: of a long deletion, a heavy transaction, or
- * the revocation of a lease.
+ * Runs the steps of one {@link StagedWrite} to completion: a large deletion, a large transaction or a lease revocation.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -20,7 +19,7 @@ export class StagedRun<Result> {
     this.#lastStep = undefined;
   }
 
-  /** True after the last one. */
+  /** Runs one step. Returns true after the last step. */
   step(): boolean {
     this.#lastStep = this.#steps.next();
     return this.#lastStep.done === true;
@@ -31,7 +30,7 @@ export class StagedRun<Result> {
     return this.#write.takeComing();
   }
 
-  /** {@link StagedWrite.finish}, and what the work has returned. */
+  /** Calls {@link StagedWrite.finish}, and returns its events with the result of the steps. */
   finish(): { readonly result: Result; readonly events: Sequence<WatchEvent> } {
     assert(this.#lastStep?.done === true, "all steps were taken");
     return { result: this.#lastStep.value, events: this.#write.finish() };

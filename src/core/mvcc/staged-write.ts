@@ -1,11 +1,12 @@
 /**
- * A write transaction that is spread over several turns of the event loop (ADR 0050). In one turn, the deletion of a
- * million keys blocked it for seconds: no reader was answered, and the other members elected a new leader.
+ * A staged write is a write transaction that is spread over several event-loop iterations (ADR 0050). Done in one
+ * iteration, deleting a million keys blocked the loop for seconds: no read was served, and the other members elected a
+ * new leader.
  *
- * It sees its own changes; other readers see the old state until the end. The index holds the changes at the next
- * revision, which no other read asks for yet, and the backend gets nothing before {@link StagedWrite.finish}, so
- * neither a commit in between nor a crash leaves half a transaction. It cannot be undone, and the owner begins no other
- * write transaction before its end.
+ * The transaction sees its own changes, while other readers see the old state until it finishes. The index holds the
+ * changes at the next revision, which no other read can request yet. The backend gets nothing before
+ * {@link StagedWrite.finish}, so neither an intermediate commit nor a crash leaves half a transaction. A staged write
+ * cannot be rolled back, and the caller must not start another write transaction until it has finished.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -26,13 +27,16 @@ export type Steps<Result> = Generator<void, Result, void>;
 export class StagedWrite {
   readonly store: Store;
   readonly leases: LeaseHooks;
-  /** They join those of the store at the end. */
+  /** This transaction's operation counts, which are added to the store's when it finishes. */
   readonly counts: StoreCounts = new StoreCounts();
-  /** For {@link Store.storedAt}: the backend's revisions, and the puts made here. */
+  /** A reader for {@link Store.storedAt} that sees the backend's revisions plus this transaction's puts. */
   readonly reader: KeyReader;
   readonly #revision: number;
   readonly #changes: StagedChanges;
-  /** Of the keys that were put. The keys of a lease have no revisions, so they are attached at the end. */
+  /**
+   * The new lease of each key that was put. Lease attachments are not versioned, so they are applied only when the
+   * write finishes.
+   */
   readonly #newLeases: Map<string, bigint> = new Map();
   #takenChanges = 0;
 
@@ -47,17 +51,17 @@ export class StagedWrite {
     };
   }
 
-  /** As {@link Store.readRevision}. */
+  /** See {@link Store.readRevision}. */
   get readRevision(): number {
     return this.#changes.length > 0 ? this.#revision : this.#revision - 1;
   }
 
-  /** As {@link Store.get}. */
+  /** See {@link Store.get}. */
   get(key: string, atRevision: number): Uint8Array | undefined {
     return this.store.get(key, atRevision, this.reader);
   }
 
-  /** As {@link Store.put}. */
+  /** See {@link Store.put}. */
   put(key: string, keyBytes: Uint8Array, value: Uint8Array, lease: bigint): Uint8Array {
     const { store } = this;
     this.counts.puts++;
@@ -68,7 +72,10 @@ export class StagedWrite {
     return event.kv;
   }
 
-  /** Deletes a slice of keys in each step; returns how many went. `endingLease`: the lease whose revocation this is. */
+  /**
+   * Deletes one slice of keys per step, and returns the number deleted. `endingLease` is the lease being revoked, if
+   * any.
+   */
   *delete(doomed: Iterable<EntrySlice>, endingLease: bigint = 0n): Steps<number> {
     let deleted = 0;
     for (const slice of doomed) {
@@ -95,7 +102,10 @@ export class StagedWrite {
     }
   }
 
-  /** Changes since the last call. Watchers hear of them at the end, but their messages can be encoded now. */
+  /**
+   * Returns the changes made since the last call. Watchers are notified only at the end, but their events can be
+   * encoded in advance.
+   */
   takeComing(): readonly WatchEvent[] {
     const coming = itemsOf(this.#changes, this.#takenChanges);
     this.#takenChanges = this.#changes.length;
@@ -112,7 +122,7 @@ export class StagedWrite {
   }
 }
 
-/** The watch event of a put that is also its entry in the backend, as a {@link Tombstone} is. */
+/** A put that serves as both its watch event and its backend entry, like a {@link Tombstone} does for a deletion. */
 class StagedPut implements WatchEvent, LazyEntry {
   readonly key: string;
   readonly isDelete: boolean = false;

@@ -1,16 +1,19 @@
 /**
- * What a store counts of its operations, as plain numbers (etcd server/storage/mvcc/metrics_txn.go). Read at scrape
- * time.
+ * The store's operation counters, as plain numbers that are read when metrics are scraped (etcd
+ * server/storage/mvcc/metrics_txn.go).
  */
 export class StoreCounts {
   puts: number;
   /** Key and value bytes of all puts. */
   putBytes: number;
-  /** Deletions asked for; each may take many keys or none. */
+  /** Number of delete operations. Each may remove many keys or none. */
   deletes: number;
-  /** Also for conditions of transactions and for what a write replaces. */
+  /** Number of reads, including transaction compares and reads of previous values by writes. */
   ranges: number;
-  /** Reading or writing parts of transactions, and writes, that took more than one operation. */
+  /**
+   * Number of transactions with more than one operation. A request's read phase and write phase count
+   * separately.
+   */
   txns: number;
   #operationsBefore: number;
 
@@ -23,12 +26,12 @@ export class StoreCounts {
     this.#operationsBefore = 0;
   }
 
-  /** `counted`: its operations that are in the counts already. */
+  /** Starts counting a transaction. `counted` is the number of its operations that are already in the counters. */
   begin(counted = 0): void {
     this.#operationsBefore = this.puts + this.deletes + this.ranges - counted;
   }
 
-  /** Operations of the present transaction that were counted apart. */
+  /** Adds operations of the current transaction that were counted separately. */
   add(other: StoreCounts): void {
     this.puts += other.puts;
     this.putBytes += other.putBytes;

@@ -1,15 +1,15 @@
 /**
- * Builds a store from the entries of a backend (etcd server/storage/mvcc/kvstore.go `restore`). The boot pass, which
- * walks every leaf of the file anyway, feeds the entries of the `key` bucket in order; it yields between them as it
- * likes.
+ * Builds a store from the entries of a backend (etcd server/storage/mvcc/kvstore.go `restore`). The startup scan, which
+ * reads every leaf page of the file anyway, passes in the entries of the `key` bucket in order. It may yield between
+ * any two entries.
  *
  *     const restore = new StoreRestore({ backend, leases, crc32c });
  *     backend.scan(Bucket.Key, ..., (key, kv) => restore.add(StoredEntry.of(key, kv)));     // in slices
  *     const { store, resumed } = await inTurns(clock, restore.finish(5_000));
  *
- * The revision after a restart is the greatest of: revisions seen, the finished and the scheduled compaction; the
- * entries up to a compaction may all be gone. A compaction that was scheduled and not finished is scheduled again
- * (`resumed`).
+ * The restored revision is the greatest of the stored revisions, the finished compaction and the scheduled compaction,
+ * because a compaction may have deleted all entries up to its revision. A compaction that was scheduled but not
+ * finished is scheduled again (`resumed`).
  */
 
 import { NumberRows } from "../../base/collections/number-rows.ts";
@@ -27,10 +27,13 @@ import { Store, type StoreParts } from "./store.ts";
 import type { StoredEntry } from "./stored-entry.ts";
 import { StoredRevisions } from "./stored-revisions.ts";
 
-/** A batch's least revisions for each key of the index: a block then takes a dozen or more at a time. */
+/**
+ * Minimum batch capacity relative to the number of keys in the index, so that each index block receives a dozen or more
+ * revisions per batch.
+ */
 const BATCH_SHARE = 1 / 12;
 
-/** A key whose lease is gone; logged, as etcd does. */
+/** A key whose lease no longer exists. The caller logs it, as etcd does. */
 export interface OrphanedKey {
   readonly key: string;
   readonly lease: bigint;
@@ -38,7 +41,9 @@ export interface OrphanedKey {
 
 export interface RestoredStore {
   readonly store: Store;
-  /** The interrupted compaction, to be stepped on; its mark was written to the open batch of the backend. */
+  /**
+   * The interrupted compaction, whose steps the caller must run. Its scheduled marker is in the backend's open batch.
+   */
   readonly resumed: CompactionJob | undefined;
   readonly orphans: readonly OrphanedKey[];
 }
@@ -54,8 +59,8 @@ export class StoreRestore {
   #batch: RevisionBatch | undefined = undefined;
 
   /**
-   * `bulkKeysMin`: from so many keys on, entries go into the index in sorted batches (`revision-batch.ts`). That is
-   * faster, but a call of {@link add} may then take half a second. Default: never.
+   * Once the index has `bulkKeysMin` keys, entries are inserted in sorted batches (`revision-batch.ts`). That is
+   * faster, but one {@link add} call may then take half a second. Batching is off by default.
    */
   constructor(parts: StoreParts, bulkKeysMin: number = Number.POSITIVE_INFINITY) {
     this.#parts = parts;
@@ -64,7 +69,8 @@ export class StoreRestore {
   }
 
   /**
-   * Takes the next entry; nothing of it is kept. False when it is damaged: no revision, no KeyValue or out of order.
+   * Adds the next entry, without keeping a reference to it. Returns false if the entry is corrupt: its key is not a
+   * revision, its value is not a KeyValue, or it is out of order.
    */
   add(stored: StoredEntry): boolean {
     if (!this.#revisions.add(stored)) return false;
@@ -109,7 +115,10 @@ export class StoreRestore {
     } else index.put(entry, main, sub, kvBytes);
   };
 
-  /** After the last entry: attaches the keys to their leases, in slices. The builder is spent then. */
+  /**
+   * Call after the last entry. Attaches the keys to their leases in slices, and returns the store. This object cannot
+   * be reused.
+   */
   *finish(keysPerSlice: number): Generator<void, RestoredStore, void> {
     this.#batch?.drain(this.#insert);
     this.#batch = undefined;
@@ -143,8 +152,9 @@ const LEASE_LOW = 2;
 const LEASE_HIGH = 3;
 
 /**
- * The lease of each stored revision, for a restore: it meets the keys before the leases are loaded. Revisions arrive in
- * order, so a list of those at which the lease changes is enough, and is cheaper than a map from keys.
+ * Remembers the lease of each stored revision during a restore, which reads the keys before the leases are loaded.
+ * Revisions arrive in order, so it is enough to list those at which the lease changes. That is cheaper than a map by
+ * key.
  *
  *   added   2.0 none   3.0 A   3.1 A   4.0 A   5.0 none
  *   rows               3.0 A                   5.0 none
@@ -153,7 +163,7 @@ export class RevisionLeases {
   readonly #rows: NumberRows = new NumberRows({ columns: 4, capacity: 0, rowsMax: Number.POSITIVE_INFINITY });
   #last = 0n;
 
-  /** No revision has a lease. */
+  /** True if no revision has a lease. */
   get isEmpty(): boolean {
     return this.#rows.length === 0;
   }
@@ -170,7 +180,7 @@ export class RevisionLeases {
     rows.set(row, LEASE_HIGH, Number(lease >> 32n));
   }
 
-  /** Of a revision that was added. */
+  /** Returns the lease of a revision that was added. */
   get(main: number, sub: number): bigint {
     const rows = this.#rows;
     let low = 0;

@@ -1,17 +1,17 @@
 /**
- * The multi-version store: an index of all keys in memory, their bytes in the backend (etcd
+ * The multi-version store: an index of all keys in memory, and their values in the backend (etcd
  * server/storage/mvcc/kvstore*.go).
  *
- * - Every transaction that changes something gets the next revision; its changes are numbered by sub revision in order
- *   of execution. An empty store is at revision 1, the first write makes 2. A transaction that changed nothing uses no
- *   revision.
+ * - Every transaction that changes something gets the next revision, and its changes are numbered by sub revision in
+ *   order of execution. An empty store is at revision 1, so the first write gets revision 2. A transaction that changes
+ *   nothing uses no revision.
  * - A deletion is a change too: it stores a tombstone.
- * - Reads at revisions below `compactRevision` are refused; the compact revision itself is readable. -1: never
- *   compacted.
+ * - Reads below `compactRevision` are rejected, but the compact revision itself is readable. It is -1 before the first
+ *   compaction.
  *
- * One write transaction at a time, begun and ended within one turn of the event loop; reads between `beginWrite` and
- * `endWrite` go through it. The owner ends the backend's batch (`endBatch`) after adding what must land with it
- * (consistent index, term).
+ * Only one write transaction is open at a time, and it starts and ends within one event-loop iteration. Reads between
+ * `beginWrite` and `endWrite` see its changes. The caller ends the backend's batch (`endBatch`) after adding whatever
+ * must be atomic with it (the consistent index and term).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -39,13 +39,13 @@ export interface StoreParts {
   readonly backend: Backend;
   readonly leases: LeaseHooks;
   readonly crc32c: Crc32c;
-  /** The most memory for the response of one write; default: no limit. What is written does not depend on it. */
+  /** Memory limit for the response of one write. Unlimited by default. It does not affect what is written. */
   readonly responseBytesMax?: number;
-  /** Prefixes whose live bytes are counted beside the resources. */
+  /** Key prefixes whose live bytes are tracked, in addition to the usage per resource. */
   readonly watchedPrefixes?: readonly string[];
 }
 
-/** What a restart knows beyond the parts; {@link StoreRestore} makes it. */
+/** The state recovered from the backend at a restart. {@link StoreRestore} builds it. */
 export interface StoreState {
   readonly index: KeyIndex;
   readonly revision: number;
@@ -65,22 +65,22 @@ export class Store {
   readonly usage: ResourceUsage;
   /** See {@link CompactionJob.isSpanFull}. */
   compactionSpanBytes: number = Number.POSITIVE_INFINITY;
-  /** For what long ranges note of each key. */
+  /** A buffer pool for the per-key metadata of large ranges. */
   readonly rangeMemory: SpareMemory = new SpareMemory(uncountedMemory);
-  /** For the chunks of RangeStreams. */
+  /** A buffer pool for the chunks of RangeStream responses. */
   readonly chunkMemory: SpareMemory = new SpareMemory();
   readonly #crc32c: Crc32c;
   readonly #slab: ByteSlab = new ByteSlab();
   readonly #found: FoundRevision = new FoundRevision();
-  /** For look-ups in the backend, which keeps no reference to it. */
+  /** A reusable key buffer for backend lookups. The backend keeps no reference to it. */
   readonly #lookupKey: Uint8Array = revisionKey(0, 0);
   #revision: number;
   #compactRevision: number;
   #writing: boolean;
   #events: WatchEvent[];
-  /** The one that runs, and one that waits. */
+  /** The unfinished compactions: at most one running and one waiting. */
   #compactions: CompactionJob[];
-  /** How often each revision is held. */
+  /** The number of holds on each revision (see {@link hold}). */
   readonly #holds: Map<number, number>;
 
   /** A store over an empty backend, or over one whose entries `state` was restored from. */
@@ -109,7 +109,10 @@ export class Store {
     return this.#compactRevision;
   }
 
-  /** The revision reads see now: inside a write transaction that changed something, its own. */
+  /**
+   * The revision that reads currently see. Inside a write transaction that has changed something, it is that
+   * transaction's revision.
+   */
   get readRevision(): number {
     return this.#events.length > 0 ? this.#revision + 1 : this.#revision;
   }
@@ -117,7 +120,8 @@ export class Store {
   // --- Reading -------------------------------------------------------------------------------------------------------
 
   /**
-   * The revision a read at `requested` sees (0 or less: the newest). Throws FutureRev or Compacted.
+   * Returns the revision that a read at `requested` sees, where 0 or less means the newest. Throws FutureRev or
+   * Compacted.
    */
   resolveRevision(requested: number): number {
     const current = this.readRevision;
@@ -127,7 +131,10 @@ export class Store {
     return requested;
   }
 
-  /** Stored bytes of a key at a resolved revision: a view, valid in this turn. */
+  /**
+   * Returns a key's stored KeyValue at a resolved revision. The result is a view, valid only in this event-loop
+   * iteration.
+   */
   get(key: string, atRevision: number, reader: KeyReader = this.backend): Uint8Array | undefined {
     const entry = this.index.get(key);
     if (entry === undefined || !entry.find(atRevision, this.#found)) return undefined;
@@ -135,8 +142,8 @@ export class Store {
   }
 
   /**
-   * Stored bytes of a revision that the index named: a view, valid in this turn. Its absence is damage and stops the
-   * member.
+   * Returns the stored KeyValue of a revision found in the index. The result is a view, valid only in this event-loop
+   * iteration. A missing entry means corruption, and stops the member.
    */
   storedAt(reader: KeyReader, main: number, sub: number): Uint8Array {
     writeRevisionKey(this.#lookupKey, 0, main, sub);
@@ -146,9 +153,9 @@ export class Store {
   }
 
   /**
-   * Stored bytes of a key as of a revision (a view, valid in this turn); undefined when the key did not exist then, or
-   * the revision is compacted. What prev_kv of an event is read with: revision = mod revision of the event - 1. `floor`
-   * may be as low as {@link retainedRevision}.
+   * Returns a key's stored KeyValue as of `revision`, as a view that is valid only in this event-loop iteration.
+   * Returns undefined if the key did not exist then, or the revision is compacted. Watchers read an event's prev_kv
+   * this way, at its mod revision - 1. `floor` may be as low as {@link retainedRevision}.
    */
   valueAt(key: string, revision: number, floor: number = this.#compactRevision): Uint8Array | undefined {
     return revision < floor ? undefined : this.get(key, revision);
@@ -193,8 +200,8 @@ export class Store {
   }
 
   /**
-   * The part of a put that readers do not notice: encodes it, and records it in the index at the next revision.
-   * `entry`: what the index has of the key.
+   * The part of a put that is invisible to readers: encodes the KeyValue and records it in the index at the next
+   * revision. `entry` is the key's index entry, if it has one.
    */
   indexPut(
     entry: KeyEntry | undefined,
@@ -246,7 +253,10 @@ export class Store {
     tombstone.release(this.leases);
   }
 
-  /** A whole transaction of changes that the index has already (`staged-write.ts`). Returns as {@link endWrite}. */
+  /**
+   * Commits a whole transaction whose changes are already in the index (`staged-write.ts`). Returns the changes, like
+   * {@link endWrite}.
+   */
   adopt(changes: SortedEntries<WatchEvent & LazyEntry>, counts: StoreCounts): Sequence<WatchEvent> {
     this.beginWrite();
     this.counts.add(counts);
@@ -258,8 +268,8 @@ export class Store {
   }
 
   /**
-   * Ends the transaction: the revision moves when it changed something. Returns its changes in order; the caller owns
-   * the array.
+   * Ends the transaction, and advances the revision if it changed something. Returns its changes in order. The caller
+   * owns the array.
    */
   endWrite(): readonly WatchEvent[] {
     assert(this.#writing, "a transaction is open");
@@ -273,8 +283,7 @@ export class Store {
   }
 
   /**
-   * Deletes the keys in order of their bytes as one transaction (what a lease revoke does). Keys that do not exist are
-   * passed over.
+   * Deletes the keys in byte order in one transaction, as a lease revocation does. Keys that do not exist are skipped.
    */
   deleteKeys(keys: Iterable<string>): readonly WatchEvent[] {
     this.beginWrite();
@@ -285,11 +294,12 @@ export class Store {
   // --- Compaction ----------------------------------------------------------------------------------------------------
 
   /**
-   * Accepts a compaction: from now on older reads are refused, and the target is recorded in the backend as part of the
-   * open batch. The caller then runs the job's steps (see {@link CompactionJob.step}). Jobs run one after another. If
-   * one waits already, it takes this target and is returned again. DIVERGES: etcd reads the whole database for each,
-   * and never catches up with compactions that come faster. Throws Compacted for a revision at or below the last one,
-   * FutureRev for one that does not exist yet.
+   * Accepts a compaction. Older reads are rejected from now on, and the target is written to the backend's open batch.
+   * The caller then runs the job's steps (see {@link CompactionJob.step}). Jobs run one after another. If a job is
+   * already waiting, it is retargeted to this revision and returned again.
+   * DIVERGES: etcd scans the whole database for each compaction, and never catches up if they arrive faster than that.
+   *
+   * Throws Compacted for a revision at or below the last compaction, and FutureRev for one that does not exist yet.
    */
   scheduleCompaction(revision: number): CompactionJob {
     if (revision <= this.#compactRevision) throw etcdError("Compacted");
@@ -306,7 +316,7 @@ export class Store {
     return this.#compactions.at(-1)!;
   }
 
-  /** As `compactRevision`, without the compactions that have yet to delete anything. */
+  /** Like `compactRevision`, but ignoring compactions that have not started deleting. */
   get retainedRevision(): number {
     return this.#compactions[0]?.retainedRevision ?? this.#compactRevision;
   }
@@ -316,7 +326,7 @@ export class Store {
     return this.#compactions[0];
   }
 
-  /** For {@link CompactionJob}. */
+  /** Called by {@link CompactionJob} when it has finished. */
   compactionDone(job: CompactionJob, hash: KeyValueHash | undefined): void {
     assert(this.#compactions[0] === job, "compactions end in order");
     this.#compactions.shift();
@@ -324,10 +334,10 @@ export class Store {
   }
 
   /**
-   * While a revision is held, no compaction above it starts on the index, so that a long read in slices sees one state.
-   * Compactions at or below it take nothing away from that read, so reads at the newest revision delay none. A hash
-   * covers all entries since the last compaction, so it holds the revision of that one. Every hold is released exactly
-   * once.
+   * Holds a revision: no compaction above it starts on the index, so a long read in slices sees a consistent state. A
+   * compaction at or below it removes nothing that the read needs, so reads at the newest revision delay no compaction.
+   * A hash covers all entries since the last compaction, so it holds that compaction's revision. Every hold must be
+   * released exactly once.
    */
   hold(revision: number): void {
     this.#holds.set(revision, (this.#holds.get(revision) ?? 0) + 1);
@@ -349,10 +359,10 @@ export class Store {
   // --- Hashing -------------------------------------------------------------------------------------------------------
 
   /**
-   * Starts hashing the state at a revision (0: the newest). Run its steps on a reader pinned after this call, then
-   * `close` it. Throws Compacted or FutureRev. Look into `hashes` first: hashes of compacted revisions are kept there.
-   * With a later `compactRevision` than its own, which the caller must hold, it gives the hash of a store that has
-   * compacted there.
+   * Starts hashing the state at a revision (0 means the newest). Run the job on a reader pinned after this call, then
+   * `close` it. Throws Compacted or FutureRev. Check `hashes` first, which keeps the hashes of compacted revisions. If
+   * `compactRevision` is later than the store's own, the result is the hash of a store compacted at that revision, and
+   * the caller must hold the revision.
    */
   startHash(revision: number, compactRevision: number = this.#compactRevision): HashJob {
     if (revision > 0 && revision < this.#compactRevision) throw etcdError("Compacted");

@@ -1,6 +1,6 @@
 /**
- * Key and value of a bucket's entry, where they lie. A walk moves one of these over millions of entries: two views for
- * each took a tenth of a restart.
+ * A bucket entry's key and value, as offsets into existing memory. A scan reuses one instance for millions of entries:
+ * creating two views per entry took a tenth of the restart time.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 
@@ -12,7 +12,7 @@ export class StoredEntry {
   valueStart = 0;
   valueEnd = 0;
 
-  /** Copies nothing. */
+  /** Wraps a key and a value without copying them. */
   static of(key: Uint8Array, value: Uint8Array): StoredEntry {
     const entry = new StoredEntry();
     entry.keyMemory = key;
@@ -22,7 +22,7 @@ export class StoredEntry {
     return entry;
   }
 
-  /** To an entry whose value follows its key, as in a leaf. */
+  /** Points this object at an entry whose value directly follows its key, as in a bbolt leaf page. */
   moveTo(memory: Uint8Array, keyStart: number, valueStart: number, valueEnd: number): void {
     this.keyMemory = memory;
     this.keyStart = keyStart;
@@ -32,12 +32,12 @@ export class StoredEntry {
     this.valueEnd = valueEnd;
   }
 
-  /** A view. */
+  /** The key, as a view into the entry's memory. */
   get key(): Uint8Array {
     return this.keyMemory.subarray(this.keyStart, this.keyEnd);
   }
 
-  /** A view. */
+  /** The value, as a view into the entry's memory. */
   get value(): Uint8Array {
     return this.valueMemory.subarray(this.valueStart, this.valueEnd);
   }

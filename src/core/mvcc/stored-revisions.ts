@@ -1,10 +1,10 @@
-/** Reads the entries of the `key` bucket in their order, and tells those that are damaged. */
+/** Parses the entries of the `key` bucket in order, and detects corrupt ones. */
 import { KeyValueReader } from "./key-value.ts";
 import { isRevisionKey, mainOf, subOf } from "./revision-key.ts";
 import type { StoredEntry } from "./stored-entry.ts";
 
 export class StoredRevisions {
-  /** Of the last entry that was added. */
+  /** The parsed KeyValue of the last entry added. */
   readonly kv: KeyValueReader = new KeyValueReader();
   main: number;
   sub: number;
@@ -15,8 +15,8 @@ export class StoredRevisions {
   }
 
   /**
-   * False when the entry is no revision, no KeyValue or out of order. One at revision 0 is passed over: etcd does not
-   * look at it either.
+   * Returns false if the entry's key is not a revision, its value is not a KeyValue, or it is out of order. An entry at
+   * revision 0 is skipped, as in etcd.
    */
   add({ keyMemory, keyStart, keyEnd, valueMemory, valueStart, valueEnd }: StoredEntry): boolean {
     if (!isRevisionKey(keyMemory, keyStart, keyEnd)) return false;

@@ -1,7 +1,7 @@
 /**
- * The deletion of one key: its watch event and its entry in the backend. It has no bytes of its own, but makes them
- * when asked. One request may delete millions of keys, and views for the three encodings of each took more memory than
- * all the rest (bench/stalls.ts).
+ * The deletion of one key, serving as both its watch event and its backend entry. It holds no bytes, and encodes them
+ * on demand. One request may delete millions of keys, and keeping three encodings of each took more memory than
+ * everything else together (bench/stalls.ts).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -16,7 +16,7 @@ import { markTombstone, TOMBSTONE_KEY_BYTES, writeRevisionKey } from "./revision
 import type { WatchEvent } from "./watch-event.ts";
 
 export class Tombstone implements WatchEvent, LazyEntry {
-  /** Where the index has, or once had, the key. */
+  /** The index block that holds, or once held, the key. */
   readonly block: KeyBlock;
   readonly slot: number;
   readonly modRevision: number;
@@ -24,7 +24,7 @@ export class Tombstone implements WatchEvent, LazyEntry {
   readonly valueBytes: number;
   #key: string | undefined;
 
-  /** `key`: if the caller has the string already. */
+  /** Pass `key` if the string is already at hand. */
   constructor({ block, slot }: Pick<KeyEntry, "block" | "slot">, main: number, sub: number, key?: string) {
     this.block = block;
     this.slot = slot;
@@ -63,13 +63,13 @@ export class Tombstone implements WatchEvent, LazyEntry {
     writeTombstone(into, at, this.key);
   }
 
-  /** Ends the current generation of the key, whose entry this is. */
+  /** Records the deletion in the index and the usage counts. `entry` is the key's index entry. */
   record({ index, usage }: { readonly index: KeyIndex; readonly usage: ResourceUsage }, entry: KeyEntry): void {
     usage.tombstone(this.key, this.valueBytes, entry.newestBytes);
     assert(index.tombstone(entry, this.modRevision, this.subRevision), "a live key takes a tombstone");
   }
 
-  /** Detaches the key from its lease. The keys of a lease have no revisions: who asks for them sees this at once. */
+  /** Detaches the key from its lease. Lease attachments are not versioned, so readers see this immediately. */
   release(leases: LeaseHooks): void {
     const lease = leases.leaseOf(this.key);
     if (lease !== 0n) leases.detach(lease, this.key);

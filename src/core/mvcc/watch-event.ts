@@ -1,7 +1,7 @@
 /**
- * One change of the key space, as the store hands it to the watch hub: the stored `mvccpb.KeyValue` bytes by reference,
- * never decoded and never copied. Order within a transaction is the order of sub revisions (etcd server/storage/mvcc
- * storeTxnWrite.changes).
+ * One change of the key space, as the store passes it to the watch hub. It references the stored `mvccpb.KeyValue`
+ * bytes, which are never decoded or copied. Changes within a transaction are ordered by sub revision (etcd
+ * server/storage/mvcc storeTxnWrite.changes).
  */
 
 /** A put or a delete of one key at one revision. Immutable. */
@@ -10,16 +10,16 @@ export interface WatchEvent {
   readonly key: string;
   readonly isDelete: boolean;
   /**
-   * The put made the key (create revision = mod revision); always false for deletes. A create event carries no prev_kv.
+   * True if the put created the key (create revision = mod revision). Always false for deletes. A create event carries
+   * no prev_kv.
    */
   readonly isCreate: boolean;
   readonly modRevision: number;
   /** Position within the transaction, from 0. */
   readonly subRevision: number;
   /**
-   * Encoded mvccpb.KeyValue as a watch response carries it: for a put the stored bytes; for a delete {key,
-   * mod_revision}. Never change it: that of a put is shared with the backend. That of a delete is encoded on each
-   * access.
+   * The encoded mvccpb.KeyValue for the watch response. For a put, these are the stored bytes, which are shared with
+   * the backend and must not be modified. For a delete, it is {key, mod_revision}, encoded on each access.
    */
   readonly kv: Uint8Array;
 }

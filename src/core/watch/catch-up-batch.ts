@@ -1,10 +1,10 @@
 /**
- * Up to 512 watchers that catch up together: one scan of the history serves all of them (etcd mvcc/watchable_store.go
- * syncWatchers). The position is kept between slices, so a watcher 500,000 revisions behind costs one pass over them,
- * in slices.
+ * A batch of up to 512 unsynced watchers that catch up with one shared scan of the history (etcd
+ * mvcc/watchable_store.go syncWatchers). The scan runs in slices and keeps its position between them, so a watcher that
+ * is 500,000 revisions behind costs a single pass.
  *
- * Within a slice every watcher gathers one response. It is queued when the slice ends, unless its last event belongs to
- * the revision in whose middle the slice ended: a revision is never cut in two.
+ * During a slice, each watcher collects its events in one open response. The response is queued when the slice ends. If
+ * the slice ended in the middle of the response's last revision, the response stays open: a revision is never split.
  */
 import type { EventPosition, EventVisitor } from "../mvcc/event-scan.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
@@ -16,22 +16,22 @@ import type { WatcherGroup } from "./watcher-group.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
 /**
- * Events given to watchers in one slice, about: a millisecond (60 ns each). When many watch the same keys, slices look
- * at fewer changes.
+ * Target number of events delivered to watchers per slice: about a millisecond at 60 ns each. When many watchers watch
+ * the same keys, a slice scans fewer changes.
  */
 const DELIVERIES_PER_SLICE = 16_000;
 const CHANGES_PER_SLICE_MIN = 8;
 
 /**
- * DIVERGES: a response that has this takes no further revision. gRPC clients other than clientv3 refuse messages above
- * 4 MiB by default, and would ask for the same again and again; etcd puts a thousand revisions into one. With one more
- * revision, which may be 1.5 MiB twice with previous values, it stays below.
+ * DIVERGES: a response above this size takes no further revision, whereas etcd puts a thousand revisions into one. gRPC
+ * clients other than clientv3 reject messages above 4 MiB by default, and would request the same events forever. The
+ * last revision can add twice 1.5 MiB with previous values, and the total still stays below 4 MiB.
  */
 const RESPONSE_BYTES_MAX = 512 * 1024;
 
 /**
- * A response with more events joins its short ones after each slice: it is sent in one turn, which looks at each of its
- * parts.
+ * An open response with more events than this has its short events merged into blocks after each slice. Sending the
+ * response visits each of its parts within one event-loop iteration.
  */
 const SEPARATE_EVENTS_MAX = 1000;
 
@@ -41,21 +41,24 @@ export const BATCH_WATCHERS_MAX = 512;
 export class CatchUpBatch implements EventVisitor {
   readonly members: Set<Watcher>;
   readonly position: EventPosition;
-  /** Of the events that it holds of an unfinished revision. An event that several watchers share counts once. */
+  /** Bytes of the events collected for a partly scanned revision. An event shared by several watchers counts once. */
   gatheredBytes: number;
   readonly #source: EventSource;
   readonly #index: WatcherIndex;
   /** Watchers with an open response. */
   #gathering: Watcher[];
-  /** Watchers whose stream became full: they leave when the slice ends. */
+  /** Watchers whose stream became full. They leave the batch when the slice ends. */
   readonly #leaving: Watcher[];
   readonly #groups: WatcherGroup[];
   #headerRevision: number;
-  /** Of previous values, in the present slice. */
+  /** The oldest revision from which the current slice may read previous values. */
   #floor: number;
   #visitedRevision: number;
   #queuedEvents: number;
-  /** Changes that the next slice looks at: follows the cost of the last one, and begins with the worst case. */
+  /**
+   * Maximum number of changes for the next slice to scan. It starts at the worst case and adapts to the last slice's
+   * cost.
+   */
   #changesLimit: number;
   #deliveries: number;
 
@@ -86,12 +89,15 @@ export class CatchUpBatch implements EventVisitor {
     return this.#queuedEvents;
   }
 
-  /** Between slices: the watchers that hold a part of a revision. */
+  /** The watchers whose open response holds part of a revision. Valid between slices. */
   get gathering(): readonly Watcher[] {
     return this.#gathering;
   }
 
-  /** Takes a watcher out; what it gathered and has not queued is dropped (its minRevision is still before that). */
+  /**
+   * Removes a watcher and drops its open response. No event is lost, because its `minRevision` still precedes those
+   * events.
+   */
   remove(watcher: Watcher): void {
     this.members.delete(watcher);
     this.#index.remove(watcher);
@@ -104,7 +110,7 @@ export class CatchUpBatch implements EventVisitor {
     this.#gathering = this.#gathering.filter((other) => other !== watcher);
   }
 
-  /** Members that still need changes below `compactRevision`. */
+  /** The watchers in this batch that still need changes below `compactRevision`. */
   membersBelow(compactRevision: number): Watcher[] {
     if (compactRevision <= this.position.revision) return [];
     const lost: Watcher[] = [];
@@ -113,12 +119,13 @@ export class CatchUpBatch implements EventVisitor {
   }
 
   /**
-   * One slice up to the current revision: queues what was gathered. Returns the watchers whose stream is full (they are
-   * no longer members). Finished when `position.revision` is beyond `revision`. Nothing below `floor` is read.
+   * Scans one slice of the history from `floor` at the earliest up to `revision`, and queues the collected responses.
+   * Returns the watchers that left the batch because their stream is full. The batch is done when `position.revision`
+   * exceeds `revision`.
    */
   slice(revision: number, floor: number, changesMax: number): readonly Watcher[] {
     const { position } = this;
-    // Those who needed the changes between may have left.
+    // Skip ahead if the watchers that needed the earlier changes have left.
     const needed = Math.max(floor, this.#oldestNeeded());
     if (position.revision < needed) {
       position.revision = needed;
@@ -205,14 +212,14 @@ export class CatchUpBatch implements EventVisitor {
     const { stream } = watcher;
     if (watcher.open === undefined || watcher.openLastRevision !== revision) {
       if (stream.full) {
-        // It has everything before this revision; what it gathered is queued when the slice ends.
+        // The watcher has every event before this revision. Its open response is queued when the slice ends.
         watcher.state = WatcherState.Waiting;
         watcher.minRevision = revision;
         this.#leaving.push(watcher);
         return;
       }
     }
-    // One that was carried from the slice before only waited for the rest of its last revision.
+    // A response carried over from the previous slice stayed open only for the rest of its last revision.
     const isComplete = watcher.openCarried || (watcher.open?.eventsBytes ?? 0) > RESPONSE_BYTES_MAX;
     if (isComplete && watcher.openLastRevision !== revision) {
       this.#queue(watcher);

@@ -1,12 +1,12 @@
 /**
- * A change as the bytes of a watch response: made once for an event and shared by all its watchers (a second form, also
- * made once, carries prev_kv).
+ * Encodes events for watch responses. Each event is encoded once and shared by all its watchers. A second form with
+ * prev_kv is also encoded at most once.
  *
  * ```
  *   5a <len> Event                  WatchResponse.events (field 11)
  *     08 01                         type = DELETE; absent for PUT
  *     12 <len> KeyValue             kv: the stored bytes
- *     1a <len> KeyValue             prev_kv: the stored bytes of the version before
+ *     1a <len> KeyValue             prev_kv: the stored bytes of the previous version
  * ```
  */
 
@@ -17,20 +17,20 @@ import type { WatchEvent } from "../mvcc/watch-event.ts";
 import type { EventSource } from "./event-source.ts";
 
 /**
- * Of a block with several events. DIVERGES: a message to watchers that take fragments is cut between blocks; etcd cuts
- * between any two events.
+ * Maximum size of a block, which is a buffer of several encoded events.
+ * DIVERGES: a fragmented response is split between blocks; etcd splits between any two events.
  */
 const BLOCK_BYTES = 64 * 1024;
 
 /**
- * Encoded field 11 of a WatchResponse, whole or in parts, or several of them in a block. Immutable. It does not hold
- * the event: a queued one must not keep the slab that its KeyValue was cut from.
+ * One encoded event (field 11 of a WatchResponse) in one or more buffers, or a block of several events. Immutable. It
+ * has no reference to the `WatchEvent`, which would keep the KeyValue's slab (a shared allocation) alive in a queue.
  */
 export class EncodedEvent {
   readonly modRevision: number;
   readonly parts: readonly Uint8Array[];
   readonly bytes: number;
-  /** How many events it holds. */
+  /** Number of events encoded here. */
   readonly count: number;
 
   constructor(modRevision: number, parts: readonly Uint8Array[], bytes: number, count: number = 1) {
@@ -41,7 +41,7 @@ export class EncodedEvent {
   }
 }
 
-/** One event in both forms, each made when first asked for. */
+/** Lazily encodes one event, with and without prev_kv. */
 export class EventBytes {
   readonly event: WatchEvent;
   #plain: EncodedEvent | undefined;
@@ -57,7 +57,7 @@ export class EventBytes {
     return this.event.isDelete;
   }
 
-  /** Of the forms that were made. */
+  /** Total size of the encodings created so far. */
   get encodedBytes(): number {
     return (this.#plain?.bytes ?? 0) + (this.#withPrev === this.#plain ? 0 : (this.#withPrev?.bytes ?? 0));
   }
@@ -67,8 +67,8 @@ export class EventBytes {
   }
 
   /**
-   * With prev_kv, read at modRevision - 1. The same as {@link plain} for create events and when that version is
-   * compacted.
+   * The encoding with prev_kv, which is read at modRevision - 1. Equals {@link plain} for create events, and when the
+   * previous version is compacted.
    */
   withPrev(source: EventSource, floor?: number): EncodedEvent {
     if (this.#withPrev !== undefined) return this.#withPrev;
@@ -84,8 +84,8 @@ function previousOf(event: WatchEvent, source: EventSource, floor?: number): Uin
 }
 
 /**
- * Events of one revision in blocks of up to {@link BLOCK_BYTES}, with prev_kv if there is a `source`. They are written
- * straight into their blocks: memory of its own for each held the loop for tens of milliseconds
+ * Encodes events of one revision into blocks of up to {@link BLOCK_BYTES}, with prev_kv if `source` is given. Events
+ * are written directly into their blocks: one allocation per event blocked the event loop for tens of milliseconds
  * (bench/large-values.ts).
  */
 export function encodeBlocks(events: readonly WatchEvent[], source: EventSource | undefined): EncodedEvent[] {
@@ -107,7 +107,7 @@ export function encodeBlocks(events: readonly WatchEvent[], source: EventSource 
   });
 }
 
-/** Events of one revision that are encoded already, in blocks of up to {@link BLOCK_BYTES}. */
+/** Merges already encoded events of one revision into blocks of up to {@link BLOCK_BYTES}. */
 export function joinIntoBlocks(all: readonly EncodedEvent[]): EncodedEvent[] {
   return packed(all, (members, bytes) => {
     if (members.length === 1) return members[0]!;
@@ -116,7 +116,7 @@ export function joinIntoBlocks(all: readonly EncodedEvent[]): EncodedEvent[] {
   });
 }
 
-/** Neighbours share a block while they fit. An item that is larger gets one alone. */
+/** Packs adjacent items into blocks. An item larger than the block size gets a block of its own. */
 function packed<Item extends { readonly bytes: number }>(
   all: readonly Item[],
   blockOf: (members: readonly Item[], bytes: number) => EncodedEvent,
@@ -135,7 +135,7 @@ function encodeEvent(event: WatchEvent, prev: Uint8Array | undefined): EncodedEv
   const { kv, isDelete, modRevision } = event;
   const bodyBytes = bodySize(isDelete, kv, prev);
   const bytes = 1 + sizeOfDelimited(bodyBytes);
-  // Bytes that may be cut from a slab are copied, longer ones are referenced.
+  // A short KeyValue may be a view into a shared slab, so it is copied. A longer one is referenced.
   if (kv.length <= SHARED_BYTES_MAX) {
     const whole = new Uint8Array(bytes);
     writeEvent(whole, bytes, isDelete, kv, prev);
@@ -145,7 +145,7 @@ function encodeEvent(event: WatchEvent, prev: Uint8Array | undefined): EncodedEv
   const head = new Uint8Array(bytes - prevBytes - kv.length);
   writeHead(head, head.length, isDelete, bodyBytes, kv.length);
   if (prev === undefined) return new EncodedEvent(modRevision, [head, kv], bytes);
-  // `prev` is a view of a page that may be gone after this turn: it is copied also when big.
+  // Copy `prev` even if it is large: it is a view of a database page, valid only in this event-loop iteration.
   const tail = new Uint8Array(prevBytes);
   writePrev(tail, prevBytes, prev);
   return new EncodedEvent(modRevision, [head, kv, tail], bytes);
@@ -159,7 +159,7 @@ function bodySize(isDelete: boolean, kv: Uint8Array, prev: Uint8Array | undefine
   return (isDelete ? 2 : 0) + 1 + sizeOfDelimited(kv.length) + prevSize(prev);
 }
 
-/** The whole field, ending before `at`. */
+/** Writes the whole event field so that it ends at offset `at`. */
 function writeEvent(
   into: Uint8Array,
   at: number,
@@ -173,7 +173,7 @@ function writeEvent(
   writeHead(into, kvStart, isDelete, bodySize(isDelete, kv, prev), kv.length);
 }
 
-/** What stands before the KeyValue bytes, ending before `at`. */
+/** Writes the tags and lengths that precede the KeyValue bytes, so that they end at offset `at`. */
 function writeHead(into: Uint8Array, at: number, isDelete: boolean, bodyBytes: number, kvBytes: number): void {
   at = putUint32(into, at, kvBytes);
   into[--at] = 0x12;

@@ -1,7 +1,7 @@
 /**
- * Consecutive changes of a long transaction that the same watchers want, encoded as blocks. The events of a message are
- * a repeated field, so encoded events can be joined as they are: a million deletions become a few thousand blocks, made
- * before the turn in which the deletions become visible.
+ * A run is a sequence of consecutive changes in a large transaction that match the same watchers. Events are a repeated
+ * protobuf field, so their encodings can be concatenated into blocks. A million deletions become a few thousand blocks,
+ * which are encoded before the event-loop iteration in which the deletions become visible.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -11,19 +11,19 @@ import { type EncodedEvent, encodeBlocks, joinIntoBlocks } from "./event-bytes.t
 import type { EventSource } from "./event-source.ts";
 import type { WatcherBundle, WatcherGroup } from "./watcher-group.ts";
 
-/** An event below this costs more as an object of its own than as a copy. */
+/** An event below this size is cheaper to copy into a block than to keep as a separate object. */
 const SHORT_EVENT_BYTES = 256;
 
 export class EventRun {
-  /** The groups that watch each of the keys. */
+  /** The watcher groups that match every key in the run. */
   readonly groups: readonly WatcherGroup[];
-  /** The sub revision of its first change. */
+  /** The sub revision of the run's first change. */
   readonly start: number;
   readonly length: number;
   readonly isDelete: boolean;
   readonly lowestKey: string;
   readonly highestKey: string;
-  /** Until {@link seal}. */
+  /** The run's events. {@link seal} releases them. */
   #events: readonly WatchEvent[] | undefined;
   #plain: readonly EncodedEvent[] | undefined;
   #withPrev: readonly EncodedEvent[] | undefined;
@@ -44,12 +44,12 @@ export class EventRun {
     this.#withPrev = undefined;
   }
 
-  /** Whether the events were encoded in the form that these watchers want. */
+  /** Whether the run has been encoded in the bundle's form (with or without prev_kv). */
   isMadeFor({ prevKv }: WatcherBundle): boolean {
     return (prevKv ? this.#withPrev : this.#plain) !== undefined;
   }
 
-  /** In the form that these watchers want. */
+  /** Returns the run's blocks in the bundle's form (with or without prev_kv), encoding them on first use. */
   blocks({ prevKv }: WatcherBundle, source: EventSource): readonly EncodedEvent[] {
     if (!prevKv) return (this.#plain ??= this.#encode(undefined));
     return (this.#withPrev ??= this.#encode(source));
@@ -60,7 +60,7 @@ export class EventRun {
     return encodeBlocks(this.#events, source);
   }
 
-  /** Keeps only the blocks that were made so far, and returns their bytes. */
+  /** Releases the events and keeps only the blocks encoded so far. Returns the total size of the blocks. */
   seal(): number {
     this.#events = undefined;
     let bytes = 0;
@@ -68,14 +68,14 @@ export class EventRun {
     return bytes;
   }
 
-  /** Its watchers will have to catch up. */
+  /** Frees the encoded blocks. The run's watchers will have to catch up from the store. */
   dropBlocks(): void {
     this.#plain = undefined;
     this.#withPrev = undefined;
   }
 }
 
-/** Cuts consecutive changes into runs. */
+/** Splits consecutive changes into runs. */
 export function runsOf(
   events: readonly WatchEvent[],
   groupsOf: (key: string, into: WatcherGroup[]) => void,
@@ -95,7 +95,9 @@ export function runsOf(
   return runs;
 }
 
-/** The changes of a transaction that are in none of its runs, and how many of them come before each run. */
+/**
+ * Returns the changes of a transaction that belong to no run, and for each run how many of those changes precede it.
+ */
 export function outsideOf(
   runs: readonly EventRun[],
   events: Sequence<WatchEvent>,
@@ -117,7 +119,7 @@ function isSame<T>(a: readonly T[], b: readonly T[]): boolean {
 }
 
 /**
- * Puts blocks in the place of the short events of a revision that each list ends with. Lists that shared these events
+ * Replaces the short events of `revision` at the end of each list with merged blocks. Lists that shared these events
  * share the blocks.
  */
 export function joinShortTails(lists: readonly EncodedEvent[][], revision: number): void {

@@ -1,6 +1,6 @@
 /**
- * What the watch hub asks of the store: the history of changes in revision order, and single old versions for prev_kv.
- * Real: the mvcc store. Both methods are synchronous and do one bounded slice; the hub goes on where the slice ended.
+ * The watch hub's interface to the MVCC store: changes in revision order, and individual past versions for prev_kv.
+ * Both methods are synchronous and do a bounded amount of work. The hub resumes a scan where the last call stopped.
  */
 import type { EventPosition, EventVisitor } from "../mvcc/event-scan.ts";
 
@@ -12,7 +12,7 @@ export interface EventSource {
    * scanned.
    */
   readonly compactRevision: number;
-  /** The same of the last compaction that has begun to delete. Changes from here on can still be scanned. */
+  /** Revision of the last compaction that has started deleting. Changes from this revision on can still be scanned. */
   readonly retainedRevision: number;
   /** See `scanEvents` of `core/mvcc/event-scan.ts`. */
   scanEvents(position: EventPosition, toRevision: number, changesMax: number, visitor: EventVisitor): void;

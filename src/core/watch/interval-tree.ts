@@ -1,7 +1,7 @@
 /**
- * Half-open intervals [start, end) of strings, to find all that hold a point: the ranges of watchers. A treap ordered
- * by (start, end); every node knows the greatest end of its subtree, so a search leaves out what ends before the point.
- * Insert, remove and find are O(log n), a stab with k answers O(k log n).
+ * An interval tree over half-open string intervals [start, end), used to find the watched ranges that contain a key. It
+ * is a treap ordered by (start, end). Each node stores the greatest end in its subtree, so a search skips subtrees that
+ * end before the point. Insert, remove and find are O(log n). A stabbing query with k results is O(k log n).
  *
  * ```
  *   point "c":            [b,d) max z
@@ -32,12 +32,12 @@ class Node<T> {
 export class IntervalTree<T> {
   #root: Node<T> | undefined;
   #size: number;
-  /** State of a xorshift generator for node priorities: any sequence does, it only has to look random to the keys. */
+  /** State of the xorshift generator for node priorities. The sequence only has to be uncorrelated with the keys. */
   #random: number;
 
   /**
-   * `secret`: a random integer where strangers choose the intervals. With known priorities they could choose an order
-   * that makes the tree a list.
+   * `secret` seeds the priorities. Pass a random integer if untrusted clients choose the intervals: with known
+   * priorities, they could choose an insertion order that degrades the tree to a list.
    */
   constructor(secret: number = 0x2545f491) {
     this.#root = undefined;
@@ -45,7 +45,7 @@ export class IntervalTree<T> {
     this.#random = secret | 1;
   }
 
-  /** Number of different intervals. */
+  /** Number of distinct intervals. */
   get size(): number {
     return this.#size;
   }
@@ -60,7 +60,7 @@ export class IntervalTree<T> {
     return undefined;
   }
 
-  /** Adds an interval that is not there yet (see {@link find}). */
+  /** Adds an interval, which must not be in the tree yet (see {@link find}). */
   insert(start: string, end: string, value: T): void {
     let x = this.#random;
     x ^= x << 13;
@@ -79,16 +79,16 @@ export class IntervalTree<T> {
     return true;
   }
 
-  /** Appends the values of all intervals that hold the point. */
+  /** Appends the values of all intervals that contain the point. */
   stab(point: string, into: T[]): void {
     stabNode(this.#root, point, into);
   }
 
-  /** Whether any interval holds the point. */
+  /** Whether any interval contains the point. */
   covers(point: string): boolean {
     let node = this.#root;
-    // Standard interval search: if the left subtree reaches beyond the point and still has no answer, its last starts
-    // are all above the point, and so are all starts to the right.
+    // Standard interval search: if the left subtree extends past the point but has no match, one of its intervals
+    // starts after the point, and so does every interval in the right subtree.
     while (node !== undefined) {
       if (node.start <= point && point < node.end) return true;
       node = node.left !== undefined && node.left.maxEnd > point ? node.left : node.right;

@@ -1,6 +1,6 @@
 /**
- * WatchResponse messages as bytes. The header comes encoded from the caller (it carries the member's ids and term);
- * events come encoded once from `event-bytes.ts`.
+ * Encodes WatchResponse messages. The caller supplies the encoded header, which carries the member's IDs and term.
+ * Events are already encoded by `event-bytes.ts`.
  *
  * ```
  *   0a <len> ResponseHeader   1 header (given with its tag and length)
@@ -9,19 +9,19 @@
  *   5a <len> Event ...       11 events
  * ```
  *
- * Splitting into fragments keeps etcd's rule (etcdserver/api/v3rpc/watch.go sendFragments): split only what is at least
- * `bytesMax` and has two or more events; each fragment takes events while it stays below; `fragment` is false on the
- * last one only.
+ * Fragmentation follows etcd (etcdserver/api/v3rpc/watch.go sendFragments). A response is split only if it has at least
+ * `bytesMax` bytes and two or more events. Each fragment takes events while it stays below `bytesMax`. Only the last
+ * one has `fragment` set to false.
  */
 import { putInt64, putText, sizeOfInt64, sizeOfText } from "../../proto/writer.ts";
 import type { EncodedEvent } from "./event-bytes.ts";
 import type { WatchResponse } from "./watch-response.ts";
 
-/** Messages up to this size are one copied part: fewer pieces for the socket. */
+/** Messages up to this size are copied into a single buffer, so that the socket writes fewer chunks. */
 const COPY_BYTES_MAX = 2048;
 const WATCH_ID_TAG = 0x10;
 
-/** Bytes of the whole response as one message. */
+/** Encoded size of the response as a single, unfragmented message. */
 export function responseSize(response: WatchResponse, headerField: Uint8Array): number {
   return prefixSize(response, headerField, false) + response.eventsBytes;
 }
@@ -31,7 +31,7 @@ export function needsFragments(response: WatchResponse, bytes: number, bytesMax:
   return bytes >= bytesMax && response.events.length > 1 && response.watcher?.fragment === true;
 }
 
-/** Writes the whole response as one message of `bytes`, its {@link responseSize}, at `at`. */
+/** Writes the response as a single message at offset `at`. `bytes` is its {@link responseSize}. */
 export function writeResponse(
   into: Uint8Array,
   at: number,
@@ -52,7 +52,7 @@ export function writeResponse(
   copyHeader(into, at, headerField);
 }
 
-/** All events of a response in one piece, made once for all its recipients. */
+/** Returns all events of a response in one buffer, which is built once for all recipients. */
 function sharedBody(response: WatchResponse): Uint8Array {
   if (response.body !== undefined) return response.body;
   const { events } = response;
@@ -75,17 +75,20 @@ function copyEvents(into: Uint8Array, at: number, events: readonly EncodedEvent[
   }
 }
 
-/** A loop: for twenty bytes it beats the call of TypedArray.set. */
+/** For a header of about twenty bytes, a loop is faster than calling TypedArray.set. */
 function copyHeader(into: Uint8Array, at: number, headerField: Uint8Array): void {
   for (let i = 0; i < headerField.length; i++) into[at + i] = headerField[i]!;
 }
 
-/** Parts of the message in order, maybe millions. `headerField` is field 1 with tag and length. */
+/** Returns the message as a list of buffers, possibly millions. `headerField` is field 1 with its tag and length. */
 export function responseParts(response: WatchResponse, headerField: Uint8Array): Uint8Array[] {
   return messageParts(response, headerField, response.events, 0, response.events.length, response.eventsBytes, false);
 }
 
-/** One or more messages, each as its parts: fragments when the watcher asked for them and the response is too big. */
+/**
+ * Returns one or more messages, each as a list of buffers. The response is fragmented if it is too large and the
+ * watcher asked for fragments.
+ */
 export function responseMessages(response: WatchResponse, headerField: Uint8Array, bytesMax: number): Uint8Array[][] {
   const { events } = response;
   if (!needsFragments(response, responseSize(response, headerField), bytesMax)) {
@@ -139,7 +142,7 @@ function messageParts(
   return [buffer];
 }
 
-/** Fields 2 to 7, ending before `at`. */
+/** Writes fields 2 to 7 so that they end at offset `at`. */
 function writeFields(into: Uint8Array, at: number, response: WatchResponse, fragment: boolean): void {
   if (fragment) {
     into[--at] = 1;

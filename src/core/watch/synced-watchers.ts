@@ -1,10 +1,13 @@
 /**
- * Watchers that have every change up to the present (etcd's `synced`): a further one is queued for them in the turn in
- * which it happens. Those whose stream has no room for it fall behind (`unsynced-watchers.ts`), and read it later.
+ * Watchers that are up to date (etcd's `synced`). A new change is queued for them in the same event-loop iteration in
+ * which it happens. A watcher whose stream is full becomes unsynced (`unsynced-watchers.ts`) and reads the change
+ * later.
  *
- * So do watchers of ranges when a write has too many changes for too many of them: the work is the product of both.
- * They are taken out of the index before anything of the revision is queued, so they get it whole. A watcher of a
- * single key has one change of a revision at most, and stays.
+ * Notifying costs the number of changes times the number of matching range watchers. This work is counted in "looks":
+ * one look matches one change against one bundle (the watchers of one stream with the same range and options). If a
+ * write exceeds `looksMax`, range watchers become unsynced too. They are removed from the index before any event of the
+ * revision is queued, so they later get the whole revision. A single-key watcher sees at most one change per revision,
+ * and stays synced.
  */
 import { itemsOf, type Sequence } from "../../base/collections/sequence.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
@@ -16,7 +19,7 @@ import type { WatcherBundle, WatcherGroup } from "./watcher-group.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
 export interface SyncedWatchersOptions {
-  /** See `interval-tree.ts`. */
+  /** Random seed for the interval tree (`interval-tree.ts`). */
   readonly secret: number | undefined;
   /** See {@link WatchHubOptions.looksMax}. */
   readonly looksMax: number;
@@ -30,27 +33,33 @@ export class SyncedWatchers {
   readonly #fellBehind: (watcher: Watcher) => void;
   readonly #looksMax: number;
   readonly #revisionBytesMax: () => number;
-  /** Spent in the present turn. */
+  /** Work counted against `looksMax` in the current event-loop iteration. */
   #looks: number;
-  /** Of the changes being notified, one after another; those of change `e` begin at `#groupsFrom[e]`. */
+  /**
+   * The matching groups of all changes being notified, concatenated. The groups of change `e` start at
+   * `#groupsFrom[e]`.
+   */
   readonly #groups: WatcherGroup[];
   readonly #groupsFrom: number[];
-  /** Bundles that are to catch up with the transaction being notified, mostly because their stream is full. */
+  /** Bundles that must read the current transaction later from the store, usually because their stream is full. */
   readonly #lagging: WatcherBundle[];
-  /** Out of the index, and behind once the next transaction is notified. */
+  /** Watchers removed from the index to limit the work. They become unsynced when the next transaction is notified. */
   readonly #takenOut: Set<Watcher>;
-  /** Changes of the next transaction, in order. */
+  /** The changes of the next transaction that were encoded in advance, in order. */
   #prepared: EventRun[];
-  /** What it will cost to queue those. */
+  /** The work that queueing the prepared runs will take, counted against `looksMax`. */
   #preparedLooks: number;
-  /** Of their blocks. */
+  /** Total size of the prepared runs' encoded blocks. */
   #preparedBytes: number;
-  /** Their blocks did not fit into memory together, and were dropped. */
+  /** True if the prepared blocks exceeded the memory limit and were dropped. */
   #isOverfull: boolean;
-  /** By the present {@link notify}. */
+  /** Number of events queued by the current {@link notify} call. */
   #queuedEvents: number;
 
-  /** `fellBehind` takes over a watcher that has got every change below its `minRevision`. */
+  /**
+   * `fellBehind` is called with each watcher that becomes unsynced. The watcher has received every change below its
+   * `minRevision`.
+   */
   constructor(
     source: EventSource,
     fellBehind: (watcher: Watcher) => void,
@@ -73,7 +82,7 @@ export class SyncedWatchers {
     this.#queuedEvents = 0;
   }
 
-  /** `nextRevision`: of the next change. */
+  /** `nextRevision` is the revision of the next change. */
   add(watcher: Watcher, nextRevision: number): void {
     this.#index.add(watcher, nextRevision);
   }
@@ -108,7 +117,7 @@ export class SyncedWatchers {
     for (const run of this.#prepared) run.dropBlocks();
   }
 
-  /** The changes of one write transaction; `revision` is theirs. Returns how many events it queued. */
+  /** Queues the changes of the write transaction at `revision`. Returns the number of events queued. */
   notify(events: Sequence<WatchEvent>, revision: number): number {
     this.#queuedEvents = 0;
     if (this.#prepared.length > 0) this.#notifyPrepared(events, revision);
@@ -121,7 +130,10 @@ export class SyncedWatchers {
     return this.#queuedEvents;
   }
 
-  /** For all changes before any is queued: who is taken out must have nothing of the revision. */
+  /**
+   * Looks up the groups of all changes before any is queued, because a watcher that is removed to limit the work must
+   * not have received part of the revision.
+   */
   #findGroups(events: Sequence<WatchEvent>): void {
     const groups = this.#groups;
     groups.length = 0;
@@ -133,8 +145,9 @@ export class SyncedWatchers {
   }
 
   /**
-   * Appends the groups of a key. Those of ranges cost a look each, or one for each bundle, and are taken out if earlier
-   * keys have spent all looks. Also watchers that want nothing of the change: to find that out is a look too.
+   * Appends the groups that watch a key, and counts the work: one look per range group or per bundle, as `lookFor`
+   * says. Bundles that filter out the change count too, because checking the filter is work. If earlier keys have used
+   * up `looksMax`, the range groups are removed from the index.
    */
   #lookUp(key: string, into: WatcherGroup[], lookFor: "group" | "bundle"): void {
     const from = into.length;
@@ -147,7 +160,7 @@ export class SyncedWatchers {
       if (isSpent) this.#takeOut(group);
       else looks += lookFor === "group" ? 1 : group.bundles.length;
     }
-    // One look costs less than the change itself did.
+    // The first look is not counted: it is cheaper than applying the change was.
     if (looks > 1) this.#looks += looks - 1;
   }
 
@@ -179,8 +192,8 @@ export class SyncedWatchers {
   }
 
   /**
-   * Watchers for which not all events were encoded have to catch up: to do it here would mean to look at each of a
-   * million changes, and to read old values.
+   * Marks bundles as lagging if some of their events were not encoded in advance. Encoding them here could mean
+   * visiting a million changes and reading previous values.
    */
   #putUnpreparedAside(runs: readonly EventRun[], revision: number): void {
     let { lowestKey, highestKey } = runs[0]!;
@@ -203,7 +216,7 @@ export class SyncedWatchers {
     this.#lagging.push(bundle);
   }
 
-  /** Some of the changes whose groups were found last. */
+  /** Notifies the changes [from, to), using the groups from the last `#findGroups` call. */
   #notifyEach(events: Sequence<WatchEvent>, from: number, to: number, revision: number): void {
     const groups = this.#groups;
     for (let e = from; e < to; e++) {
@@ -233,7 +246,7 @@ export class SyncedWatchers {
     this.#queuedEvents += bundle.watchers.length * encoded.count;
   }
 
-  /** They read the transaction later. */
+  /** Makes the watchers of lagging bundles unsynced. They read this transaction from the store later. */
   #moveLagging(revision: number): void {
     for (const bundle of this.#lagging) {
       const watchers = bundle.lend();

@@ -1,11 +1,11 @@
 /**
- * Watchers that are behind the present (etcd's `unsynced`). They wait until their stream has room, and then read the
- * history in slices, up to 512 of them with one scan (`catch-up-batch.ts`). One that reaches the present, or whose
- * history was compacted, is handed back.
+ * Watchers that lag behind the current revision (etcd's `unsynced`). They wait until their stream's queue has space,
+ * and then read the history in slices, up to 512 watchers per scan (`catch-up-batch.ts`). A watcher returns to the hub
+ * when it has caught up or its history was compacted.
  *
- * There is one scan at a time for each class of distances from the present: up to 64 revisions, 256, 1024, and so on.
- * So a watch that follows a list does not wait for those from the far past, and clients that come back one after
- * another from about the same revision gather for the next scan.
+ * Watchers fall into distance classes by their lag: up to 64 revisions, 256, 1024, and so on. Each class runs one scan
+ * at a time. So a watch that starts right after a list request does not wait for watchers that are far behind, and
+ * clients that reconnect one by one from about the same revision share the next scan.
  */
 import { BATCH_WATCHERS_MAX, CatchUpBatch } from "./catch-up-batch.ts";
 import type { EventSource } from "./event-source.ts";
@@ -13,24 +13,25 @@ import type { WatchStream } from "./watch-stream.ts";
 import { type Watcher, WatcherState } from "./watcher.ts";
 
 /**
- * Changes that one slice of catching up looks at: a millisecond or two. Keeps a response well below etcd's 1000
- * revisions too.
+ * Number of changes that one catch-up slice scans, in a millisecond or two. It also keeps a response well below etcd's
+ * limit of 1000 revisions.
  */
 const SLICE_CHANGES_MAX = 500;
-/** For each new change a batch is to look at so many, or it would never reach the present. */
+/** A batch must scan this many changes for each newly written one, or it would never reach the current revision. */
 const LOOKS_PER_CHANGE = 2;
-/** One deletion of a million keys is no reason to hurry for long. */
+/** Caps the backlog of scan work, so that one deletion of a million keys does not speed up the scans for long. */
 const OWED_LOOKS_MAX = 100 * SLICE_CHANGES_MAX;
 const NEAREST_CLASS_REVISIONS = 64;
 const CLASS_FACTOR = 4;
 /**
- * Those who wait move into other classes as the history grows: a scan that writers outpace does not hold them for ever.
+ * All waiting watchers are reclassified after this many slices. Their distance class changes as the history grows, so a
+ * scan that cannot keep up with writers does not block them forever.
  */
 const SLICES_PER_SEARCH = 16;
 
 /**
- * The largest distance in its class, in revisions. Negative for interrupted watchers, which would else wait for a whole
- * scan of others after each full queue.
+ * Returns the watcher's distance class, as the largest lag in that class in revisions. Watchers that left a batch
+ * because of a full queue get a separate, negative class. Otherwise they would wait for a whole scan each time.
  */
 function classOf(watcher: Watcher, revision: number): number {
   let bound = NEAREST_CLASS_REVISIONS;
@@ -45,8 +46,8 @@ function sharesEvents(a: Watcher, b: Watcher): boolean {
 
 export interface UnsyncedWatchersOwner {
   /**
-   * There is something to catch up with, where there was nothing before: `catchUp` is to be called. Names one of the
-   * streams.
+   * Called when catch-up work appears after an idle period: the owner must call `catchUp`. `stream` is one of the
+   * streams that have work.
    */
   catchUpReady(stream: WatchStream): void;
   /** The watcher has every change up to the present. */
@@ -55,28 +56,31 @@ export interface UnsyncedWatchersOwner {
   historyGone(watcher: Watcher, compactRevision: number): void;
   /** See `WatchHubOptions.revisionBytesMax`. */
   revisionBytesMax(): number;
-  /** The events that it has gathered of one revision exceed that. It is to be removed. */
+  /** The watcher's events of a single revision exceed `revisionBytesMax`. The owner must remove the watcher. */
   oversized(watcher: Watcher, bytesMax: number): void;
 }
 
 export class UnsyncedWatchers {
-  /** Watchers that are behind. */
+  /** Number of unsynced watchers. */
   count: number;
-  /** Slices so far, and responses that left streams whose watchers wait. */
+  /** A progress counter: slices run, plus responses sent on streams that have waiting watchers. */
   steps: number;
   readonly #source: EventSource;
   readonly #owner: UnsyncedWatchersOwner;
-  /** Those that were synced before. A compaction cancels them only once it deletes what they need. */
+  /**
+   * Watchers that were synced and then fell behind. A compaction cancels them only when it starts deleting changes that
+   * they need.
+   */
   readonly #setBack: Set<Watcher>;
-  /** Streams with waiting watchers and room for what they will read. */
+  /** Streams that have waiting watchers and free space in their queue. */
   readonly #eligible: Set<WatchStream>;
-  /** Those of them that have come since the last slice, or have a new watcher. */
+  /** The streams that became eligible, or gained a waiting watcher, since the last slice. */
   readonly #offered: Set<WatchStream>;
-  /** By the class in which they began. The first has the next slice. */
+  /** Running batches, keyed by the distance class in which they started. The first entry runs the next slice. */
   readonly #batches: Map<number, CatchUpBatch>;
-  /** Classes for whose batch to end somebody waits. */
+  /** Distance classes in which a watcher is waiting for the running batch to finish. */
   readonly #awaited: Set<number>;
-  /** Until all eligible streams are searched for new batches. */
+  /** Slices left until all eligible streams are searched for new batches. */
   #slicesLeft: number;
   #signaled: boolean;
   #owedLooks: number;
@@ -101,19 +105,19 @@ export class UnsyncedWatchers {
     return this.#batches.size > 0 || this.#eligible.size > 0;
   }
 
-  /** Changes come faster than the slices so far make up for. */
+  /** True if new changes arrive faster than the slices scan them. */
   get isOutpaced(): boolean {
     return this.#owedLooks > 0;
   }
 
-  /** The history has grown by so many changes. */
+  /** Records that `changes` new changes were written, which adds to the scan backlog. */
   historyGrew(changes: number): void {
     if (!this.hasWork) return;
     const looks = changes * LOOKS_PER_CHANGE * Math.max(1, this.#batches.size);
     this.#owedLooks = Math.min(OWED_LOOKS_MAX, this.#owedLooks + looks);
   }
 
-  /** Takes in a watcher that has every change below its `minRevision`. */
+  /** Adds a watcher that has received every change below its `minRevision`. */
   add(watcher: Watcher): void {
     this.count++;
     watcher.interrupted = false;
@@ -121,13 +125,13 @@ export class UnsyncedWatchers {
     this.#wait(watcher);
   }
 
-  /** The same for a synced watcher for which a change could not be queued. */
+  /** Like {@link add}, for a synced watcher that fell behind because a change could not be queued for it. */
   setBack(watcher: Watcher): void {
     this.#setBack.add(watcher);
     this.add(watcher);
   }
 
-  /** Whether a watcher that was set back needs stored changes below this revision. */
+  /** Whether a formerly synced watcher still needs stored changes below this revision. */
   needsHistoryBelow(revision: number): boolean {
     const { retainedRevision } = this.#source;
     for (const { minRevision } of this.#setBack)
@@ -150,7 +154,7 @@ export class UnsyncedWatchers {
     }
   }
 
-  /** The stream has sent something. */
+  /** Called after a response was taken from the stream's queue, which may have freed enough space to catch up. */
   shrunk(stream: WatchStream): void {
     if (stream.waiting.size === 0) return;
     this.steps++;
@@ -177,7 +181,10 @@ export class UnsyncedWatchers {
     this.#owner.catchUpReady(stream);
   }
 
-  /** One slice, about `changesMax` stored changes looked at, up to a revision. Returns how many events it queued. */
+  /**
+   * Runs one slice, which scans about `changesMax` stored changes up to `revision`. Returns the number of events
+   * queued.
+   */
   catchUp(revision: number, changesMax: number = SLICE_CHANGES_MAX): number {
     const searchesAll = this.#slicesLeft-- === 0;
     if (searchesAll) this.#slicesLeft = SLICES_PER_SEARCH;
@@ -198,8 +205,9 @@ export class UnsyncedWatchers {
   }
 
   /**
-   * A revision is sent whole, so it is held whole. When the batches hold too much, the watcher that has most goes on,
-   * with those that share its bytes, and the others begin again. So one of them always reaches the end, or the limit.
+   * Limits the memory for partly scanned revisions, which must be buffered because a revision is sent whole. Over the
+   * limit, only the watcher with the most bytes continues, along with watchers that share its events. The others
+   * restart later. So one watcher always either finishes the revision or is cancelled at the limit.
    */
   #limitGathered(): void {
     const batches = [...this.#batches.values()];
@@ -242,17 +250,17 @@ export class UnsyncedWatchers {
     return batch.queuedEvents;
   }
 
-  /** Joins up to 512 waiting watchers for each class that has no batch. */
+  /** Forms a batch of up to 512 waiting watchers for each distance class that has none. */
   #formBatches(streams: readonly WatchStream[], revision: number): void {
     this.#offered.clear();
     const chosen = new Map<number, Watcher[]>();
     for (const stream of streams) {
-      // If it has filled since, `shrunk` offers it again.
+      // A stream that has filled up in the meantime is dropped here. `shrunk` makes it eligible again.
       const { waiting, hasRoom } = stream;
       const before = waiting.size;
       if (hasRoom) this.#choose(waiting, revision, chosen);
       const stays = hasRoom && waiting.size > 0;
-      // One that was served goes behind the others.
+      // For fairness, a stream that was just served moves to the end of the set.
       if (!stays || waiting.size < before) this.#eligible.delete(stream);
       if (stays) this.#eligible.add(stream);
     }
@@ -277,7 +285,9 @@ export class UnsyncedWatchers {
     }
   }
 
-  /** A snapshot has replaced the history: positions in the old one mean nothing now, so all watchers wait again. */
+  /**
+   * Dissolves all batches after a snapshot has replaced the history, because their scan positions are no longer valid.
+   */
   restart(): void {
     for (const batch of this.#batches.values()) {
       for (const watcher of batch.members) {

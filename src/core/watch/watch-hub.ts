@@ -1,19 +1,19 @@
 /**
- * The watch hub: gives every change of the key space to the streams that watch it. Keeps the behaviour of etcd
+ * The watch hub delivers every change of the key space to the streams that watch it. Keeps the behaviour of etcd
  * server/storage/mvcc/watchable_store.go and watcher_group.go.
  *
  * Invariants:
- * - A watcher sees each change of its range from its start revision on exactly once, in order, and all changes of one
- *   revision in one response (fragments aside). A response holds one revision while its stream keeps up, and several
- *   when it is behind: as etcd, whose streams hold 128 responses before their watchers have to catch up.
- * - A synced watcher has every change up to the hub's revision in its stream's queue. So a progress response, queued
- *   behind them, is never ahead of an event.
- * - `notify` never waits and keeps nothing for a stream at its bound: its watchers are put aside and read the history
- *   later, in slices (`catchUp`), up to 512 of them with one scan. So do the watchers of ranges for which a write has
- *   too many changes (`synced-watchers.ts`).
+ * - A watcher sees each change in its range from its start revision on exactly once and in order. All changes of one
+ *   revision arrive in one response, unless it is fragmented. A response holds one revision while its stream keeps up,
+ *   and several when the stream lags. etcd is similar: its streams hold 128 responses before their watchers have to
+ *   catch up.
+ * - Every change up to the hub's revision has been queued for a synced watcher. So a progress response, which is queued
+ *   after those events, never overtakes one.
+ * - `notify` never waits, and buffers nothing for a stream whose queue is full. That stream's watchers become unsynced
+ *   and read the history later in slices (`catchUp`), up to 512 per scan. The same happens to range watchers when a
+ *   write has too many changes (`synced-watchers.ts`).
  *
- * Single-threaded use: `notify` is called once per write transaction, in revision order, before control returns to the
- * event loop.
+ * `notify` must be called once per write transaction, in revision order, before control returns to the event loop.
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
@@ -28,52 +28,61 @@ import { controlResponse, INVALID_WATCH_ID, type WatchResponse } from "./watch-r
 import { type WatchSignals, WatchStream, type WatchStreamOptions } from "./watch-stream.ts";
 import { Watcher, WatcherState, type WatchSpec } from "./watcher.ts";
 
-/** Default bound of a stream's queue. */
+/** Default size limit of one stream's queue. */
 const QUEUED_BYTES_MAX: number = 8 * 1024 * 1024;
 
-/** Default bound of all queues together. */
+/** Default size limit of all queues together. */
 const TOTAL_BYTES_MAX: number = 256 * 1024 * 1024;
 
-/** Default of {@link WatchHubOptions.joinFrom}: etcd's chanBufLen, what a stream holds there with one revision each. */
+/**
+ * Default of {@link WatchHubOptions.joinFrom}. It is etcd's chanBufLen: the number of single-revision responses that an
+ * etcd stream buffers.
+ */
 const JOIN_FROM = 128;
 
 /** Default of {@link WatchHubOptions.looksMax}: enough for 128 puts to almost 2000 streams. */
 export const LOOKS_MAX = 250_000;
 
-/** Watchers of a closed stream that leave the index in one turn: a millisecond or two. */
+/** Number of closed streams' watchers to remove from the index per slice, which takes a millisecond or two. */
 const DETACHED_PER_SLICE = 1000;
 
-/** Texts of etcd's mvcc package; clients see them in cancel_reason. */
+/** Error messages of etcd's mvcc package. Clients see them in cancel_reason. */
 const EMPTY_RANGE = "mvcc: watcher range is empty";
 const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 
-/** DIVERGES: etcd builds the response, also where that gets it killed (ADR 0063). */
+/** DIVERGES: etcd builds the response even if it runs out of memory doing so (ADR 0063). */
 function oversizedReason(revision: number, bytesMax: number): string {
   return `etcdserver: the events of revision ${revision} exceed the member's free memory (${bytesMax} bytes); read the keys again, and watch from there`;
 }
 
 export interface WatchHubOptions {
-  /** Bound in bytes of what is queued for one stream; default {@link QUEUED_BYTES_MAX}. */
+  /** Size limit of one stream's queue. Defaults to {@link QUEUED_BYTES_MAX}. */
   readonly queuedBytesMax?: number;
-  /** Bytes queued for all streams from which on each takes little more; default {@link TOTAL_BYTES_MAX}. */
+  /**
+   * Once all streams together have queued this many bytes, each is limited to a small share. Defaults to
+   * {@link TOTAL_BYTES_MAX}.
+   */
   readonly totalBytesMax?: number;
-  /** The same for the number of events; no bound by default. */
+  /** Like `totalBytesMax`, for the number of queued events. Unlimited by default. */
   readonly totalEventsMax?: number;
-  /** Messages that a stream has waiting from which on further revisions join them; default {@link JOIN_FROM}. */
+  /**
+   * Once a stream has this many messages queued, new revisions are merged into queued responses. Defaults to
+   * {@link JOIN_FROM}.
+   */
   readonly joinFrom?: number;
   /**
-   * Pairs of a change and a stream's watchers of a range around it that one turn looks at, about; default
-   * {@link LOOKS_MAX}.
+   * Approximate limit on notification work per event-loop iteration, in "looks". One look matches one change against
+   * one stream's watchers of one range. Defaults to {@link LOOKS_MAX}.
    */
   readonly looksMax?: number;
   /**
-   * The memory for the encoded events of revisions that are not complete yet; no bound by default. Watchers whose
-   * events exceed it together get them one after another. A watcher whose own events exceed it is cancelled.
+   * Memory limit for the encoded events of incomplete revisions. Unlimited by default. Watchers whose events exceed it
+   * together are served one after another. A watcher whose own events exceed it is cancelled.
    */
   readonly revisionBytesMax?: () => number;
-  /** Told of each watcher that is cancelled for that reason. */
+  /** Called for each watcher that is cancelled for exceeding `revisionBytesMax`. */
   readonly onOversized?: (reason: string) => void;
-  /** A random integer: clients choose what they watch, and how many ranges (see `interval-tree.ts`). */
+  /** Random seed for the interval tree, so that clients cannot unbalance it with chosen ranges (`interval-tree.ts`). */
   readonly secret?: number;
 }
 
@@ -130,7 +139,7 @@ export class WatchHub {
   get revision(): number {
     return this.#revision;
   }
-  /** etcd_debugging_mvcc_watch_stream_total. */
+  /** The metric etcd_debugging_mvcc_watch_stream_total. */
   get streamCount(): number {
     return this.#streams.size;
   }
@@ -142,19 +151,19 @@ export class WatchHub {
   get slowWatcherCount(): number {
     return this.#unsynced.count;
   }
-  /** etcd_debugging_mvcc_pending_events_total: events queued and not taken. */
+  /** etcd_debugging_mvcc_pending_events_total: events that are queued and not yet sent. */
   get pendingEvents(): number {
     return this.#pendingEvents;
   }
-  /** What the queues of all streams are charged for. */
+  /** Total bytes and events counted against the queue limits of all streams. */
   get queued(): { readonly bytes: number; readonly events: number } {
     return this.#streamOptions.total;
   }
-  /** etcd_debugging_mvcc_events_total: events taken. */
+  /** etcd_debugging_mvcc_events_total: events taken from the queues for sending. */
   get eventsTotal(): number {
     return this.#eventsTotal;
   }
-  /** Whether {@link catchUp} is to be called again in this turn, to gain on the writers. */
+  /** Whether {@link catchUp} should run again in this event-loop iteration, to keep ahead of the writers. */
   get isOutpaced(): boolean {
     return this.#unsynced.isOutpaced;
   }
@@ -163,12 +172,14 @@ export class WatchHub {
     return this.#unsynced.hasWork || this.#leaving.length > 0;
   }
 
-  /** Grows while any watcher catches up, or its client reads. */
+  /** A progress counter. It increases while any unsynced watcher catches up, or its client reads responses. */
   get catchUpSteps(): number {
     return this.#unsynced.steps;
   }
 
-  /** Whether deleting the history below a revision would cancel a watcher that the hub itself made catch up. */
+  /**
+   * Whether deleting the history below `revision` would cancel a watcher that the hub moved from synced to unsynced.
+   */
   needsHistoryBelow(revision: number): boolean {
     return this.#unsynced.needsHistoryBelow(revision);
   }
@@ -185,8 +196,8 @@ export class WatchHub {
   }
 
   /**
-   * Ends all watches of a stream and drops its queue. Its watchers leave the index in slices, as part of
-   * {@link catchUp}; nothing is queued for them meanwhile.
+   * Cancels all watches of a stream and drops its queue. {@link catchUp} removes the watchers from the index in slices,
+   * and nothing is queued for them in the meantime.
    */
   closeStream(stream: WatchStream): void {
     if (stream.closed) return;
@@ -204,7 +215,9 @@ export class WatchHub {
     if (this.#leaving.length > 0) stream.signals.catchUpReady();
   }
 
-  /** Starts a watch and queues its "created" reply, or queues a refusal and returns undefined. */
+  /**
+   * Starts a watch and queues its "created" response. For an invalid request, queues a rejection and returns undefined.
+   */
   create(stream: WatchStream, spec: WatchSpec): Watcher | undefined {
     if (spec.startRevision < 0) {
       this.refuse(stream, ETCD_ERRORS.Compacted.message);
@@ -231,14 +244,14 @@ export class WatchHub {
     return watcher;
   }
 
-  /** Queues the reply to a create that is not allowed: created, canceled, watch_id -1. */
+  /** Queues the response that rejects a create request: created, canceled, watch_id -1. */
   refuse(stream: WatchStream, reason: string): void {
     stream.enqueueControl(controlResponse(INVALID_WATCH_ID, this.#revision, { created: true, canceled: true, reason }));
   }
 
   /**
-   * Ends a watch and queues the "canceled" reply; an unknown id is ignored, as in etcd. Events queued before it are
-   * still sent.
+   * Cancels a watch and queues the "canceled" response. Events that are already queued are still sent. An unknown ID is
+   * ignored, as in etcd.
    */
   cancel(stream: WatchStream, watchId: number, reason?: string): void {
     const watcher = stream.watchers.get(watchId);
@@ -249,10 +262,14 @@ export class WatchHub {
     stream.enqueueControl(controlResponse(watchId, this.#revision, { canceled: true, reason }));
   }
 
-  /** Manual progress: one reply for the whole stream, and only if every watcher of it is synced (and there is one). */
+  /**
+   * Handles a progress request: queues one response for the whole stream, but only if the stream has watchers and all
+   * are synced.
+   */
   requestProgress(stream: WatchStream): void {
     if (stream.watchers.size === 0) return;
-    // Not all watches: with 50,000 of them, requests that came together held the loop for a millisecond each.
+    // Check only the watchers that may lag. With 50,000 watches, checking all blocked the event loop for a millisecond
+    // per request.
     for (const watcher of stream.notCurrent) {
       if (!this.#isCurrent(watcher)) return;
       stream.notCurrent.delete(watcher);
@@ -261,8 +278,8 @@ export class WatchHub {
   }
 
   /**
-   * Periodic progress: tells each synced watcher that asked for it and was sent nothing since the last tick. Not who
-   * does not read.
+   * Queues a periodic progress notification for each synced watcher that asked for them and received nothing since the
+   * last tick. Skips a stream whose queue is full.
    */
   progressTick(stream: WatchStream): void {
     if (stream.full) return;
@@ -276,8 +293,9 @@ export class WatchHub {
   }
 
   /**
-   * Queues progress for each synced watcher, and then the returned marker, at which the owner ends the stream. A client
-   * thus resumes from here, and not from its last event, which may be compacted.
+   * Queues a progress notification for each synced watcher, then a marker response, which is returned. The caller
+   * closes the stream on reaching the marker. The client then resumes from the current revision instead of its last
+   * event, which may be compacted.
    */
   interrupt(stream: WatchStream): WatchResponse {
     for (const watcher of stream.watchers.values())
@@ -287,7 +305,10 @@ export class WatchHub {
     return marker;
   }
 
-  /** Next response to send on a stream, valid until the next call; undefined when there is none for now. */
+  /**
+   * Returns the next response to send on a stream, or undefined if the queue is empty. The response is valid until the
+   * next call.
+   */
   take(stream: WatchStream): WatchResponse | undefined {
     const response = stream.shift();
     if (response === undefined) return undefined;
@@ -302,14 +323,14 @@ export class WatchHub {
   }
 
   /**
-   * Encodes changes that will be among those of the next {@link notify}, for their present watchers. They are
-   * consecutive, and so many that encoding them in `notify` would block the event loop.
+   * Encodes consecutive changes of the next {@link notify} call in advance, for their current watchers. Used when there
+   * are so many changes that encoding them in `notify` would block the event loop.
    */
   prepare(events: Sequence<WatchEvent>): void {
     this.#synced.prepare(events);
   }
 
-  /** The changes of one write transaction, in order of sub revision; `revision` is theirs. */
+  /** Delivers the changes of the write transaction at `revision`. `events` is ordered by sub revision. */
   notify(events: Sequence<WatchEvent>, revision: number): void {
     assert(revision > this.#revision, "watch hub notified out of order");
     this.#revision = revision;
@@ -318,8 +339,8 @@ export class WatchHub {
   }
 
   /**
-   * One slice of catching up: about `changesMax` stored changes looked at. Returns whether there is more to do now;
-   * when not, `catchUpReady` announces the next work.
+   * Runs one catch-up slice, which scans about `changesMax` stored changes. Returns true if more work is ready. After
+   * false, `catchUpReady` signals the next work.
    */
   catchUp(changesMax?: number): boolean {
     this.#detachSome();
@@ -327,7 +348,9 @@ export class WatchHub {
     return this.hasCatchUpWork;
   }
 
-  /** The newest first, so that a stream of few watches does not wait for one of many. */
+  /**
+   * Removes the most recently closed watchers first, so that a stream with few watches does not wait for one with many.
+   */
   #detachSome(): void {
     for (let n = 0; n < DETACHED_PER_SLICE && this.#leaving.length > 0; n++) this.#detach(this.#leaving.pop()!);
   }
@@ -341,8 +364,8 @@ export class WatchHub {
   }
 
   /**
-   * The store was replaced by a snapshot: the source already shows the new one. Every watcher has what was before the
-   * old revision, and reads the rest from the new history; watchers of a revision that is still to come stay synced.
+   * Called after a snapshot has replaced the store behind the event source. Synced watchers have all changes up to the
+   * old revision, and catch up on the rest from the new history. Watchers that start at a future revision stay synced.
    */
   restore(): void {
     const seen = this.#revision;
@@ -368,7 +391,7 @@ export class WatchHub {
     watcher.stream.enqueueControl(controlResponse(watcher.id, 0, { canceled: true, compactRevision }));
   }
 
-  /** Removes a watcher from the index or the batch that it is in. Its id stays in the stream. */
+  /** Removes a watcher from its index or catch-up batch. Its ID stays registered in the stream. */
   #detach(watcher: Watcher): void {
     const { state } = watcher;
     watcher.state = WatcherState.Gone;

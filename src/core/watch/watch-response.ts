@@ -1,45 +1,50 @@
 /**
- * Messages for a watch stream, in the order in which they are to be sent. They become bytes in `response-bytes.ts`.
+ * A response in a watch stream's queue. `response-bytes.ts` encodes it.
  *
- * One response stands for one message, or for one message to each of its recipients: the same events, the watch_id
- * apart. The stream then gives it out once per recipient, each time with `watchId` and `watcher` of the next one.
+ * A response stands for one message, or for one message per recipient, with the same events and different watch IDs. In
+ * that case the stream returns the same object once per recipient, with `watchId` and `watcher` updated each time.
  */
 import type { EncodedEvent } from "./event-bytes.ts";
 import type { Watcher } from "./watcher.ts";
 import type { WatcherBundle } from "./watcher-group.ts";
 
-/** The watch_id of replies that belong to no watch: refused creates and manual progress (clientv3 InvalidWatchID). */
+/**
+ * The watch_id of responses that belong to no watch: rejected creates and requested progress (clientv3 InvalidWatchID).
+ */
 export const INVALID_WATCH_ID = -1;
 
 const NO_RECIPIENTS: readonly Watcher[] = [];
 
 export class WatchResponse {
   watchId: number;
-  /** Revision of the response header. 0 in the reply that reports a compaction, as in etcd. */
+  /** Revision in the response header. It is 0 in a response that reports a compaction, as in etcd. */
   headerRevision: number;
   created: boolean;
   canceled: boolean;
   compactRevision: number;
   cancelReason: string;
-  /** The watcher that events are for; undefined in control replies. */
+  /** The watcher that receives the events. Undefined in control responses, which have no events. */
   watcher: Watcher | undefined;
-  /** One by one or in blocks. */
+  /** Each element is one encoded event or a block of several. */
   readonly events: EncodedEvent[];
   eventCount: number;
   /** Bytes of all encoded events. */
   eventsBytes: number;
-  /** What the stream's bounds were charged for it. */
+  /** What this response counts against the stream's queue limits. */
   chargedBytes: number;
   chargedEvents: number;
-  /** The bundle whose newest response this is. */
+  /** The bundle of watchers that this response was queued for, until its first message is taken. */
   bundle: WatcherBundle | undefined;
-  /** Watchers that get it one after the other; empty when it is for `watcher` alone. */
+  /** The watchers that receive this response, one after another. Empty if only `watcher` receives it. */
   recipients: readonly Watcher[];
-  /** Recipients that have got it. */
+  /** Number of recipients that have received this response. */
   given: number;
-  /** The stream's count of barriers when it was queued: grows only while no barrier came behind it. */
+  /**
+   * The stream's barrier count when this response was queued. Later revisions are merged into the response only while
+   * that count is unchanged (see `watch-stream.ts`).
+   */
   barriers: number;
-  /** All events in one piece, when `response-bytes.ts` has made one for the first recipient. */
+  /** All events in one buffer. `response-bytes.ts` builds it for the first recipient, and reuses it for the others. */
   body: Uint8Array | undefined;
 
   constructor(watchId: number, headerRevision: number, watcher: Watcher | undefined, events: EncodedEvent[]) {
@@ -63,7 +68,7 @@ export class WatchResponse {
   }
 }
 
-/** A reply without events. */
+/** Creates a response without events. */
 export function controlResponse(
   watchId: number,
   headerRevision: number,

@@ -1,18 +1,19 @@
 /**
- * The state of one client's watch stream: its watchers by id and the queue of responses that wait to be sent, bounded
- * in bytes and in events.
+ * The state of one client's watch stream: its watchers by ID, and its queue of unsent responses, which is limited in
+ * bytes and in events.
  *
- * What one change means for a hundred watchers of one bundle is one entry here. While a stream is behind, further
- * changes join the newest entry of their bundle, and each watcher gets them in one message: the slower the reader, the
- * less its messages cost. A control reply is a barrier: nothing that happened after it joins an entry before it.
+ * A change takes one queue entry per bundle (the stream's watchers with the same range and options), however many
+ * watchers the bundle has. While the stream lags, new changes are merged into the bundle's newest entry, so a slower
+ * client gets fewer, larger messages. A control response (one without events) is a barrier: later changes are never
+ * merged into an entry before it.
  *
- * The owner is told once through {@link WatchSignals.streamReady} when the queue stops being empty; it then takes
- * responses until `take()` gives undefined, pausing as it likes. What a slow client leaves in the queue holds up
- * nobody: beyond the bound its watchers leave the live path and catch up from the store once the queue is below half of
- * it.
+ * {@link WatchSignals.streamReady} fires once when the queue becomes non-empty. The owner then calls `take()`, at its
+ * own pace, until it returns undefined. A slow client delays no other client: when its queue is full, its watchers
+ * become unsynced, and they catch up from the store once the queue is less than half full.
  *
- * Charging: every entry costs a constant, every shared event its bytes once per stream while it is the newest one
- * queued. Events are counted in the same way, a block as one: the objects of one of 30 bytes take 370 on the heap.
+ * Accounting: each entry is charged a constant. An event shared by consecutive entries is charged its bytes once per
+ * stream. The event count works the same way, and a block of events counts as one. The count is limited because the
+ * objects of a 30-byte event take 370 bytes of heap.
  */
 import { filledArray } from "../../base/collections/filled-array.ts";
 import type { EncodedEvent } from "./event-bytes.ts";
@@ -20,7 +21,10 @@ import { WatchResponse } from "./watch-response.ts";
 import type { Watcher } from "./watcher.ts";
 import type { WatcherBundle } from "./watcher-group.ts";
 
-/** What the hub tells the shell. Both are edges: one call until the work they announce was done. */
+/**
+ * Callbacks from the hub to the server. Both are edge-triggered: they do not fire again until the announced work is
+ * done.
+ */
 export interface WatchSignals {
   /** The stream has responses to take. */
   streamReady(stream: WatchStream): void;
@@ -28,54 +32,65 @@ export interface WatchSignals {
   catchUpReady(): void;
 }
 
-/** What a queued entry costs beside its events. */
+/** Bytes charged for a queue entry, in addition to its events. */
 const RESPONSE_BYTES = 160;
-/** An entry that has so much takes no further revision. A Go client spends more on a message than on its events. */
+/**
+ * No further revision is merged into an entry that has reached either limit. Merging helps because a Go client spends
+ * more time per message than on its events.
+ */
 const JOINED_EVENTS_MAX = 200;
 const JOINED_BYTES_MAX = 12 * 1024;
-/** See {@link WatchStreamOptions.totalBytesMax}. */
+/** One stream's queue limit while {@link WatchStreamOptions.totalBytesMax} is exceeded. */
 const SHARE_BYTES = 64 * 1024;
-/** Events of one stream, 8 MB of objects; and its share, see {@link WatchStreamOptions.totalEventsMax}. */
+/**
+ * One stream's event limit (8 MB of objects), and its lower limit while {@link WatchStreamOptions.totalEventsMax} is
+ * exceeded.
+ */
 const QUEUED_EVENTS_MAX = 20_000;
 const SHARE_EVENTS = 1000;
-/** The share while its client takes nothing: three hundred such streams with a thousand each filled a heap of 96 MB. */
+/**
+ * Replaces `SHARE_EVENTS` while the client is not reading. 300 such streams with 1000 events each filled a 96 MB heap.
+ */
 const BLOCKED_SHARE_EVENTS = 16;
-/** A ring that grew beyond this is given back when it is empty. */
+/** A ring buffer that grew beyond this many slots is freed when it becomes empty. */
 const RING_SLOTS_KEPT = 64;
 const RING_SLOTS_MIN = 4;
 
 export interface WatchStreamOptions {
-  /** Bound in bytes of what is queued. */
+  /** Size limit of this stream's queue. */
   readonly queuedBytesMax: number;
   /**
-   * When all streams together have so much queued, none takes more than its share: two thousand that nobody reads could
-   * fill any heap.
+   * Once all streams together have queued this many bytes, each is limited to a small share. Otherwise two thousand
+   * streams that no client reads could exhaust any heap.
    */
   totalBytesMax: number;
-  /** The same for the number of events. */
+  /** Like `totalBytesMax`, for the number of events. */
   readonly totalEventsMax: number;
-  /** Messages waiting from which on changes of further revisions join those queued. */
+  /** Once this many messages are queued, changes of new revisions are merged into queued responses. */
   readonly joinFrom: number;
-  /** What all streams of the hub have queued. Changed by them. */
+  /** Totals over the queues of all the hub's streams. Each stream updates them. */
   readonly total: { bytes: number; events: number };
 }
 
 export class WatchStream {
-  /** A number of its own among the streams of its hub. */
+  /** A number that is unique among the hub's streams. */
   readonly serial: number;
-  /** Watchers that have an id here, also compacted ones. Changed by the hub only. */
+  /** This stream's watchers by ID, including compacted ones. Only the hub changes it. */
   readonly watchers: Map<number, Watcher>;
-  /** The memory of those, about. Changed by the hub only. */
+  /** Approximate memory used by `watchers`. Only the hub changes it. */
   watcherBytes: number;
-  /** Watchers that wait for room to catch up. Changed by the hub only. */
+  /** Unsynced watchers that are waiting for queue space or a catch-up batch. Only the hub changes it. */
   readonly waiting: Set<Watcher>;
-  /** Those that are behind the present, or began with a revision that was still to come. Changed by the hub only. */
+  /** Watchers that are unsynced, or that were created with a future start revision. Only the hub changes it. */
   readonly notCurrent: Set<Watcher>;
-  /** Its client takes nothing for now. Changed by the owner, who takes responses again afterwards. */
+  /**
+   * True while the client is not reading (back-pressure). The owner sets it, and resumes taking responses after
+   * clearing it.
+   */
   blocked: boolean;
   readonly signals: WatchSignals;
   readonly #options: WatchStreamOptions;
-  /** Ring of a power of two slots, `#count` of them used from `#head` on. */
+  /** The queue, as a ring buffer whose size is a power of two. `#count` slots are in use, starting at `#head`. */
   #ring: (WatchResponse | undefined)[];
   #head: number;
   #count: number;
@@ -116,27 +131,30 @@ export class WatchStream {
     return this.#closed;
   }
 
-  /** Charged bytes of queued responses and of those being gathered. */
+  /** Bytes charged for queued responses and for responses that a catch-up is still building. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** Of those, the replies without events. The bound does not stop them: the requests that have come are answered. */
+  /**
+   * The part of `queuedBytes` that is control responses. The queue limit does not apply to them, because every request
+   * received must get its response.
+   */
   get replyBytes(): number {
     return this.#replyBytes;
   }
 
-  /** Messages that wait: a response counts once per recipient. */
+  /** Number of queued messages. A response counts once per recipient. */
   get queuedResponses(): number {
     return this.#queuedResponses;
   }
 
-  /** At its bound: takes no event of a further revision. */
+  /** True when the queue is at its limit and accepts no events of a new revision. */
   get full(): boolean {
     return this.#queuedBytes >= this.#bytesMax || this.#queuedEvents >= this.#eventsMax;
   }
 
-  /** Low enough for watchers to catch up again. */
+  /** True when the queue is less than half full, so that unsynced watchers may catch up. */
   get hasRoom(): boolean {
     return this.#queuedBytes * 2 < this.#bytesMax && this.#queuedEvents * 2 < this.#eventsMax;
   }
@@ -160,13 +178,13 @@ export class WatchStream {
     total.events += events;
   }
 
-  /** Lowest id not in use, counting on from the last one given. */
+  /** Returns the next unused watch ID, counting up from the last one assigned. */
   pickId(): number {
     while (this.watchers.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
 
-  /** A response for events of one watcher, charged but not queued yet. */
+  /** Creates a response for one watcher's events. It is charged to the stream but not queued yet. */
   openResponse(watcher: Watcher, headerRevision: number, first: EncodedEvent): WatchResponse {
     const response = new WatchResponse(watcher.id, headerRevision, watcher, [first]);
     response.eventCount = first.count;
@@ -178,8 +196,8 @@ export class WatchStream {
   }
 
   /**
-   * Puts a change of a bundle's watchers into the response queued for them last: always when that is of the same
-   * revision, and otherwise when the stream is behind. Returns false when it cannot.
+   * Merges a change into the bundle's newest queued response: always if the revision is the same, and otherwise only if
+   * the stream lags. Returns false if the change needs a new response.
    */
   join(bundle: WatcherBundle, encoded: EncodedEvent, revision: number): boolean {
     const { tail } = bundle;
@@ -204,7 +222,7 @@ export class WatchStream {
     this.#enqueue(response, recipients.length);
   }
 
-  /** Puts a further event into a response that is being gathered or queued, and charges for it. */
+  /** Appends an event to an open or queued response, and charges the stream for it. */
   addEvent(response: WatchResponse, encoded: EncodedEvent): void {
     response.events.push(encoded);
     response.eventCount += encoded.count;
@@ -220,14 +238,14 @@ export class WatchStream {
     this.#hold(encoded.bytes, 1);
   }
 
-  /** Events of a response that is being gathered were joined into blocks. */
+  /** Lowers the charged event count after events of an open response were merged into blocks. */
   recount(response: WatchResponse): void {
     const fewer = Math.max(0, response.chargedEvents - response.events.length);
     response.chargedEvents -= fewer;
     this.#hold(0, -fewer);
   }
 
-  /** Gives back what a response was charged that will not be sent. */
+  /** Refunds the charge for a response that will not be sent. */
   dropResponse(response: WatchResponse): void {
     this.#hold(-response.chargedBytes, -response.chargedEvents);
     this.#newestCharged = undefined;
@@ -257,7 +275,7 @@ export class WatchStream {
     this.#head = 0;
   }
 
-  /** Queues a reply that carries no events. */
+  /** Queues a response that carries no events. */
   enqueueControl(response: WatchResponse): void {
     response.chargedBytes = RESPONSE_BYTES;
     this.#hold(RESPONSE_BYTES, 0);
@@ -267,8 +285,8 @@ export class WatchStream {
   }
 
   /**
-   * Next response, or undefined when there is none: `streamReady` is then signalled again for the next one. The object
-   * is the same for all recipients of a response: it is valid until the next call. For the hub.
+   * Returns the next response, which is valid until the next call because all its recipients share one object. Returns
+   * undefined if the queue is empty, which re-arms `streamReady`. Only the hub calls this.
    */
   shift(): WatchResponse | undefined {
     if (this.#count === 0) {
@@ -296,7 +314,7 @@ export class WatchStream {
     return response;
   }
 
-  /** Forgets everything; no signal comes after it. */
+  /** Drops the queue and all watchers. No signal fires afterwards. */
   close(): void {
     this.#closed = true;
     this.#signaled = true;
@@ -313,7 +331,7 @@ export class WatchStream {
   }
 }
 
-/** Its first message leaves: it does not grow any more. */
+/** Prevents further events from being merged into a response, once its first message is being sent. */
 function seal(response: WatchResponse): void {
   const bundle = response.bundle!;
   if (bundle.tail === response) bundle.tail = undefined;

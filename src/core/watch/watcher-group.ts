@@ -1,6 +1,6 @@
 /**
- * Watchers of one key or range, gathered by stream: what the hub does for a change is done once per bundle, not once
- * per watcher.
+ * A group holds the watchers of one key or range. Within a group, a bundle holds the watchers that have the same stream
+ * and options. The hub handles a change once per bundle, not once per watcher.
  *
  * ```
  *   WatcherGroup "k"
@@ -9,8 +9,8 @@
  *     bundle stream 2, plain      watchers 0 1
  * ```
  *
- * The array of a bundle is handed out to queued responses as their recipients. From then on it is not changed but
- * replaced, so a watcher that is cancelled or comes later makes no difference to what is queued.
+ * Queued responses use a bundle's watcher array as their recipient list. The array is copy-on-write from then on, so
+ * adding or cancelling a watcher does not affect queued responses.
  */
 import { assert } from "../../base/assert.ts";
 import type { EncodedEvent, EventBytes } from "./event-bytes.ts";
@@ -20,28 +20,33 @@ import type { WatchResponse } from "./watch-response.ts";
 import type { WatchStream } from "./watch-stream.ts";
 import type { Watcher } from "./watcher.ts";
 
-/** Bundles of a group that are looked through one by one; with more there is a map. */
+/** A group with up to this many bundles is searched linearly. A larger group uses a map. */
 const SEARCHED_BUNDLES_MAX = 8;
-/** Combinations of the flags of a watch. */
+/** Number of combinations of the four watch options (noPut, noDelete, prevKv, fragment). */
 const FLAG_COMBINATIONS = 16;
 const Flag = { NoPut: 1, NoDelete: 2, PrevKv: 4, Fragment: 8, Leaving: 16, Lent: 32 } as const;
-/** Key of bundles that take no further watchers. */
+/** The `key` of a bundle that accepts no further watchers, because its watcher starts at a future revision. */
 const ALONE = -1;
 
-/** Watchers of one group that are of one stream and want the same. */
+/** The watchers in a group that have the same stream and the same options. */
 export class WatcherBundle {
   readonly group: WatcherGroup;
   readonly stream: WatchStream;
-  /** Stream and flags as a number; {@link ALONE} when it takes no further watchers. */
+  /** The stream and options packed into a number, or {@link ALONE} if the bundle accepts no further watchers. */
   readonly key: number;
-  /** Changes below this revision are not for it. */
+  /** Changes below this revision are not delivered to the bundle. */
   readonly minRevision: number;
-  /** The newest response queued for all of `watchers`, while none of it was taken and it may grow. */
+  /**
+   * The newest response queued for all of `watchers`, as long as no recipient has taken it and events can be merged
+   * into it.
+   */
   tail: WatchResponse | undefined;
-  /** Index in the group. */
+  /** The bundle's index in `group.bundles`. */
   slot: number;
   #watchers: Watcher[];
-  /** One field for all: most bundles have one watcher, and a member may have millions. */
+  /**
+   * All booleans are packed into one field, because a member may have millions of bundles, most with a single watcher.
+   */
   #flags: number;
 
   constructor(group: WatcherGroup, like: Watcher, key: number, minRevision: number) {
@@ -67,7 +72,10 @@ export class WatcherBundle {
   get fragment(): boolean {
     return (this.#flags & Flag.Fragment) !== 0;
   }
-  /** About to leave the index: the stream was full for a change of the transaction being notified, or is closed. */
+  /**
+   * True if the bundle is about to leave the index, because its stream is closed or was full during the current
+   * notification.
+   */
   get leaving(): boolean {
     return (this.#flags & Flag.Leaving) !== 0;
   }
@@ -80,7 +88,7 @@ export class WatcherBundle {
     return this.#watchers;
   }
 
-  /** The watchers of now, never to change. */
+  /** Returns the current watchers as an array that will never change: the bundle copies it before its next update. */
   lend(): readonly Watcher[] {
     this.#flags |= Flag.Lent;
     return this.#watchers;
@@ -90,7 +98,7 @@ export class WatcherBundle {
     return isDelete ? !this.noDelete : !this.noPut;
   }
 
-  /** A change in the form that these watchers want. */
+  /** Returns the change encoded with or without prev_kv, as this bundle requires. */
   encoded(bytes: EventBytes, source: EventSource): EncodedEvent {
     return this.prevKv ? bytes.withPrev(source) : bytes.plain();
   }
@@ -114,7 +122,7 @@ export class WatcherBundle {
     watcher.slot = -1;
   }
 
-  /** Not `#own`: a private method takes 8 bytes in each object. */
+  /** Prepares the watcher array for an update. Not a `#private` method, which would add 8 bytes to each object. */
   private own(): void {
     this.tail = undefined;
     if ((this.#flags & Flag.Lent) === 0) return;
@@ -137,7 +145,7 @@ export class WatcherGroup {
     this.#byKey = undefined;
   }
 
-  /** `nextRevision`: of the next change that the index will be asked about. */
+  /** `nextRevision` is the revision of the next change that will be looked up in the index. */
   add(watcher: Watcher, nextRevision: number): void {
     const alone = watcher.minRevision > nextRevision;
     const key = alone ? ALONE : bundleKey(watcher);
@@ -175,7 +183,7 @@ export class WatcherGroup {
   }
 }
 
-/** Most of these lists keep one item, and V8 makes space for 17 at the first push. */
+/** Avoids `push` on an empty array: most of these arrays hold one item, and V8 reserves 17 slots at the first push. */
 function appended<T>(items: T[], item: T): T[] {
   if (items.length === 0) return [item];
   items.push(item);

@@ -1,6 +1,6 @@
 /**
- * Finds the watchers of a key: a Map for single keys, an interval tree for ranges and very long keys. A watcher stands
- * in at most one index at a time.
+ * Finds the watchers of a key, using a Map for single keys and an interval tree for ranges and very long keys. A
+ * watcher is in at most one index at a time.
  */
 import { assert } from "../../base/assert.ts";
 import { isLongKey } from "../mvcc/long-keys.ts";
@@ -11,11 +11,11 @@ import { WatcherGroup } from "./watcher-group.ts";
 export class WatcherIndex {
   readonly byKey: Map<string, WatcherGroup>;
   readonly ranges: IntervalTree<WatcherGroup>;
-  /** While set, gathers the groups that are created. */
+  /** If set, newly created groups are appended to this array. */
   newGroups: WatcherGroup[] | undefined;
   #size: number;
 
-  /** `secret`: of the {@link IntervalTree}. */
+  /** `secret` is the random seed of the {@link IntervalTree}. */
   constructor(secret?: number) {
     this.byKey = new Map();
     this.ranges = new IntervalTree(secret);
@@ -28,7 +28,7 @@ export class WatcherIndex {
     return this.#size;
   }
 
-  /** `nextRevision`: of the next change that the index will be asked about. */
+  /** `nextRevision` is the revision of the next change that will be looked up in the index. */
   add(watcher: Watcher, nextRevision: number): void {
     assert(watcher.bundle === undefined, "watcher is in an index already");
     const { key } = watcher;
@@ -55,7 +55,7 @@ export class WatcherIndex {
     else this.ranges.remove(group.key, group.end);
   }
 
-  /** Whether anyone watches the key. */
+  /** Whether any watcher matches the key. */
   has(key: string): boolean {
     return this.byKey.has(key) || (this.ranges.size > 0 && this.ranges.covers(key));
   }

@@ -1,17 +1,17 @@
 /**
- * One watch of one stream.
+ * One watch on one stream, and its states.
  *
  * ```
  *                 create (start > current, or 0)
  *        +------------------------------------------> synced <-----------+
  *        |                                              | stream full,   | reached the
- *        | create (start <= current)                    | heavy write,   | current revision
+ *        | create (start <= current)                    | large write,   | current revision
  *        +------------------------------> waiting <-----+ or restore     |
  *                                           |  ^ stream full, or restore |
  *                              stream has   |  |                         |
- *                              room         v  |                         |
+ *                              space        v  |                         |
  *                                         catching up -------------------+
- *                                           |  history gone
+ *                                           |  history compacted
  *                                           v
  *                                        compacted            (any state) -- cancel --> gone
  * ```
@@ -26,7 +26,10 @@ export const WatcherState = {
   Synced: 0,
   Waiting: 1,
   CatchingUp: 2,
-  /** Told that its history is gone. Keeps its id until cancelled, as in etcd. */
+  /**
+   * The client was notified that the history it needs is compacted. The watcher keeps its ID until cancelled, as in
+   * etcd.
+   */
   Compacted: 3,
   Gone: 4,
 } as const;
@@ -35,11 +38,11 @@ export type WatcherState = (typeof WatcherState)[keyof typeof WatcherState];
 /** What to watch. Keys are latin1 strings. */
 export interface WatchSpec {
   readonly key: string;
-  /** Undefined: the single key. {@link END_OF_KEYS}: all keys from `key` on. Otherwise the range [key, end). */
+  /** The range is [key, end). Undefined means the single key, and {@link END_OF_KEYS} means all keys from `key` on. */
   readonly end: string | undefined;
-  /** First revision wanted; 0: from the next one on. Negative: refused. */
+  /** The first revision to deliver, or 0 for the next revision. A negative value is rejected. */
   readonly startRevision: number;
-  /** 0: the stream picks one. */
+  /** The requested watch ID, or 0 to let the stream assign one. */
   readonly watchId: number;
   readonly progressNotify: boolean;
   readonly noPut: boolean;
@@ -48,7 +51,7 @@ export interface WatchSpec {
   readonly fragment: boolean;
 }
 
-/** What is not given is as in a request that has only a key. */
+/** Creates a spec. Omitted fields get the defaults of a request that has only a key. */
 export function watchSpec(given: Pick<WatchSpec, "key"> & Partial<WatchSpec>): WatchSpec {
   return {
     end: undefined,
@@ -63,15 +66,17 @@ export function watchSpec(given: Pick<WatchSpec, "key"> & Partial<WatchSpec>): W
   };
 }
 
-/** A watcher with its bundle and its places in the maps (`test/memory/client-memory.test.ts`). */
+/** Heap size of a watcher, including its bundle and its map entries (`test/memory/client-memory.test.ts`). */
 const WATCHER_BYTES = 384;
-/** The group of a key that nobody else watches, without that key; and that of a range, with its node in the tree. */
+/** Heap size of a watcher group, excluding the key strings: for a single key, and for a range with its tree node. */
 const KEY_GROUP_BYTES = 160;
 const RANGE_GROUP_BYTES = 240;
-/** Longer strings leave up to a third of V8's pages empty. */
+/** Strings longer than this leave up to a third of V8's heap pages unused. */
 const PACKED_BYTES_MAX = 16 << 10;
 
-/** One field for all: a member may have millions of watchers, and each field takes 8 bytes. */
+/**
+ * All booleans are packed into one field, because a member may have millions of watchers and each field takes 8 bytes.
+ */
 const Flag = {
   NoPut: 1,
   NoDelete: 2,
@@ -97,14 +102,14 @@ export class Watcher {
   readonly startRevision: number;
   state: WatcherState;
   /**
-   * Changes below this revision are delivered (or not wanted). Kept exact except while synced, where it only bounds a
-   * future start.
+   * Changes below this revision are already delivered or not wanted. While the watcher is synced, the value is not
+   * updated and only marks a future start revision.
    */
   minRevision: number;
-  /** Its place in an index; set by the bundle. */
+  /** The watcher's bundle in an index, and (`slot`) its position in that bundle. The bundle sets both. */
   bundle: WatcherBundle | undefined;
   slot: number;
-  /** Response that grows while catching up. */
+  /** The response that a catch-up is building for this watcher. It is not queued yet. */
   open: WatchResponse | undefined;
   openLastRevision: number;
   batch: CatchUpBatch | undefined;
@@ -147,28 +152,30 @@ export class Watcher {
   get progressNotify(): boolean {
     return (this.#flags & Flag.ProgressNotify) !== 0;
   }
-  /** Nothing was sent since the last progress tick. */
+  /** True if nothing was sent to the watcher since the last progress tick. */
   get progressDue(): boolean {
     return (this.#flags & Flag.ProgressDue) !== 0;
   }
   set progressDue(isSet: boolean) {
     this.#flags = withFlag(this.#flags, Flag.ProgressDue, isSet);
   }
-  /** The open response comes from the slice before. */
+  /** True if the open response was carried over from the previous catch-up slice. */
   get openCarried(): boolean {
     return (this.#flags & Flag.OpenCarried) !== 0;
   }
   set openCarried(isSet: boolean) {
     this.#flags = withFlag(this.#flags, Flag.OpenCarried, isSet);
   }
-  /** Listed by its batch as having an open response. */
+  /** True if the watcher is in its catch-up batch's list of watchers with an open response. */
   get gathering(): boolean {
     return (this.#flags & Flag.Gathering) !== 0;
   }
   set gathering(isSet: boolean) {
     this.#flags = withFlag(this.#flags, Flag.Gathering, isSet);
   }
-  /** Since it fell behind, it has left a batch because its stream was full. */
+  /**
+   * True if the watcher has had to leave a catch-up batch because its stream was full, since it last became unsynced.
+   */
   get interrupted(): boolean {
     return (this.#flags & Flag.Interrupted) !== 0;
   }
@@ -176,18 +183,24 @@ export class Watcher {
     this.#flags = withFlag(this.#flags, Flag.Interrupted, isSet);
   }
 
-  /** Once, before {@link heldBytes} is counted. If others watch the same, it keeps their strings, not its own. */
+  /**
+   * Saves memory by reusing the group's key strings if other watchers have the same range. Call once, before reading
+   * {@link heldBytes}.
+   */
   shareKey(): void {
     const { bundle } = this;
     if (bundle === undefined || bundle.group.bundles.length + bundle.watchers.length === 2) return;
-    // A long one counts for each watcher: the first, which paid for it, may leave.
+    // A long key is charged to every watcher, because the first watcher, which was charged for it, may be cancelled.
     if (this.key.length + (this.end?.length ?? 0) > KEY_GROUP_BYTES) return;
     this.key = bundle.group.key;
     this.end = bundle.group.end;
     this.#flags = withFlag(this.#flags, Flag.SharesKey, true);
   }
 
-  /** Its memory, about. The index makes a range of a single key that is very long. */
+  /**
+   * Approximate memory used by the watcher. A very long single key counts as a range, because the index stores it as
+   * one.
+   */
   get heldBytes(): number {
     const { key, end } = this;
     if ((this.#flags & Flag.SharesKey) !== 0) return WATCHER_BYTES;
