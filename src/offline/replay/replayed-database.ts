@@ -3,7 +3,7 @@
  *
  * Only the log decides the result. Leases never expire, and there is no quota or request size limit. Alarm entries are
  * applied, because they made the cluster refuse writes. Membership changes are applied exactly if the result is for
- * the same cluster, and otherwise as far as a restore needs them (`replayed-members.ts`).
+ * the same cluster, and otherwise as far as a restore needs them.
  */
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -20,7 +20,9 @@ import type { Lease } from "../../core/lease/lease.ts";
 import { readLeaseRecords } from "../../core/lease/lease-record.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
 import { RaftCluster } from "../../core/membership/cluster.ts";
+import { parseConfChangeContext } from "../../core/membership/conf-change-context.ts";
 import { confStateOf } from "../../core/membership/conf-state-json.ts";
+import { isStarted } from "../../core/membership/member.ts";
 import { type Backend, Bucket } from "../../core/mvcc/backend.ts";
 import { type CompactionJob, CompactionStep } from "../../core/mvcc/compaction.ts";
 import { readCompactionMarks, writeScheduledCompact } from "../../core/mvcc/compaction-marks.ts";
@@ -32,12 +34,12 @@ import { detectStorageVersion, migrateStorage, storageVersionToSet } from "../..
 import { inTurns } from "../../io/clock.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
 import { packageRequire } from "../../io/package-files.ts";
-import { ConfChange } from "../../proto/generated/raft.ts";
+import { ClusterMemberAttrSetRequest } from "../../proto/generated/membership.ts";
+import { ConfChange, ConfChangeType } from "../../proto/generated/raft.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import { crc32c } from "../../storage/crc32c.ts";
 import { type ToolEnvironment, withOpenErrors } from "../tool-environment.ts";
-import { followAttributes, followChange } from "./replayed-members.ts";
 
 const CACHE_BYTES = 64 << 20;
 /** Bounds the write buffer: replay may never give the backend a turn of the event loop otherwise. */
@@ -312,4 +314,27 @@ function offlineTokens(): TokenKeeper {
     assign: () => "",
     hashLegacyPassword: (password) => utf8(bcrypt().hashSync(password)),
   };
+}
+
+/** `cluster` has no limit on learners. */
+export function followChange(cluster: RaftCluster, change: ConfChange): void {
+  const changed = parseConfChangeContext(change.context)?.member;
+  if (change.type !== ConfChangeType.ConfChangeRemoveNode && changed?.id !== change.nodeId) return;
+  const refusal = cluster.refuse(change);
+  const isTaken = cluster
+    .members()
+    .filter((member) => isStarted(member) || !member.isLearner)
+    .some(({ id, peerURLs }) => id !== change.nodeId && peerURLs.some((url) => changed?.peerURLs.includes(url)));
+  if (refusal === undefined || (refusal === "PeerURLExists" && !isTaken)) cluster.apply(change);
+}
+
+/** Records the name that a member publishes. `request` has read `payload`, and may be left reading another. */
+export function followAttributes(cluster: RaftCluster, request: RaftRequestReader, payload: Uint8Array): void {
+  const data = request.isV2 ? translateV2Request(request, payload) : payload;
+  if (data === undefined) return;
+  request.read(data);
+  if (request.field !== RequestField.ClusterMemberAttrSet) return;
+  const { memberID, memberAttributes } = ClusterMemberAttrSetRequest.decode(data, request.start, request.end);
+  if (memberAttributes !== undefined && cluster.members().some(({ id }) => id === memberID))
+    cluster.updateAttributes(memberID, { name: memberAttributes.name, clientURLs: memberAttributes.clientUrls });
 }

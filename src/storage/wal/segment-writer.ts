@@ -7,8 +7,10 @@
  * of them along (ADR 0036). So whatever a torn write left behind the end of the log is gone before a record comes there
  * (etcd zeroes the whole rest at each start).
  *
- * A write is widened to whole blocks, so that it can go past the system's cache (`last-block.ts`, ADR 0044).
+ * A write is widened to whole blocks, so that it can go past the system's cache ({@link LastBlock}, ADR 0044).
  */
+
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { type Settlement, settlement } from "../../base/settlement.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
@@ -17,7 +19,6 @@ import type { EncodedBatch } from "../../codec/wal/record-encoder.ts";
 import { closeAll } from "../../io/closing.ts";
 import { BLOCK_BYTES, type File, isOutOfSpace } from "../../io/file-system.ts";
 import { BRIEF_BYTES_MAX, BriefWrites } from "./brief-writes.ts";
-import { LastBlock } from "./last-block.ts";
 import { RoomWait } from "./room-wait.ts";
 import type { WalOptions } from "./wal-options.ts";
 
@@ -287,5 +288,43 @@ export class SegmentWriter {
   /** `target`: the segment that was written to last, which after a failed write may not have its name yet. */
   close(target: Segment): Promise<void> {
     return closeAll(target === this.tail ? this.#segments : [...this.#segments, target]);
+  }
+}
+
+/**
+ * The block of a segment in which the records end. A write begins with what that block holds already, so that the disk
+ * gets whole blocks (ADR 0044).
+ *
+ *   |  earlier records | batch ...                   | zeros |
+ *   ^ block            ^ offset        ^ block       ^ end   ^ block
+ */
+class LastBlock {
+  readonly #bytes: Uint8Array;
+  /** Not the block in which a start found the end of the log. */
+  #isKnown: boolean;
+
+  constructor() {
+    this.#bytes = new Uint8Array(BLOCK_BYTES);
+    this.#isKnown = false;
+  }
+
+  /**
+   * What lies in its block before the offset, at which the last batch ended or a segment begins; empty when that is not
+   * known. Valid until {@link written}.
+   */
+  before(offset: number): Uint8Array {
+    return this.#isKnown ? this.#bytes.subarray(0, offset % BLOCK_BYTES) : EMPTY_BYTES;
+  }
+
+  /** These parts are in the segment now, and end there. */
+  written(parts: readonly Uint8Array[], end: number): void {
+    let missing = end % BLOCK_BYTES;
+    for (let i = parts.length - 1; i >= 0 && missing > 0; i--) {
+      const part = parts[i]!;
+      const taken = Math.min(missing, part.length);
+      missing -= taken;
+      this.#bytes.set(taken === part.length ? part : part.subarray(part.length - taken), missing);
+    }
+    if (missing === 0) this.#isKnown = true;
   }
 }

@@ -18,7 +18,6 @@ import { PageVerifier } from "../page-verifier.ts";
 import type { CachedPage, PageOwner } from "./cached-page.ts";
 import type { PageCache } from "./page-cache.ts";
 import { PageTable } from "./page-table.ts";
-import { PassingLeaves } from "./passing-leaves.ts";
 import { ScatteredReads } from "./scattered-reads.ts";
 
 /** What one synchronous read takes (64-kB reads cost a cold get 24 us, 16 kB 11 us). */
@@ -284,5 +283,34 @@ export class Pager implements PageOwner {
     this.#table.setSlot(page.id, page.slot);
     this.pagesRead += page.length / this.pageSize;
     return page;
+  }
+}
+
+/** More than one read brings. */
+const LEAVES_MAX = 32;
+
+/**
+ * Drop-behind (ADR 0042): leaves that a list in the order of the file has read into a full cache go again right behind
+ * it. So they displace nothing, and their objects do not live long enough for the garbage collector to copy them.
+ * Probation would not do: the list itself reads each leaf many times.
+ */
+class PassingLeaves {
+  readonly #leave: (leaf: CachedPage) => void;
+  /** Oldest first. */
+  readonly #leaves: CachedPage[] = [];
+
+  /**
+   * `leave` is called for a leaf when {@link LEAVES_MAX} were added after it, unless a commit has pinned it. It may
+   * have left the cache already.
+   */
+  constructor(leave: (leaf: CachedPage) => void) {
+    this.#leave = leave;
+  }
+
+  /** Branches stay in the cache. */
+  add(page: CachedPage): void {
+    if (!page.isLeaf || this.#leaves.push(page) <= LEAVES_MAX) return;
+    const oldest = this.#leaves.shift()!;
+    if (oldest.pins === 0) this.#leave(oldest);
   }
 }

@@ -2,7 +2,7 @@
  * Pages that stay in the cache only if they are read soon, oldest first (the small queue of S3-FIFO):
  *
  * - What a commit wrote. Most of it is never read: values go to watchers and readers from the write buffer.
- * - What a look-up read into a full cache, where it could not go past it (`cache-bypass.ts`). A list of all keys reads
+ * - What a look-up read into a full cache, where it could not go past it (`CacheBypass`). A list of all keys reads
  *   each page of a large file, and none of them soon again.
  *
  * They get a small part of the cache, and the memory of the oldest serves the next. So a server that is only written to

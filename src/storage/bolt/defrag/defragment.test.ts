@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CopyPace } from "./copy-pace.ts";
+import { CopyPace } from "./defragment.ts";
 
 test("writers of half the copy's speed never wait", () => {
   const pace = new CopyPace();

@@ -8,7 +8,7 @@ import { addChange, promoteChange } from "../../core/membership/conf-change-cont
 import { createMember } from "../../core/membership/member.ts";
 import { ClusterMemberAttrSetRequest } from "../../proto/generated/membership.ts";
 import { ConfChange } from "../../proto/generated/raft.ts";
-import { followAttributes, followChange } from "./replayed-members.ts";
+import { followAttributes, followChange } from "./replayed-database.ts";
 
 test("a restore has the members that joined after the base, and none that the cluster refused", () => {
   const backend = new MemoryBackend();
