@@ -1,9 +1,11 @@
 /**
- * Offline tools often run under sudo, and the service cannot open the files that root creates with mode 0600.
- * DIVERGES: etcdutl leaves them so. Here they go to the service's user, or the tool prints the command that is left.
+ * Fixes the ownership of files that offline tools create. The tools often run under sudo, and the etcd service cannot
+ * open files that root creates with mode 0600.
+ * DIVERGES: etcdutl leaves such files owned by root. Here they are given to the service's user, or the tool prints the
+ * `chown` command to run.
  *
- * That user can rename entries meanwhile. So owners change through descriptors, links are not followed, and on Linux
- * names are resolved in an open directory.
+ * That user can rename directory entries while the tool runs. So ownership is changed through file descriptors,
+ * symbolic links are not followed, and on Linux names are resolved relative to an open directory.
  */
 
 import { constants, existsSync, type Stats } from "node:fs";
@@ -23,13 +25,16 @@ export type Owner = Pick<Stats, "uid" | "gid">;
 const ROOT = 0;
 const OPEN_ENTRY = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
-/** Undefined if the path is absent or the file system has no owners (Windows, the simulator). */
+/**
+ * Returns the path's status, including its owner. Undefined if the path is absent or the file system has no owners
+ * (Windows, the simulator).
+ */
 export async function ownerOf({ fileSystem }: Environment, path: string): Promise<Stats | undefined> {
   if (!(fileSystem instanceof NodeFileSystem) || process.geteuid === undefined) return undefined;
   return await stat(systemPath(path)).catch(() => undefined);
 }
 
-/** Gives the files that this process created in and below `paths` to `owner`. Logs a warning where that fails. */
+/** Changes the owner of the files that this process created in and below `paths`. Logs a warning if that fails. */
 export async function handOver({ logger }: Environment, paths: readonly string[], owner: Owner): Promise<void> {
   if (owner.uid === ROOT || owner.uid === process.geteuid?.()) return;
   try {
@@ -57,7 +62,7 @@ export async function keepingOwner(environment: Environment, path: string, work:
         environment.logger.warn(chownAdvice([path], before), { error: fileErrorText(error) });
       }),
     );
-    // Left by an earlier tool.
+    // The file already belonged to root, probably because of an earlier tool run.
     if (before.uid === ROOT && service.uid !== ROOT) environment.logger.warn(chownAdvice([path], service));
   });
 }
@@ -86,7 +91,7 @@ async function chownTree(path: string, owner: Owner): Promise<void> {
   });
 }
 
-/** A file with a second link could be any file of the machine. */
+/** True if it is safe to change the owner. A file with a second hard link could be any file on the machine. */
 function isOurs(found: Stats): boolean {
   return found.uid === process.geteuid?.() && (found.isDirectory() || (found.isFile() && found.nlink === 1));
 }

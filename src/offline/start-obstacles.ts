@@ -1,4 +1,6 @@
-/** The state in a database that keeps a member from starting or taking writes, with the steps that clear it. */
+/**
+ * Finds state in a database that would prevent a member from starting or accepting writes, and explains how to fix it.
+ */
 
 import { humanBytes } from "../base/text/human-bytes.ts";
 import { changing } from "../base/text/printed-command.ts";
@@ -13,7 +15,7 @@ import { AlarmType } from "../proto/generated/rpc.ts";
 const GIB = 2 ** 30;
 const DEFAULT_QUOTA_GIB = 2;
 
-/** One sentence for each obstacle. */
+/** Returns one message for each problem. */
 export function startObstacles(backend: Pick<Backend, "get" | "scan" | "sizeBytes">): string[] {
   const obstacles: string[] = [];
   const alarms = new Set(loadAlarms(backend).map(({ alarm }) => alarm));

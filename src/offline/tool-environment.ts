@@ -1,4 +1,6 @@
-/** What the commands of etcdutl are given of the outside, and how they open a database. */
+/**
+ * The dependencies that etcdutl's commands receive (file system, clock, logger), and helpers for opening a database.
+ */
 
 import { ERRNO_TEXTS } from "../base/errors/errno-text.ts";
 import { ExitCode } from "../base/errors/exit-code.ts";
@@ -12,10 +14,11 @@ export interface ToolEnvironment {
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The address of a host name, or undefined when it has none. */
+  /** Resolves a host name to an address, or to undefined if it has none. */
   readonly resolve: (host: string) => Promise<string | undefined>;
   /**
-   * Before all keys of this file are taken into the heap, and before anything else is done: the program may begin anew.
+   * Ensures that the heap can hold all keys of this database file. Call it before doing anything else, because it may
+   * restart the program with a larger heap.
    */
   readonly makeRoomForKeys?: (path: string) => void;
 }
@@ -26,17 +29,15 @@ export interface CommandSurroundings {
   readonly stderr: (text: string) => void;
 }
 
-/**
- * The refusal of the disk, or the damage in a file, that an error goes back to; undefined when it has another cause.
- */
+/** Returns the I/O error or database corruption error in the error's `cause` chain, if any. */
 export function storageFailure(error: unknown): Error | undefined {
   if (error instanceof FileError || error instanceof BoltDamagedError) return error;
   return error instanceof Error ? storageFailure(error.cause) : undefined;
 }
 
 /**
- * Turns the refusals of an opening into a ToolError. A file that is no database has bbolt's text alone; the cause says
- * what is wrong with it.
+ * Converts errors from opening a database into ToolError. For a file that is not a database, the message is only
+ * bbolt's "invalid database", and the cause has the details.
  */
 export async function withOpenErrors<T>(opening: Promise<T>): Promise<T> {
   try {
@@ -50,7 +51,10 @@ export async function withOpenErrors<T>(opening: Promise<T>): Promise<T> {
 
 const LOCK_RETRY_MS = 100;
 
-/** Tries until the lock is free. Throws a ToolError after `timeoutMs` (0: never; negative: at once). */
+/**
+ * Retries `open` until the file lock is free. Throws ToolError after `timeoutMs`: never if it is 0, immediately if it
+ * is negative.
+ */
 export async function withLockWait<T>(clock: Clock, timeoutMs: number, open: () => Promise<T>): Promise<T> {
   const start = clock.now();
   for (;;) {
@@ -69,7 +73,7 @@ export async function withLockWait<T>(clock: Clock, timeoutMs: number, open: () 
   }
 }
 
-/** Throws as os.Stat would when there is no file. */
+/** Throws ToolError with the message of Go's os.Stat if the file does not exist. */
 export async function requireFile(fileSystem: FileSystem, path: string): Promise<void> {
   if ((await fileSystem.stat(path)) === undefined) throw new ToolError(`stat ${path}: ${ERRNO_TEXTS.ENOENT!}`);
 }

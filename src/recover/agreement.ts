@@ -1,10 +1,11 @@
 /**
- * Compares the sources of a recovery. Two logs conflict if an index has different entries that Raft would never allow
- * in one cluster, as after an empty restart with the same cluster ID. Two databases conflict if their keys differ at a
- * common revision, as after damage that no checksum shows.
+ * Checks whether the sources of a recovery (data directories and a backup archive) agree. Two Raft logs conflict if
+ * they have different entries at an index in a way that Raft never allows within one cluster, as after a restart
+ * without data under the same cluster ID. Two databases conflict if their keys differ at a common revision, as after
+ * corruption that no checksum detects.
  *
- * A majority decides only between databases that one log has produced. Otherwise it may be the members that restarted
- * empty, and the odd one out the only copy of the data.
+ * A majority settles a conflict only between databases that were produced by the same log. Otherwise the majority may
+ * be the members that restarted empty, and the dissenting source the only copy of the data.
  */
 import { createHash } from "node:crypto";
 import { ToolError } from "../base/errors/tool-error.ts";
@@ -27,25 +28,27 @@ type Environment = Pick<ToolEnvironment, "fileSystem" | "clock">;
 
 export interface Witness {
   readonly name: string;
-  /** Copies of one member have one vote. */
+  /** Identifies the source's member, so that several copies of one member count as one vote. */
   readonly voter: unknown;
-  /** Undefined if the database is incomplete. */
+  /** The path of the source's database, or undefined if the database is incomplete. */
   readonly databasePath: string | undefined;
   readonly runs: readonly LogRun[];
-  /** The last entry in its database. A leader may since have replaced that entry in its log. */
+  /**
+   * The last entry applied to the source's database. A leader may since have replaced that entry in the source's log.
+   */
   readonly applied?: ConsistentIndex | undefined;
 }
 
 export interface Agreement {
-  /** Those whose keys differ from a majority's, although they share its log. */
+  /** The sources whose keys differ from the majority's, although they have the same Raft log. */
   readonly outvoted: readonly Witness[];
-  /** For the plan. */
+  /** Messages about the comparison, to print in the recovery plan. */
   readonly findings: readonly string[];
 }
 
 /** The sources conflict, and the operator must choose. */
 export class ConflictError extends ToolError {
-  /** Sets of sources without a conflict. */
+  /** Groups of sources that do not conflict with each other. */
   readonly groups: readonly (readonly Pick<Witness, "name">[])[];
 
   constructor(conflicts: readonly string[], groups: readonly (readonly Pick<Witness, "name">[])[]) {
@@ -58,11 +61,11 @@ interface Comparison {
   readonly pair: readonly [Witness, Witness];
   readonly conflict: string | undefined;
   readonly isCompared: boolean;
-  /** The logs have a request in common, and no conflict. */
+  /** True if the two Raft logs have a client request in common, and no conflict. */
   readonly isOneLog: boolean;
 }
 
-/** Throws ConflictError. */
+/** Compares all pairs of sources. Throws ConflictError if a majority cannot resolve a conflict. */
 export async function compareSources(environment: Environment, witnesses: readonly Witness[]): Promise<Agreement> {
   const hashes = new KeyHashes(environment);
   const comparisons: Comparison[] = [];
@@ -119,16 +122,18 @@ function decide(witnesses: readonly Witness[], comparisons: readonly Comparison[
 }
 
 /**
- * A later term proves a log to be newer only while every voter keeps its entries. Once one has lost some, a leader can
- * be elected without a committed entry, and its log would win although it lacks an acknowledged write.
+ * Describes the conflict if a later leader in `other`'s log lacked an entry that `holder` has committed. A higher term
+ * proves that a log is newer only if no voter has lost entries. Otherwise a leader can be elected without a committed
+ * entry, and its log would be chosen although it lacks an acknowledged write.
  */
 function replacedEntry(holder: Witness, other: Witness): string | undefined {
   const committed = [...holder.runs.flatMap(committedEnds), ...(holder.applied?.term ? [holder.applied] : [])];
-  // A log that loses may be a deposed leader's, whose successor has committed entries of an earlier term.
+  // A log that would not be chosen may just be a deposed leader's, whose successor committed entries of an earlier
+  // term.
   const wouldWin = lastTerm(other) > lastTerm(holder);
   for (const { index, term } of committed)
     for (const { after, entries, commitIndex } of other.runs) {
-      // The entry at that index, or the last one of a log that ends before it.
+      // The entry at that index, or the run's last entry if it ends before that index.
       const entry = entries[Math.min(index - after, entries.length) - 1];
       if (entry !== undefined && entry.term > term && (wouldWin || entry.index <= commitIndex))
         return `different histories: ${holder.name} has committed entry ${index}, which a later leader lacked, ${FORGOTTEN}`;
@@ -140,7 +145,9 @@ function lastTerm({ runs, applied }: Witness): number {
   return Math.max(runs.at(-1)?.entries.at(-1)?.term ?? 0, applied?.term ?? 0);
 }
 
-/** How they differ; or else whether they have an entry in common. */
+/**
+ * Returns a description of the conflict if the logs conflict. Otherwise returns whether they have a request in common.
+ */
 function compareLogs(ours: readonly LogRun[], theirs: readonly LogRun[]): string | boolean {
   let isCompared = false;
   for (const a of ours)
@@ -151,13 +158,13 @@ function compareLogs(ours: readonly LogRun[], theirs: readonly LogRun[]): string
         const isSameTerm = entry.term === other.term;
         // A deposed leader's entries differ from those that replaced them, but were never committed.
         if (!isSameTerm && entry.index > Math.min(a.commitIndex, b.commitIndex)) continue;
-        // Each founder encodes the first membership changes itself.
+        // Compare data only for requests: each founding member encodes the initial membership changes itself.
         const isRequest = entry.type === EntryType.EntryNormal;
         if (!isSameTerm || entry.type !== other.type || (isRequest && entry.crc !== other.crc))
           return `different entries at index ${entry.index}, ${RESTARTED}`;
         isCompared ||= isRequest && entry.crc !== 0;
       }
-  // Even without a common index: the terms of committed entries never fall.
+  // Even logs without a common index can conflict, because the terms of committed entries never decrease.
   for (const a of ours.flatMap(committedEnds))
     for (const b of theirs.flatMap(committedEnds))
       if ((a.index - b.index) * (a.term - b.term) < 0) return `terms that cannot be from one log, ${RESTARTED}`;
@@ -178,7 +185,10 @@ class KeyHashes {
     this.#environment = environment;
   }
 
-  /** As {@link compareLogs}. */
+  /**
+   * Returns a description of the conflict if the databases differ at their newest common revision. Otherwise returns
+   * whether they have a common revision.
+   */
   async compare(a: string | undefined, b: string | undefined): Promise<string | boolean> {
     if (a === undefined || b === undefined) return false;
     const spans = [await this.#span(a), await this.#span(b)];
@@ -188,7 +198,7 @@ class KeyHashes {
     return isEqual || `different keys or values at revision ${revision}`;
   }
 
-  /** The revisions that can be read. */
+  /** Returns the range of readable revisions: from the compacted revision to the newest. */
   async #span(path: string): Promise<{ from: number; to: number }> {
     if (!this.#spans.has(path)) {
       let last = 1;
@@ -200,7 +210,9 @@ class KeyHashes {
     return this.#spans.get(path)!;
   }
 
-  /** Of the keys that exist at the revision. History is left out, because members compact at different moments. */
+  /**
+   * Hashes the keys that exist at the revision. Their history is left out, because members compact at different times.
+   */
   async #hash(path: string, revision: number): Promise<string> {
     const id = `${revision} ${path}`;
     if (!this.#hashes.has(id)) {
@@ -212,14 +224,14 @@ class KeyHashes {
         if (!isTombstoneKey(key)) live.set(kv.key, createHash("sha256").update(value).digest("binary"));
       });
       const hash = createHash("sha256");
-      // In the order of their last changes.
+      // The map is ordered by each key's last change, which is the same on every member.
       for (const digest of live.values()) hash.update(digest, "binary");
       this.#hashes.set(id, hash.digest("hex"));
     }
     return this.#hashes.get(id)!;
   }
 
-  /** Resolves to the compacted revision. */
+  /** Visits every record of the `key` bucket, and resolves to the compacted revision. */
   async #walk(path: string, onRevision: (entry: StoredEntry) => void): Promise<number> {
     const { fileSystem, clock } = this.#environment;
     const visit = (bucket: string, entry: StoredEntry): void => (bucket === Bucket.Key ? onRevision(entry) : undefined);

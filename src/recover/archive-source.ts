@@ -1,4 +1,10 @@
-/** A backup archive as a source of a recovery: a lost member may have shipped entries that no survivor has. */
+/**
+ * Uses a backup archive as a source for a recovery, because a lost member may have uploaded entries that no survivor
+ * has.
+ *
+ * In the archive, a "backup history" is the record of one cluster's Raft log, and a restore starts a new one. A
+ * "lineage" is a chain of backup histories that descend from each other.
+ */
 
 import type { Archive } from "../backup/archive/archive.ts";
 import { type Catalog, type History, listArchive } from "../backup/archive/catalog.ts";
@@ -17,8 +23,9 @@ import type { ArchiveSource, RecoveryPlan } from "./recovery-plan.ts";
 import { type MemberFiles, readDatabase } from "./stopped-member.ts";
 
 /**
- * `plan` is the plan without the archive. If the archive may be newer, or with `fetchesOlder`, its state is built at
- * `scratchPath`, because only the entries tell their term. Throws ToolError.
+ * Reads the archive's newest state. `plan` is the recovery plan without the archive. If the archive may be newer, or
+ * with `fetchesOlder`, its database is built at `scratchPath`, because only its entries reveal their term. Throws
+ * ToolError.
  */
 export async function readArchiveSource(
   environment: ToolEnvironment,
@@ -41,12 +48,13 @@ export async function readArchiveSource(
   const { index, timeMs, revision } = restore.point;
   const revisionsAhead = Math.max(...catalog.histories.map(({ end }) => end.revision)) - revision;
   const source = { history: restore.history.id, index, timeMs, revisionsAhead, origin: restore.origin };
-  // Where the operator has to choose a history, the directories may be from another one, and must be compared with it.
+  // Skip the download if the directories are at least as new. Not if the operator chose a backup history: the
+  // directories may be from another one, and must be compared with it.
   if (index <= chosen.commitIndex && !options.fetchesOlder && options.history === undefined)
     return { ...source, warnings: restore.warnings, state: undefined };
   const { warnings } = await buildDatabase(environment, archive, restore, options.scratchPath, {});
   const database = await readDatabase(environment, options.scratchPath);
-  // A member that only one of the two knows may still be running.
+  // Merge the archive's and the directory's member lists: a member that is in only one of them may still be running.
   const members = [...new Map([...database.members, ...chosen.members].map((member) => [member.id, member])).values()];
   return {
     ...source,
@@ -55,7 +63,10 @@ export async function readArchiveSource(
   };
 }
 
-/** Throws ConflictError if a directory has shipped to a history on another line. Terms and indexes say nothing then. */
+/**
+ * Throws ConflictError if a directory has uploaded to a backup history in a different lineage than `id`. Terms and
+ * indexes are not comparable across lineages.
+ */
 function requireOnLine({ histories, lineage }: Catalog, id: string, directories: readonly MemberFiles[]): void {
   const isOffLine = ({ history = id }: MemberFiles): boolean =>
     histories.some((each) => each.id === history && each.clusterId === parseHistoryId(id)?.clusterId) &&
@@ -72,8 +83,8 @@ function requireOnLine({ histories, lineage }: Catalog, id: string, directories:
 }
 
 /**
- * The newest state of the line that the directories are on. `own` are the histories with their cluster ID, which tells
- * them from a second cluster's, but not from those of an empty restart.
+ * Plans a restore of the newest state in the directories' lineage. `own` are the backup histories with the directories'
+ * cluster ID. That ID distinguishes them from another cluster's, but not from those of a restart without data.
  */
 async function planOnLine(
   archive: Archive,
@@ -104,6 +115,7 @@ async function planOnLine(
     );
   }
   const related = { ...catalog, lineage: { ...lineage, heads: heads.map(({ id }) => id) } };
-  // Another cluster's line is no rival here, so the recovery does not set it aside either.
+  // Pass only the related lineages: another cluster's does not compete with this one, so the recovery must not
+  // supersede it.
   return await planRestore(archive, {}, related);
 }

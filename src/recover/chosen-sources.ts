@@ -1,5 +1,6 @@
 /**
- * Prepares the sources of a recovery for its plan: leaves out those that a majority contradicts, and lends databases.
+ * Prepares the sources for a recovery plan: excludes those that a majority contradicts, and pairs a usable WAL with
+ * another source's database where needed.
  */
 import { goQuote } from "../base/go/go-quote.ts";
 import { type LossReport, NO_LOSS } from "../offline/salvage/loss-report.ts";
@@ -12,7 +13,7 @@ import type { MemberFiles } from "./stopped-member.ts";
 
 export const ARCHIVE_NAME = "the backup archive";
 
-/** Throws ToolError, or ConflictError, whose witnesses are named by {@link witnessName}. */
+/** Builds the recovery plan. Throws ToolError, or a ConflictError that names the sources by {@link witnessName}. */
 export async function planFromSources(
   environment: ToolEnvironment,
   directories: readonly MemberFiles[],
@@ -41,7 +42,9 @@ export function witnessName({ dataDir }: MemberFiles): string {
   return goQuote(dataDir);
 }
 
-/** A directory whose WAL is of no use with its own database may continue that of another source. */
+/**
+ * If a directory's WAL cannot be used with its own database, tries to replay it on another source's database instead.
+ */
 function withBorrowedDatabase(own: MemberFiles, lenders: ReadonlyMap<string, SourceState>): MemberFiles {
   let best = own;
   for (const [name, lender] of lenders) {
@@ -64,7 +67,10 @@ function withBorrowedDatabase(own: MemberFiles, lenders: ReadonlyMap<string, Sou
   return best;
 }
 
-/** What the plan is known to lose; undefined if nothing. `revision` is the recovered one, once that is known. */
+/**
+ * Returns the data that the plan is known to lose, or undefined if there is none. `revision` is the recovered revision,
+ * once that is known.
+ */
 export function knownLoss(
   { chosen, directories }: Pick<RecoveryPlan, "chosen" | "directories">,
   revision?: number,

@@ -1,4 +1,7 @@
-/** Refuses a recovery while a member of the old cluster runs: it may have newer data, or still serve clients. */
+/**
+ * Refuses a recovery while a member of the old cluster is running, because it may have newer data or still serve
+ * clients.
+ */
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { idHex } from "../base/bytes.ts";
@@ -12,13 +15,19 @@ import type { RecoveryPlan } from "./recovery-plan.ts";
 
 interface Listener {
   readonly url: string;
-  /** Undefined if it does not say: it is frozen, wants a certificate, or is not a peer port. */
+  /**
+   * The cluster ID that the listener reports. Undefined if it reports none: the process is frozen, requires a client
+   * certificate, or this is not a peer port.
+   */
   readonly clusterId: string | undefined;
 }
 
 const PROBE_TIMEOUT_MS = 3000;
 
-/** `assumedDown` lists URLs at which an unidentified listener is accepted. Throws ToolError. */
+/**
+ * Probes the old members' URLs, and throws ToolError if one may be running. An unidentified listener is tolerated at
+ * the URLs in `assumedDown`.
+ */
 export async function requireClusterDown(plan: RecoveryPlan, assumedDown: readonly string[]): Promise<void> {
   const ownId = plan.clusterId === undefined ? undefined : idHex(plan.clusterId);
   const refusals = await Promise.all(plan.chosen.members.map((member) => refusal(member, ownId, assumedDown)));
@@ -49,7 +58,10 @@ async function refusal(
   );
 }
 
-/** Undefined if no connection is accepted. No credentials are sent, so the certificate is not verified. */
+/**
+ * Requests /members from the URL. Resolves to undefined if no connection is accepted. No credentials are sent, so the
+ * server's certificate is not verified.
+ */
 function probe(url: string): Promise<Listener | undefined> {
   const { target, tls } = endpointAddress(url);
   if (target === undefined) return Promise.resolve(undefined);

@@ -1,10 +1,10 @@
-/** The members that log entries add. */
+/** Extends a member list with the members that Raft log entries add. */
 import { parseConfChangeContext } from "../core/membership/conf-change-context.ts";
 import { changesIn } from "../core/membership/logged-roles.ts";
 import type { Member } from "../core/membership/member.ts";
 import type { Entry } from "../proto/generated/raft.ts";
 
-/** Removals are not applied: the entries may not be committed. */
+/** Removals are not applied, because the entries may not be committed. */
 export function withAddedMembers(stored: readonly Member[], entries: readonly Entry[]): Member[] {
   const members = [...stored];
   for (const { context } of changesIn(entries)) {

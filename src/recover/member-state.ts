@@ -1,4 +1,4 @@
-/** The state that a stopped member's files add up to, as one database file. */
+/** Combines a stopped member's database and WAL entries into one up-to-date database file. */
 import { loadAuthEnabled } from "../core/auth/auth-records.ts";
 import { withClosing } from "../io/closing.ts";
 import { ReplayedDatabase, type ReplayOptions } from "../offline/replay/replayed-database.ts";

@@ -1,4 +1,4 @@
-/** The one-member cluster that a recovery writes. */
+/** Writes the single-member cluster that results from a recovery. */
 import { randomUUID } from "node:crypto";
 import { realpath } from "node:fs/promises";
 import { basename, dirname, join, sep } from "node:path";
@@ -17,7 +17,10 @@ export type NewMember = Pick<
   "name" | "peerURLs" | "dataDir" | "walDir" | "revisionBump" | "checkEntry"
 >;
 
-/** Throws ToolError if the member cannot be written, or only by changing one of the `inputs`. */
+/**
+ * Throws ToolError if the new member's directories cannot be used, or lie within one of the `inputs`, which a recovery
+ * never changes.
+ */
 export async function checkNewMember(
   { fileSystem }: ToolEnvironment,
   { dataDir, walDir, peerURLs }: NewMember,
@@ -33,13 +36,13 @@ export async function checkNewMember(
   if (walDir !== "") await requireVacantLog(fileSystem, walDir, dataDir);
 }
 
-/** Follows the links in the part of the path that exists. */
+/** Resolves the symbolic links in the part of the path that exists. */
 function resolved(path: string): Promise<string> {
   const parent = dirname(path);
   return realpath(path).catch(async () => (parent === path ? path : join(await resolved(parent), basename(path))));
 }
 
-/** Resolves to the state of the recovered data, before the bump. */
+/** Writes the new member's data directory. Resolves to the state of the recovered data before the revision bump. */
 export async function writeNewMember(
   environment: ToolEnvironment,
   plan: RecoveryPlan,
@@ -52,7 +55,7 @@ export async function writeNewMember(
     origin: () => recoveryOrigin(plan, reached.revision),
     snapshotPath: source.databasePath,
     initialCluster: member.peerURLs.map((url) => `${member.name}=${url}`).join(","),
-    // The token determines the IDs. With new ones, an old member that comes back is rejected.
+    // The token determines the cluster and member IDs. New IDs ensure that an old member that comes back is rejected.
     initialClusterToken: `recovered-${randomUUID()}`,
     skipHashCheck: true,
     initialMemoryMapBytes: 0n,
@@ -63,7 +66,10 @@ export async function writeNewMember(
   return reached;
 }
 
-/** The history that the archive or the directories name. The operator has accepted what the plan says may be lost. */
+/**
+ * Returns the `origin` marker of the recovered data: it continues the backup history that the archive or the
+ * directories name. The operator has accepted the possible losses that the plan lists.
+ */
 export function recoveryOrigin({ archive, directories, chosen }: RecoveryPlan, revision: number): Origin {
   const newestFirst = [...directories.filter((each) => each === chosen), ...directories];
   const history = archive?.history ?? newestFirst.find((each) => each.history !== undefined)?.history;

@@ -1,6 +1,7 @@
 /**
- * Chooses the state to recover from, and works out what may be lost. Sources are ranked as Raft ranks candidates (paper
- * section 5.4.1): by the term of the last entry, then by its index. The winner has every committed entry of the others.
+ * Chooses the source to recover from, and determines what may be lost. Sources are ranked as Raft ranks candidates
+ * (paper section 5.4.1): by the term of the last entry, then by its index. The winner has every committed entry of the
+ * other sources.
  */
 
 import type { RestoreOrigin } from "../backup/lineage/origin.ts";
@@ -14,21 +15,26 @@ import type { MemberFiles } from "./stopped-member.ts";
 
 export type SourceState = Pick<MemberFiles, "databasePath" | "members" | "commitIndex" | "last" | "entries" | "loss">;
 
-/** The newest point of a backup archive. */
+/** The newest state that a backup archive can restore. */
 export interface ArchiveSource {
   readonly history: string;
   readonly index: number;
   readonly timeMs: number;
-  /** How far other histories of the archive have counted beyond this one. Clients may have seen their revisions. */
+  /**
+   * By how many revisions other backup histories in the archive are ahead of this one. Clients may have seen those
+   * revisions.
+   */
   readonly revisionsAhead: number;
   readonly warnings: readonly string[];
   readonly origin?: RestoreOrigin | undefined;
-  /** Undefined if it was not fetched, because a directory has committed at least as much. */
+  /**
+   * The archive's data. Undefined if it was not downloaded, because a directory has committed at least as many entries.
+   */
   readonly state: SourceState | undefined;
 }
 
 export interface RecoveryPlan {
-  /** Changes when the log of any source does. */
+  /** A fingerprint of the plan. It changes when any source's last log entry changes. */
   readonly id: string;
   readonly clusterId: bigint | undefined;
   readonly directories: readonly MemberFiles[];
@@ -36,14 +42,15 @@ export interface RecoveryPlan {
   readonly chosen: SourceState;
   /** The voters whose WAL was not read. */
   readonly absentVoters: readonly Member[];
-  /** Every majority includes a member whose WAL was read, so no acknowledged write is missing. */
+  /** True if every majority includes a member whose WAL was read, so that no acknowledged write is missing. */
   readonly isComplete: boolean;
-  /** What the comparison of the sources has shown. */
+  /** Messages from the comparison of the sources. */
   readonly findings?: readonly string[];
 }
 
 /**
- * Of equally new sources, the first intact one wins. Throws ToolError if the directories belong to different clusters.
+ * Chooses the newest source; among equally new ones, the first intact one. Throws ToolError if the directories belong
+ * to different clusters.
  */
 export function planRecovery(directories: readonly MemberFiles[], archive?: ArchiveSource): RecoveryPlan {
   requireOneCluster(directories);
@@ -57,7 +64,7 @@ export function planRecovery(directories: readonly MemberFiles[], archive?: Arch
     .map(({ identity }) => identity?.memberId);
   const voters = chosen.members.filter(({ isLearner }) => !isLearner);
   const absentVoters = voters.filter(({ id }) => !read.includes(id));
-  // After a membership change in the tail, other majorities may have counted.
+  // If the entries to replay include a membership change, a different set of voters may have committed entries.
   const areVotersKnown =
     chosen !== archive?.state && chosen.entries.every(({ type }) => type === EntryType.EntryNormal);
   const clusterId = directories.find(({ identity }) => identity !== undefined)?.identity?.clusterId;
@@ -87,6 +94,6 @@ function requireOneCluster(directories: readonly MemberFiles[]): void {
 function isSameCluster(a: MemberFiles, b: MemberFiles): boolean {
   if (a.identity !== undefined && b.identity !== undefined) return a.identity.clusterId === b.identity.clusterId;
   if ([a, b].some(({ loss, members }) => loss !== undefined && members.length === 0)) return true;
-  // The cluster ID is only in the WAL.
+  // The cluster ID is stored only in the WAL. Without it, look for a common member.
   return a.members.some(({ id }) => b.members.some((member) => member.id === id));
 }

@@ -99,7 +99,7 @@ export function nextStepsText({ chosen }: RecoveryPlan, member: NewMember, reach
   const predecessor = chosen.members.find(hasSameUrl);
   const login = reached.isAuthEnabled ? ["--join-user=root", "--join-password-file=PASSWORD_FILE"] : [];
   const joining = ["--data-dir=EMPTY_DIR", `--join=${predecessor?.clientURLs.join(",") || "CLIENT_URL"}`, ...login];
-  // If this member has moved, the stored addresses of the others may be out of date too.
+  // If this member's address has changed, the stored addresses of the other members may be out of date too.
   const present = (old: Member) => (predecessor === undefined ? { name: old.name, peerURLs: ["PEER_URL"] } : old);
   const others = chosen.members.filter((old) => old.name !== "" && old.name !== member.name && !hasSameUrl(old));
   const walDir = member.walDir === "" ? [] : [`--wal-dir=${member.walDir}`];

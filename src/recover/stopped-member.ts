@@ -1,5 +1,5 @@
 /**
- * Reads the data directory of a stopped member, etcd's or ours, without changing it.
+ * Reads a stopped member's data directory, written by etcd or by this server, without changing it.
  *
  *   WAL:  ... | applied to the database | committed | perhaps committed |
  *                                       ^ applied   ^ commitIndex       ^ last
@@ -38,10 +38,10 @@ import { withAddedMembers } from "./log-members.ts";
 export interface StoppedMemberOptions {
   /** The member's `--wal-dir`, if it had one. */
   readonly walDir?: string | undefined;
-  /** For a database that has to be rebuilt. */
+  /** Supplies a temporary path if the database has to be rebuilt. */
   readonly scratch: Scratch;
   readonly entryCheck?: EntryCheck | undefined;
-  /** `log` covers the whole WAL even if nothing is damaged. */
+  /** If true, the result's `log` covers the whole WAL even if nothing is damaged. */
   readonly keepsLog?: boolean;
 }
 
@@ -49,39 +49,45 @@ export interface MemberFiles {
   readonly dataDir: string;
   /** `member/snap/db`, a newer database that was received from the leader and not yet installed, or a rebuilt one. */
   readonly databasePath: string;
-  /** From the WAL; undefined if that is unreadable. */
+  /** The IDs from the WAL's metadata, or undefined if that is unreadable. */
   readonly identity: { readonly memberId: bigint; readonly clusterId: bigint } | undefined;
   /** The members in the database, and those that `entries` add. */
   readonly members: readonly Member[];
   /** The members for which the database records a CORRUPT alarm. */
   readonly corruptIds: readonly bigint[];
   readonly applied: ConsistentIndex;
-  /** As the database records it. `applied` has the term of the log at that index, if that is higher. */
+  /**
+   * The consistent index and term exactly as stored in the database. `applied` instead has the WAL's term at that
+   * index, if that is higher.
+   */
   readonly storedApplied?: ConsistentIndex;
   readonly commitIndex: number;
-  /** The last of `entries`, or `applied` if there are none. */
+  /** The index and term of the last of `entries`, or `applied` if there are none. */
   readonly last: ConsistentIndex;
-  /** Consecutive, from `applied.index + 1`. Their data is read from the files on each use. */
+  /** The consecutive entries from `applied.index + 1` on. Their data is read from the WAL files on each access. */
   readonly entries: readonly Entry[];
-  /** Why the WAL cannot be used to its end. The last writes may be missing. */
+  /** The reason why the WAL cannot be used up to its end, if any. The last writes may then be missing. */
   readonly logProblem: string | undefined;
-  /** The backup history that the member last shipped to, or was restored from. */
+  /** The ID of the backup history that the member last uploaded to, or was restored from. */
   readonly history?: string | undefined;
   readonly log?: LogRuns;
-  /** The files prove that the member had this entry. It is after `last` if entries are lost. */
+  /** The highest index that the files prove the member to have had. If it is after `last`, entries are lost. */
   readonly knownIndex?: number;
-  /** What is wrong with the member's own database. */
+  /** A description of the damage to the member's own database, if any. */
   readonly damage?: string | undefined;
-  /** What was done about a damaged database. */
+  /** A description of how a damaged database was replaced. */
   readonly repair?: string | undefined;
-  /** Set if the database is incomplete. */
+  /** The lost data, if the database is incomplete. */
   readonly loss?: LossReport | undefined;
-  /** It was salvaged from a file without checksums. */
+  /** True if the database was salvaged from a file without checksums. */
   readonly isUnverified?: boolean | undefined;
 }
 
 export interface StoppedMember extends MemberFiles {
-  /** Releases the shared lock that keeps a member from starting in the directory. Entries have no data after that. */
+  /**
+   * Releases the shared lock that keeps a member from starting in the directory. The entries' data cannot be read after
+   * that.
+   */
   close(): Promise<void>;
 }
 
@@ -91,8 +97,8 @@ type Database = Pick<MemberFiles, "databasePath" | "applied" | "members" | "corr
 const NOTHING_LEFT = "nothing in it can be salvaged: leave it out. If its member had a --wal-dir, give that too.";
 
 /**
- * A damaged database is rebuilt, or else salvaged: the caller must look at `loss`. Throws ToolError if the directory is
- * in use, or nothing in it can be read.
+ * Locks and reads a data directory. A damaged database is rebuilt or, failing that, salvaged, so the caller must check
+ * `loss`. Throws ToolError if the directory is in use, or if nothing in it can be read.
  */
 export async function openStoppedMember(
   environment: Environment,
@@ -135,12 +141,12 @@ async function readFiles(
   const logProblem = log.state === "absent" ? `wal: ${dirs.wal}: no segment file` : log.problem;
   const missing = facts.state === "absent" ? `${dirs.db}: the file is missing` : undefined;
   const damage = facts.problem ?? missing;
-  // What a start holds against an intact log.
+  // Run the startup checks, which can find that even an intact WAL has lost entries.
   const found = assess(survey, DEFAULT_SETTINGS);
   const isOwnMark = log.owner === undefined || log.owner.memberId === markers.walMark.value?.memberId;
   const mark = isOwnMark && found.log !== "whole" ? markers.walMark.value : undefined;
   const markedIndex = mark === undefined ? 0 : Math.max(mark.heldIndex === LOST ? 0 : mark.heldIndex, mark.doubtIndex);
-  // Then the database has what the log lacks.
+  // A short WAL is no concern if the database already contains the missing entries.
   const isExplained = facts.index > log.lastIndex && mark?.heldIndex !== LOST;
   const doubt = readLog === undefined || isExplained || found.log === "misplaced" ? undefined : found.logProblem;
   let database: Database = databaseOf(facts);
@@ -150,7 +156,8 @@ async function readFiles(
     const runs = await LogRuns.read(segmentFiles, dirs.wal, {
       fromIndex: options.keepsLog ? 0 : files.last.index,
     });
-    // Otherwise the log only seemed to end: zeros in its middle look like a torn write.
+    // Accept the WAL unless a later index is known. In that case it only seemed to end, because zeros in its middle
+    // look like a torn write.
     if (Math.max(runs.commitIndex, markedIndex) <= files.last.index)
       return { ...files, storedApplied: database.applied, identity: log.owner, log: runs, logProblem: doubt };
   }
@@ -211,11 +218,12 @@ async function splitLog(
   const term = stored.index === start.index ? start.term : (loggedTerm(log, stored.index) ?? 0);
   // etcd before 3.5 stores no term in the database.
   const applied = { index: stored.index, term: Math.max(stored.term, term) };
-  // A follower can apply entries before its WAL has them. A deposed leader's entries may then still be in their place.
+  // A follower can apply entries before its WAL has them. The WAL may then still hold a deposed leader's entries at
+  // those indexes, and must not be replayed.
   return { applied, tail: term < stored.term ? [] : await files.entriesAfter(log, stored.index) };
 }
 
-/** Throws BoltDamagedError. */
+/** Verifies a database and reads its consistent index and members. Throws BoltDamagedError. */
 export async function readDatabase(environment: Environment, path: string): Promise<Database> {
   const facts = await surveyDatabase(environment, path, { isThorough: true });
   if (facts.state !== "intact") throw new BoltDamagedError(path, -1, -1, facts.problem ?? "the file is empty");

@@ -1,14 +1,14 @@
 /**
  * The layout of a data directory (etcd server/storage/datadir):
  *
- *   <data>/member/wal/*.wal        the log (or --wal-dir)
- *   <data>/member/snap/*.snap      raft snapshots: membership only
+ *   <data>/member/wal/*.wal        the WAL (or --wal-dir)
+ *   <data>/member/snap/*.snap      Raft snapshots: membership only
  *   <data>/member/snap/db          the database
  *   <data>/member/snap/*.snap.db   databases received from a leader
  *   <data>/fixtures/               certificates of --auto-tls
- *   <data>/restore.unfinished      ours: `etcdutl snapshot restore` has not come to its end
+ *   <data>/restore.unfinished      not in etcd: `etcdutl snapshot restore` has not finished
  *
- * Our other files are in `core/start/markers.ts`.
+ * The other files that only this server uses are listed in `markers.ts`.
  */
 import { goQuote } from "../base/go/go-quote.ts";
 import { isWindows } from "../base/platform.ts";
@@ -20,9 +20,7 @@ import { joinPath } from "../io/join-path.ts";
 import type { Logger } from "../io/logger.ts";
 import { BoltLockedError } from "./bolt/errors.ts";
 
-/**
- * The file that a restore keeps in the data directory until it has succeeded (`offline/snapshot/restore-staging.ts`).
- */
+/** The file that a restore keeps in the data directory until it has succeeded (`restore-staging.ts`). */
 export const RESTORE_MARK = "restore.unfinished";
 
 export interface DataDir {
@@ -44,20 +42,20 @@ export function dataDir(root: string, walDir: string): DataDir {
   };
 }
 
-/** The folder's database, as etcd lays it out. Slashes as Go's filepath.Join cleans them. */
+/** Returns the database's path in a data directory. Slashes are normalized as by Go's filepath.Join. */
 export function databasePath(dataDir: string): string {
   return joinPath(dataDir, "member", "snap", "db");
 }
 
-/** Makes the folders and proves that they can be written to. Rejects with FileError. */
+/** Creates the data directory and its subdirectories, and checks that they are writable. Rejects with FileError. */
 export async function prepareDataDir(
   fileSystem: FileSystem,
   dirs: DataDir,
   logger: Logger,
   haveWal = false,
 ): Promise<void> {
-  // The first start may have been cut short between making a folder and making it durable. (The folder of the log may
-  // be somebody else's work.)
+  // Without a WAL, sync even existing directories: the first start may have been interrupted between creating and
+  // syncing one. (The WAL directory may have been created by someone else.)
   for (const path of [dirs.root, dirs.member, dirs.snap]) {
     try {
       await makeDurableDirectory(fileSystem, path, !haveWal);
@@ -73,12 +71,12 @@ export async function prepareDataDir(
       });
   }
   await makeDurableDirectory(fileSystem, parentOf(dirs.wal), !haveWal);
-  // Else it would show at the end of the segment, hours later.
+  // Check now that the WAL directory is writable. Otherwise the error would appear hours later, at segment rotation.
   if (haveWal) await touch(fileSystem, dirs.wal);
   if (isWindows()) await recoverDisplaced(fileSystem, dirs.db);
 }
 
-/** Rejects with BoltLockedError if a member runs in the directory. */
+/** Rejects with BoltLockedError if a running member has locked the directory's database. */
 export async function requireUnlocked({ fileSystem, dirs }: { fileSystem: FileSystem; dirs: DataDir }): Promise<void> {
   if ((await fileSystem.stat(dirs.db)) === undefined) return;
   const file = await fileSystem.open(dirs.db, "write");
@@ -93,16 +91,17 @@ async function recoverDisplaced(fileSystem: FileSystem, path: string): Promise<v
 }
 
 /**
- * Removes what a crash left of a database that was being received, or of a snapshot. Only the process that has locked
- * the present database may: for any other one those files may still be in use.
+ * Removes the temporary files that a crash left while receiving a database or saving a snapshot. The caller must hold
+ * the database lock, or else another process could still be using those files.
  */
 export async function removeUnfinished(fileSystem: FileSystem, dirs: DataDir): Promise<void> {
   await removeFilesNamed(fileSystem, dirs.snap, (name) => name.startsWith("tmp") || name.endsWith(".snap.tmp"));
 }
 
 /**
- * Makes a folder whose name, and those of the parents that were missing, outlast a power failure. One at a time: a kill
- * leaves only the deepest one in doubt. `always`: that one is synced too, though it is there already.
+ * Creates a directory and its missing parents so that they survive a power failure. Each is synced before the next is
+ * created, so a kill can leave only the deepest one unsynced. With `always`, the deepest existing directory's entry is
+ * synced too.
  */
 export async function makeDurableDirectory(fileSystem: FileSystem, path: string, always = false): Promise<void> {
   const isMissing = (await fileSystem.stat(path)) === undefined;
@@ -111,7 +110,10 @@ export async function makeDurableDirectory(fileSystem: FileSystem, path: string,
   if (isMissing || always) await fileSystem.syncDirectory(parentOf(path));
 }
 
-/** A full disk is no reason not to start, though on XFS it has no room for an empty file. */
+/**
+ * Checks that a directory is writable by creating an empty file. On a full XFS disk even that fails, but a full disk
+ * must not prevent startup.
+ */
 async function touch(fileSystem: FileSystem, path: string): Promise<void> {
   const probe = `${path}/.touch`;
   try {

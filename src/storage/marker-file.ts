@@ -1,10 +1,11 @@
 /**
- * Reads and writes the markers of `core/start/markers.ts`. Each ends with the CRC32C of its text:
+ * Reads and writes the marker files that `markers.ts` defines: small status files in the data directory. Each ends with
+ * the CRC32C of its text:
  *
  *   8e9e05c52164694d 155 0 0 crc32c:1c291ca3
  *   {"kind":"empty","checksum":"crc32c:5d2b6f4a"}        earlier releases ignore the field
  *
- * A file of an earlier release has neither word, and is intact if it can be parsed.
+ * A file from an earlier release contains neither "checksum" nor "crc32c", and counts as intact if it can be parsed.
  */
 import { utf8 } from "../base/bytes.ts";
 import type { Marker } from "../core/start/facts.ts";
@@ -23,14 +24,14 @@ export interface MarkerLocation {
   readonly dirs: { readonly root: string };
 }
 
-/** A marker that is no JSON is padded to this length, so that it can be overwritten in place. */
+/** A marker that is not JSON is padded to this length, so that it can be overwritten in place. */
 const PADDED_BYTES = 96;
 
 export function markerPath({ dirs }: Pick<MarkerLocation, "dirs">, name: Name): string {
   return `${dirs.root}/${MARKERS[name].path}`;
 }
 
-/** Rejects with FileError, except for EIO. */
+/** Reads a marker file. EIO results in the state `unreadable`; any other I/O error rejects with FileError. */
 export async function readMarker<N extends Name>(location: MarkerLocation, name: N): Promise<Marker<MarkerValues[N]>> {
   try {
     const stored = await readSmallFile(location.fileSystem, markerPath(location, name));
@@ -44,12 +45,15 @@ export async function readMarker<N extends Name>(location: MarkerLocation, name:
   }
 }
 
-/** Atomic and durable. */
+/** Replaces a marker file atomically and durably. */
 export function writeMarker<N extends Name>(location: MarkerLocation, name: N, value: MarkerValues[N]): Promise<void> {
   return writeSmallFile(location.fileSystem, markerPath(location, name), storedText(name, value));
 }
 
-/** One write within the first sector of a mark that {@link writeMarker} has made. Without a sync it outlasts a kill. */
+/**
+ * Overwrites the `walMark` marker, which {@link writeMarker} must have created, with a single write inside its first
+ * sector. Without `syncs`, the update survives a killed process but not a power failure.
+ */
 export async function overwriteWalMark(
   location: MarkerLocation,
   mark: MarkerValues["walMark"],
@@ -62,7 +66,10 @@ export async function overwriteWalMark(
   });
 }
 
-/** What the marker `identity` says if it was written here. Undefined if that cannot be told. */
+/**
+ * Returns the value that the `identity` marker would have if it was written in this directory and not copied: the
+ * file-system identities of the marker file and the snap directory. Undefined if they are unavailable.
+ */
 export async function presentIdentity(
   location: MarkerLocation,
   path: string = markerPath(location, "identity"),
@@ -73,7 +80,10 @@ export async function presentIdentity(
   return folder && `${file} ${folder}`;
 }
 
-/** Records that the directory is the member's own, in a new file: an earlier copy that overwrites it will not match. */
+/**
+ * Records that the directory belongs to this member. The marker is a new file, so an earlier copy of the directory that
+ * is restored over it will not match.
+ */
 export function claimDirectory(location: MarkerLocation): Promise<void> {
   return writeSmallFile(location.fileSystem, markerPath(location, "identity"), async (newPath) =>
     storedText("identity", (await presentIdentity(location, newPath)) ?? "unknown unknown"),
@@ -94,7 +104,7 @@ function withChecksum(text: string): string {
   return text.endsWith("}") ? `${text.slice(0, -1)},"checksum":"${sum}"}` : `${text} ${sum}`;
 }
 
-/** The text without its checksum; undefined if that is wrong. */
+/** Returns the text without its checksum, or undefined if the checksum is wrong. */
 function verified(stored: string): string | undefined {
   if (!/"checksum":|[ "]crc32c:/.test(stored)) return stored;
   const text = stored.replace(/,"checksum":"crc32c:\w{8}"(})$| crc32c:\w{8}$/, "$1");

@@ -17,7 +17,10 @@ export async function readSmallFile(fileSystem: FileSystem, path: string): Promi
   }
 }
 
-/** A function as `text` gets the temporary path of the new file, once that exists. */
+/**
+ * Replaces the file atomically and durably. If `text` is a function, it is called with the path of the temporary file
+ * after that is created.
+ */
 export async function writeSmallFile(
   fileSystem: FileSystem,
   path: string,

@@ -1,9 +1,9 @@
 /**
  * Offline replay: applies committed Raft entries to a copy of a database, through the server's own applier.
  *
- * Only the log decides the result. Leases never expire, and there is no quota or request size limit. Alarm entries are
- * applied, because they made the cluster refuse writes. Membership changes are applied exactly if the result is for
- * the same cluster, and otherwise as far as a restore needs them.
+ * The result depends only on the Raft log. Leases never expire, and there is no quota or request size limit. Alarm
+ * entries are applied, because they made the cluster reject writes. If the result is for the same cluster, membership
+ * changes are applied exactly. Otherwise they are tracked only as far as a restore needs them.
  */
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -42,17 +42,20 @@ import { crc32c } from "../../storage/crc32c.ts";
 import { type ToolEnvironment, withOpenErrors } from "../tool-environment.ts";
 
 const CACHE_BYTES = 64 << 20;
-/** Bounds the write buffer: replay may never give the backend a turn of the event loop otherwise. */
+/** Commit after this many bytes, to bound the write buffer. Replay may never yield to the backend's commit timer. */
 const COMMIT_BYTES = 2 << 20;
 const KEYS_PER_STEP = 10_000;
 
 export interface ReplayOptions {
   /** Keeps the key history that the replayed compactions would delete. */
   readonly skipCompactions?: boolean | undefined;
-  /** Applies membership changes too, under this --max-learners. The database must have the members of its index. */
+  /**
+   * Set it if the result is for the same cluster: membership changes are then applied exactly, with this value of
+   * --max-learners. The database must contain the member list as of its consistent index.
+   */
   readonly learnersMax?: number | undefined;
   readonly cacheBytes?: number | undefined;
-  /** May change the opened database before anything is loaded from it, except its keys. */
+  /** A hook that may modify the opened database. It runs before anything but the keys is loaded. */
   readonly prepare?: ((backend: Backend) => void) | undefined;
 }
 
@@ -61,7 +64,10 @@ export interface LeaseCount {
   readonly keys: number;
 }
 
-/** The minimum TTL depends on the election timeout, so it can change within one log. */
+/**
+ * A lessor with an adjustable minimum TTL. The minimum depends on the election timeout, so it can change within one
+ * Raft log.
+ */
 class ReplayLessor extends Lessor {
   grantedTtlSecondsMin = 2;
 
@@ -148,8 +154,8 @@ export class ReplayedDatabase {
   }
 
   /**
-   * Opens the database, and closes it after `use`. If that rejects, nothing more is written: an entry may be half
-   * applied.
+   * Opens the database, and closes it after `use`. If `use` rejects, nothing more is written, because an entry may be
+   * half applied.
    */
   static async with(
     environment: Pick<ToolEnvironment, "fileSystem" | "clock" | "logger">,
@@ -196,7 +202,7 @@ export class ReplayedDatabase {
       const compaction = this.#applyEntry(entry);
       this.#index = entry.index;
       this.#term = entry.term;
-      // A member's own database must be valid after each commit.
+      // A member's own database must have the right consistent index in every commit.
       if (this.#isSameCluster) saveConsistentIndex(this.backend, entry.index, entry.term);
       this.backend.endBatch();
       // A skipped compaction is still scheduled, so transactions that read below it fail as they did in the cluster.
@@ -251,7 +257,9 @@ export class ReplayedDatabase {
     job.deleteBatch(true);
   }
 
-  /** Disarms NOSPACE, which names members that a restored cluster does not have. Call it after the last entry. */
+  /**
+   * Disarms NOSPACE alarms, which refer to members that a restored cluster does not have. Call it after the last entry.
+   */
   clearSpaceAlarms(): void {
     for (const { memberID, alarm } of this.#alarms.get(AlarmType.NOSPACE)) this.#alarms.deactivate(memberID, alarm);
     this.backend.endBatch();
@@ -295,7 +303,10 @@ export class ReplayedDatabase {
     }
   }
 
-  /** A member does this outside its log. Without it, the release that the cluster went back to refuses the file. */
+  /**
+   * Downgrades the storage version to match the cluster version. A member does this outside the Raft log, so replay
+   * alone would not, and the release that the cluster was downgraded to would reject the file.
+   */
   #followDowngrade(): void {
     const current = detectStorageVersion(this.backend);
     const target = storageVersionToSet(this.#cluster.version, current);
@@ -316,7 +327,11 @@ function offlineTokens(): TokenKeeper {
   };
 }
 
-/** `cluster` has no limit on learners. */
+/**
+ * Tracks a membership change in a replay whose result is for a new cluster. The old cluster's --max-learners is
+ * unknown, so `cluster` has no limit on learners, and a learner that the old cluster rejected is added here. Such a
+ * learner never gets a name, and never blocks another member from using its peer URL.
+ */
 export function followChange(cluster: RaftCluster, change: ConfChange): void {
   const changed = parseConfChangeContext(change.context)?.member;
   if (change.type !== ConfChangeType.ConfChangeRemoveNode && changed?.id !== change.nodeId) return;
@@ -328,7 +343,10 @@ export function followChange(cluster: RaftCluster, change: ConfChange): void {
   if (refusal === undefined || (refusal === "PeerURLExists" && !isTaken)) cluster.apply(change);
 }
 
-/** Records the name that a member publishes. `request` has read `payload`, and may be left reading another. */
+/**
+ * Records the name and client URLs that a member publishes. `request` must have parsed `payload`; for a v2 request it
+ * is left pointing at the translated payload.
+ */
 export function followAttributes(cluster: RaftCluster, request: RaftRequestReader, payload: Uint8Array): void {
   const data = request.isV2 ? translateV2Request(request, payload) : payload;
   if (data === undefined) return;

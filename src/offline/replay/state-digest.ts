@@ -1,4 +1,4 @@
-/** Digests of what clients can see in a database, for comparing a replay with a member's own snapshot. */
+/** Digests of the client-visible state of a database, for comparing a replay with a member's own snapshot. */
 import { createHash } from "node:crypto";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { loadAuthRevision, loadUsers } from "../../core/auth/auth-records.ts";
@@ -9,7 +9,10 @@ import type { Store } from "../../core/mvcc/store.ts";
 
 export type StateDigest = Readonly<Record<"keys" | "leases" | "users" | "roles", string>>;
 
-/** Leaves out what may differ between healthy members: password salts, and TTLs raised to a member's own minimum. */
+/**
+ * Computes the digests. It omits data that may differ between healthy members: password salts, and TTLs raised to a
+ * member's own minimum.
+ */
 export function stateDigest(store: Store): StateDigest {
   const { backend, revision } = store;
   return {

@@ -1,4 +1,4 @@
-/** The ways in which a WAL replaces a damaged database without any loss. */
+/** The lossless methods of rebuilding a damaged database with the help of the WAL. */
 import { equalBytes, utf8 } from "../../base/bytes.ts";
 import { uint64Bytes } from "../../base/uint64.ts";
 import type { ConsistentIndex } from "../../core/apply/consistent-index.ts";
@@ -27,11 +27,13 @@ const TRIALS_MAX = 4;
 export interface Rebuild {
   readonly environment: Environment;
   readonly log: LogRuns;
-  /** Where the result is written. */
+  /** The path of the rebuilt database. */
   readonly path: string;
 }
 
-/** `keys` has the `key` bucket, if that is another transaction. */
+/**
+ * Writes the transaction's records into a new database. If `keys` is given, the `key` bucket is taken from it instead.
+ */
 export function copyTransaction(
   { environment, path }: Omit<Rebuild, "log">,
   transaction: Transaction,
@@ -41,8 +43,8 @@ export function copyTransaction(
 }
 
 /**
- * Replays the committed entries from the first one onto an empty database. False if the log does not begin there, or
- * the result contradicts what is left of the database.
+ * Replays the committed entries from index 1 onto an empty database. Returns false if the WAL does not start there, or
+ * if the result contradicts `left`, the surviving part of the damaged database.
  */
 export async function replayFromStart(
   { environment, log, path }: Rebuild,
@@ -58,15 +60,16 @@ export async function replayFromStart(
     if (left === undefined) return true;
     const to = database.index < applied ? database.revision : Number.POSITIVE_INFINITY;
     const { equal, different } = compare(left.transaction, database, { after: database.store.compactRevision, to });
-    // Without checksums, a record that differs may itself be the damage.
+    // Without checksums, a differing record may itself be corrupt, so a majority of equal records is enough.
     return different === 0 || (!left.hasChecksums && different < equal);
   });
 }
 
 /**
- * Fills the holes of the `key` bucket: cuts the history off before the first hole, finds the entry that wrote its last
- * revision, and replays from there. Leases and users are those of the end, so the result counts only if it has every
- * intact record again. False if that fails.
+ * Restores the holes (lost ranges) of the `key` bucket. It truncates the key history at a revision before the first
+ * hole, finds the Raft entry that wrote that revision, and replays from there. The replay runs with the final leases
+ * and users rather than those of the time, so its result is accepted only if it reproduces every intact record. Returns
+ * false if it does not.
  */
 export async function fillHoles(rebuild: Rebuild, transaction: Transaction): Promise<boolean> {
   const { environment, log } = rebuild;
@@ -76,7 +79,7 @@ export async function fillHoles(rebuild: Rebuild, transaction: Transaction): Pro
   const before = parts[parts.findIndex(isHole) - 1];
   const { scheduled = 0, finished = 0 } = readCompactionMarks(readerOf(buckets));
   if (before === undefined || isHole(before)) return false;
-  // Its transaction must end before the hole, and no compaction may have passed it.
+  // The replay starts from this anchor record. Its revision must end before the hole, and must not be compacted.
   const hole = parts.find(isHole)!;
   const anchor = [...recordsOf([before])].find(
     ([key, value]) =>
@@ -100,7 +103,8 @@ export async function fillHoles(rebuild: Rebuild, transaction: Transaction): Pro
   const revision = mainOf(anchor[0]);
   const reproduces = async ({ index }: Entry): Promise<boolean> => {
     const replayed = entries.slice(index - run.after);
-    // No record after a last hole confirms the result, so nothing else may have had a part in it.
+    // If the bucket ends in a hole, no later record can confirm the result. Then require an unambiguous starting entry,
+    // and entries that change nothing but keys.
     if (isHole(end) && (writers.length > 1 || !replayed.every(changesOnlyKeys))) return false;
     const rewound: StoredRecord = [Bucket.Meta, utf8("consistent_index"), uint64Bytes(index)];
     await writeRecords(

@@ -1,8 +1,8 @@
 /**
- * Fills a hole in the `key` bucket from leaves that may have been freed.
+ * Fills a hole (a lost range) in the `key` bucket from leaf pages elsewhere in the file, which may have been freed.
  *
- * The record of a revision never changes, and new records are only appended. So any intact leaf holds records that were
- * really written, and between its first and last one it lacks only those that a compaction removed.
+ * A revision's record never changes, and new records are only appended. So any intact leaf holds records that were
+ * really written, and between its first and last record it lacks only those that a compaction removed.
  */
 import { equalBytes } from "../../base/bytes.ts";
 import type { NodePage } from "../../codec/bolt/node-page.ts";
@@ -12,10 +12,10 @@ import type { RevisionRange } from "./loss-report.ts";
 
 const FIRST_WRITTEN_REVISION = 2;
 
-/** What filling the holes has shown. */
+/** The facts that filling the holes has revealed. */
 export interface Findings {
   readonly lost: RevisionRange[];
-  /** A compaction has reached at least this revision. */
+  /** A lower bound on the revision that the database was compacted to. */
   compactRevision: number;
 }
 
@@ -24,7 +24,7 @@ interface Cursor {
   at: number;
 }
 
-/** The revisions that a hole may have held. */
+/** Returns the range of revisions that a hole may have contained. */
 export function revisionsOf({ from, to }: Hole): RevisionRange {
   return {
     from: from === undefined ? FIRST_WRITTEN_REVISION : mainOf(from),
@@ -32,7 +32,10 @@ export function revisionsOf({ from, to }: Hole): RevisionRange {
   };
 }
 
-/** Yields the records in order, and adds to `findings`. */
+/**
+ * Yields the hole's records that `leaves` contain, in key order. Lost revisions and evidence of compaction are added to
+ * `findings`.
+ */
 export function* holeRecords(
   hole: Hole,
   leaves: readonly Leaf[],
@@ -69,7 +72,7 @@ export function* holeRecords(
     previous = key;
     if (isCompacted) findings.compactRevision = Math.max(findings.compactRevision, mainOf(key));
     if (copies.some((copy) => !equalBytes(copy, value!))) findings.lost.push({ from: mainOf(key), to: mainOf(key) });
-    // A compacted deletion is kept, because an older leaf may still hold the value that it deleted.
+    // Keep a compacted tombstone, because an older leaf may still hold the value that it deleted.
     else if (!isCompacted || isTombstoneKey(key)) yield [key, value!];
   }
   noteGap(hole.to);

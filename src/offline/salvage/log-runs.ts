@@ -1,9 +1,9 @@
 /**
- * Reads everything that is intact in a WAL, as runs of consecutive entries. A run ends at damage, at a missing segment,
- * or where a snapshot from the leader replaced the log.
+ * Reads everything that is intact in a damaged WAL, as runs of consecutive entries. A run ends at damage, at a missing
+ * segment, or where a snapshot from the leader replaced the Raft log.
  *
- * Each record stores the running CRC (`codec/wal/record.ts`). After damage, the next well-formed record is not used,
- * but gives the CRC with which those after it are verified.
+ * Each record stores the running CRC (`codec/wal/record.ts`). After damage, the next well-formed record cannot be
+ * verified and is skipped, but its CRC is used to verify the records after it.
  */
 
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
@@ -18,39 +18,41 @@ import { crc32c } from "../../storage/crc32c.ts";
 import { type SegmentFiles, StoredEntry } from "./stored-entries.ts";
 
 const BLOCK_BYTES = 4096;
-/** Segments differ in size by their last write. Memory that is not used costs nothing. */
+/**
+ * Extra buffer space, because segments differ in size by their last write. Memory that is never touched costs nothing.
+ */
 const SEGMENT_EXCESS_BYTES = 16 << 20;
 
 export interface ReadOptions {
-  /** Segments that end before it are skipped. */
+  /** Segments that end before this index are skipped. */
   readonly fromIndex?: number;
 }
 
 export interface LogRun {
-  /** The index before its first entry. */
+  /** The index just before the run's first entry. */
   readonly after: number;
   readonly entries: StoredEntry[];
-  /** As recorded while the run was written. */
+  /** The commit index of the last hard state that was written within the run. */
   commitIndex: number;
 }
 
 export interface LogTail {
   readonly entries: readonly Entry[];
   readonly commitIndex: number;
-  /** No damage and no other run follows. */
+  /** True if these entries end the WAL: neither damage nor another run follows them. */
   readonly endsLog: boolean;
 }
 
 export class LogRuns {
   readonly runs: LogRun[] = [];
   metadata: Uint8Array | undefined;
-  /** The highest that any record names. */
+  /** The highest commit index in any hard state record. */
   commitIndex = 0;
-  /** The log was created by a restore, so its first entry does not apply to an empty database. */
+  /** True if a snapshot restore created the WAL, so that its entries cannot be replayed onto an empty database. */
   isRestored = false;
   #open: LogRun | undefined;
 
-  /** The entries have their data until `files` is closed. Rejects with FileError. */
+  /** Reads the WAL in `directory`. The entries' data stays readable until `files` is closed. Rejects with FileError. */
   static async read(files: SegmentFiles, directory: string, { fromIndex = 0 }: ReadOptions = {}): Promise<LogRuns> {
     const log = new LogRuns();
     const { fileSystem } = files;
@@ -61,7 +63,7 @@ export class LogRuns {
     });
     const first = segments.findLastIndex(({ index }) => index <= fromIndex);
     let crc: number | undefined;
-    // One buffer for all: the garbage collector would let several of this size gather.
+    // Reuse one buffer for all segments. The garbage collector would let several of this size accumulate.
     let memory = Buffer.alloc(0);
     for (const { name } of segments.slice(Math.max(0, first))) {
       const file = await files.open(`${directory}/${name}`);
@@ -72,13 +74,16 @@ export class LogRuns {
     return log;
   }
 
-  /** Of the entry that was written last. */
+  /** The index of the entry that was written last, or 0 if there is none. */
   get lastIndex(): number {
     const run = this.runs.findLast(({ entries }) => entries.length > 0);
     return run === undefined ? 0 : endOf(run);
   }
 
-  /** Takes whatever follows this entry for a torn write, unless it proves that later entries were committed. */
+  /**
+   * Treats everything after the entry at `index` as a torn write, unless a hard state shows that later entries were
+   * committed.
+   */
   endAt(index: number): void {
     const at = this.runs.findLastIndex((run) => run.entries.length > 0 && endOf(run) === index);
     if (at < 0 || this.commitIndex > index) return;
@@ -86,21 +91,27 @@ export class LogRuns {
     this.#open = this.runs[at];
   }
 
-  /** The entries that continue a database; undefined if none do. A term of 0 is unknown. */
+  /**
+   * Returns the entries that follow a database with this consistent index, or undefined if no run continues it. A term
+   * of 0 means unknown.
+   */
   tailAfter({ index, term }: ConsistentIndex): LogTail | undefined {
     const at = this.runs.findLastIndex((run) => run.after <= index && index <= endOf(run) && run.entries.length > 0);
     const run = this.runs[at];
     if (run === undefined) return undefined;
     const own = run.entries[index - run.after - 1];
     if (term !== 0 && (own === undefined ? run.entries[0]!.term < term : own.term !== term)) return undefined;
-    // A later run that overlaps this one comes from a later leader.
+    // A later run that overlaps this one comes from a later leader, and replaces this run's uncommitted entries.
     const later = this.runs.slice(at + 1).filter(({ entries }) => entries.length > 0);
     const end = Math.min(endOf(run), ...later.map(({ after }) => Math.max(after, run.commitIndex)));
     const entries = run.entries.slice(index - run.after, Math.max(index, end) - run.after);
     return { entries, commitIndex: Math.min(end, run.commitIndex), endsLog: run === this.#open };
   }
 
-  /** `bytes` begins at the start of its memory. */
+  /**
+   * Parses one segment and returns its last CRC. `bytes` must start at offset 0 of its buffer, so that `byteOffset` is
+   * a file offset.
+   */
   #addSegment(file: File, bytes: Buffer, previousCrc: number | undefined): number | undefined {
     let crc = previousCrc;
     let isAfterZeros = false;
@@ -122,7 +133,7 @@ export class LogRuns {
     return crc;
   }
 
-  /** False for a malformed record. */
+  /** Adds a verified record. Returns false if it is malformed. */
   #add(file: File, { type, data }: Frame): boolean {
     if (type === RecordType.Entry) {
       const entry = decodeEntry(data, 0, data.length);
@@ -146,7 +157,8 @@ export class LogRuns {
 
   #addEntry(entry: StoredEntry): void {
     const last = this.runs.at(-1);
-    // Two neighbours of one term are from one leader's log, whatever was between their records.
+    // Two consecutive entries of the same term come from one leader's log, even if there was damage between their
+    // records.
     if (last !== undefined && endOf(last) === entry.index - 1 && last.entries.at(-1)?.term === entry.term)
       this.#open = last;
     let run = this.#open;
@@ -175,7 +187,7 @@ function endOf({ after, entries }: LogRun): number {
   return after + entries.length;
 }
 
-/** Blocks that the disk cannot read become zeros. */
+/** Reads a whole segment. Blocks that the disk cannot read are left as zeros. */
 async function readSegment(file: File, bytes: Buffer): Promise<Buffer> {
   bytes.fill(0);
   const read = (from: number, to: number): Promise<boolean> =>

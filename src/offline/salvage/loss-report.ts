@@ -1,4 +1,4 @@
-/** What a salvage could not save: a few sentences for the terminal, and everything as JSON. */
+/** Reports the data that a salvage could not recover: a summary for the terminal, and the complete lists as JSON. */
 import { open } from "node:fs/promises";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote, goQuoteBytes } from "../../base/go/go-quote.ts";
@@ -12,7 +12,7 @@ const REPORT_START = '{"salvageReport":1';
 export const SALVAGE_HINT =
   "if this is the only copy, --salvage takes everything that is intact and lists what is lost.";
 
-/** Inclusive. `to` is infinite if the newest revision is unknown. */
+/** An inclusive range of revisions. `to` is Infinity if the newest revision is unknown. */
 export interface RevisionRange {
   readonly from: number;
   readonly to: number;
@@ -20,13 +20,16 @@ export interface RevisionRange {
 
 export interface LossReport {
   readonly lostRevisions: readonly RevisionRange[];
-  /** Their changes were found, but are not known to be complete. */
+  /** Revisions whose changes were found, but may be incomplete. */
   readonly unverifiedRevisions: readonly RevisionRange[];
-  /** Latin-1. A lost revision may have changed or deleted them. */
+  /** Keys (as Latin-1 strings) that a lost revision may have changed or deleted. */
   readonly mayBeStale: readonly string[];
-  /** Latin-1. They come from pages that may have been freed, and a compaction may have removed their deletion. */
+  /**
+   * Keys (as Latin-1 strings) that may have been deleted: they come from pages that may have been freed, and a
+   * compaction may have removed their tombstones.
+   */
   readonly mayBeDeleted: readonly string[];
-  /** Everything else, as sentences. */
+  /** Other losses, as sentences for the user. */
   readonly notes: readonly string[];
 }
 
@@ -38,7 +41,7 @@ export const NO_LOSS: LossReport = {
   notes: [],
 };
 
-/** Empty if nothing was lost. */
+/** Summarizes the report for the terminal. Returns no sentences if nothing was lost. */
 export function lossSentences(report: LossReport): string[] {
   const { lostRevisions, unverifiedRevisions, mayBeStale, mayBeDeleted, notes } = report;
   const lists = [lostRevisions, unverifiedRevisions, mayBeStale, mayBeDeleted];
@@ -66,7 +69,10 @@ function keyText(key: string): string {
   return goQuoteBytes(Buffer.from(key.slice(0, KEY_BYTES_MAX), "latin1")) + (key.length > KEY_BYTES_MAX ? "..." : "");
 }
 
-/** An open range ends in null. Replaces no file but an earlier report. Does nothing for an empty path. */
+/**
+ * Writes the report as JSON, where an unbounded range ends in null. It overwrites only an earlier report, never another
+ * file. Does nothing if `path` is empty.
+ */
 export async function saveLossReport(path: string, report: LossReport = NO_LOSS): Promise<void> {
   if (path === "") return;
   const keys = (list: readonly string[]): object[] =>

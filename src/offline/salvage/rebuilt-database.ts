@@ -1,4 +1,7 @@
-/** Makes the best database that a member's damaged database and its WAL allow: an exact one, or else a salvaged one. */
+/**
+ * Builds the best possible database from a member's damaged database and its WAL: an exact one if possible, otherwise a
+ * salvaged one with losses.
+ */
 import { utf8 } from "../../base/bytes.ts";
 import { uint64Bytes } from "../../base/uint64.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
@@ -15,20 +18,20 @@ import { safeEntries } from "./safe-entries.ts";
 import { NO_CHECKSUMS_NOTE, writeRecords, writeSalvaged } from "./salvaged-database.ts";
 
 export interface Rebuilt {
-  /** How the database was made, to follow "it was". */
+  /** How the database was built, as a phrase that completes "it was ...". */
   readonly method: string;
-  /** Undefined if the database is exactly that of some entry. */
+  /** The lost data. Undefined if the database is the exact state as of some Raft entry. */
   readonly loss?: LossReport;
-  /** With a loss: the entries after the database that are safe to replay. */
+  /** Set together with `loss`: the Raft entries after the database's index that are safe to replay. */
   readonly entries?: readonly Entry[];
-  /** Values may be wrong. */
+  /** True if the damaged database had no checksums, so that salvaged values may be corrupt. */
   readonly isUnverified?: boolean;
-  /** The damaged database had come this far. */
+  /** The consistent index that the damaged database had reached. */
   readonly appliedIndex: number;
 }
 
 export interface DamagedFile {
-  /** Undefined if the file is missing. */
+  /** The damaged database's path, or undefined if the file is missing. */
   readonly path: string | undefined;
   readonly entryCheck?: EntryCheck | undefined;
 }
@@ -38,7 +41,7 @@ const UNKNOWN_AUTH =
   "Users, roles and the authentication switch are lost, unless the WAL sets them. AUTHENTICATION MAY BE OFF: " +
   "check `etcdctl auth status` before clients connect.";
 
-/** Undefined if nothing is left. */
+/** Rebuilds the database at `rebuild.path`. Resolves to undefined if nothing can be recovered. */
 export async function rebuildDatabase(
   rebuild: Rebuild,
   { path, entryCheck }: DamagedFile,
@@ -64,7 +67,7 @@ async function fromPages(rebuild: Rebuild, database: DamagedDatabase): Promise<R
       tail !== undefined && end >= Math.max(appliedIndex, log.commitIndex) && (tail.endsLog || transaction.isNewest)
     );
   };
-  // The log has checksums, so it goes before the pages of a database that has none.
+  // Prefer a full replay: the WAL has checksums, whereas the database's pages may have none.
   const fromStart = (): Promise<boolean> => replayFromStart(rebuild, { transaction, hasChecksums });
   if (reaches({ index: 0, term: 0 }) && (await fromStart())) return { method: FROM_START, appliedIndex };
   for (const each of wholeTransactions(database)) {
@@ -91,12 +94,16 @@ async function fromPages(rebuild: Rebuild, database: DamagedDatabase): Promise<R
     ? DamagedDatabase.with(environment.fileSystem, { path: earlier }, write)
     : write());
   const notes = report.notes.concat(hasChecksums ? [] : NO_CHECKSUMS_NOTE);
-  // The revisions that were found after an older transaction must not be applied a second time.
+  // If an older transaction was salvaged together with later revisions, those revisions must not be applied a second
+  // time.
   const entries = transaction.isNewest || tail?.endsLog === true ? (tail?.entries ?? []) : [];
   return { ...withEntries({ ...report, notes }, entries, currentKeys), isUnverified: !hasChecksums, appliedIndex };
 }
 
-/** The database is gone, and the WAL does not begin with an empty one. */
+/**
+ * The last resort if the database is lost and the WAL does not start from an empty one: replay the WAL's last entries
+ * onto an empty database.
+ */
 async function fromLaterEntries({ environment, log, path }: Rebuild): Promise<Rebuilt | undefined> {
   const run = log.runs.findLast(({ entries }) => entries.length > 0);
   if (run === undefined) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Chooses the log entries that may be replayed onto a database that has lost keys. A transaction whose condition reads
- * such a key could take the other branch, and write what the cluster never wrote.
+ * Selects the Raft entries that are safe to replay onto a database that has lost keys. A transaction that compares such
+ * a key could take the other branch, and write data that the cluster never wrote.
  */
 import { EMPTY_BYTES, latin1 } from "../../base/bytes.ts";
 import { RaftRequestReader, RequestField } from "../../core/apply/raft-request.ts";
@@ -10,16 +10,16 @@ import { DeleteRangeRequest, PutRequest, TxnRequest } from "../../proto/generate
 const OTHER_STATE: readonly number[] = [RequestField.LeaseGrant, RequestField.LeaseRevoke, RequestField.Alarm];
 
 export interface SafeEntries {
-  /** Those that were left out are empty. */
+  /** All entries, with the skipped ones replaced by empty entries. */
   readonly entries: readonly Entry[];
   readonly skipped: number;
-  /** Latin-1: the keys, or the first keys of ranges, that the skipped transactions may have changed. */
+  /** The keys, or start keys of ranges, that the skipped transactions may have changed, as Latin-1 strings. */
   readonly skippedKeys: readonly string[];
 }
 
-/** `currentKeys` are known to have their newest value in the database. */
+/** Skips the unsafe entries. `currentKeys` are the keys that are known to have their newest value in the database. */
 export function safeEntries(entries: readonly Entry[], currentKeys: ReadonlySet<string>): SafeEntries {
-  // Their revisions may differ from the cluster's.
+  // The keys that replayed entries have written. Their revisions may differ from the cluster's.
   const changed = new Set<string>();
   const skippedKeys: string[] = [];
   let skipped = 0;
@@ -43,7 +43,7 @@ export function safeEntries(entries: readonly Entry[], currentKeys: ReadonlySet<
   return { entries: safe, skipped, skippedKeys };
 }
 
-/** Latin-1: the keys, or the first keys of ranges, that the entry may change. */
+/** Returns the keys, or start keys of ranges, that the entry may change, as Latin-1 strings. */
 export function keysWrittenBy(entry: Entry): string[] {
   const { field, body } = requestOf(entry);
   if (field === RequestField.Put) return [latin1(PutRequest.decode(body).key)];
@@ -55,7 +55,7 @@ export function keysWrittenBy(entry: Entry): string[] {
     .map(({ key }) => latin1(key));
 }
 
-/** It changes no lease, alarm, user or role. */
+/** True if the entry changes no lease, alarm, user or role. */
 export function changesOnlyKeys(entry: Entry): boolean {
   const { field } = requestOf(entry);
   const isAuth = field >= RequestField.AuthEnable && field < RequestField.ClusterVersionSet;

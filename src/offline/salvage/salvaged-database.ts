@@ -1,4 +1,4 @@
-/** Writes a new database from what is intact in a damaged one, and works out what is lost. */
+/** Writes a new database from the intact parts of a damaged one, and determines what was lost. */
 import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import { loadAuthEnabled, loadRoles, loadUsers } from "../../core/auth/auth-records.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
@@ -20,21 +20,21 @@ export type Environment = Pick<ToolEnvironment, "fileSystem" | "clock" | "logger
 export type StoredRecord = readonly [bucket: Bucket, key: Uint8Array, value: Uint8Array];
 
 export interface SalvageOptions {
-  /** The caller replays the log after the transaction, so the revisions after it are not looked for. */
+  /** True if the caller will replay the WAL after the transaction, so that later revisions need not be searched for. */
   readonly isReplayed?: boolean;
-  /** Leaves of an older database of the same cluster. */
+  /** Additional leaves to fill holes from, taken from an older database of the same cluster. */
   readonly otherLeaves?: readonly Leaf[];
 }
 
 export interface Salvaged {
   readonly report: LossReport;
-  /** The newest revision that was saved. */
+  /** The newest revision that was recovered. */
   readonly revision: number;
-  /** Latin-1. No lost revision can have changed them. */
+  /** The keys (as Latin-1 strings) that no lost revision can have changed. */
   readonly currentKeys: ReadonlySet<string>;
 }
 
-/** Replaces the file at `path`. */
+/** Writes the records into a new database, replacing any file at `path`. */
 export async function writeRecords(
   { fileSystem, clock, logger }: Environment,
   path: string,
@@ -55,7 +55,7 @@ export async function writeRecords(
   });
 }
 
-/** All but the `key` bucket. */
+/** Yields the records of all buckets except `key`. */
 export function* otherRecords({ buckets }: Transaction): Generator<StoredRecord, void, void> {
   for (const [bucket, parts] of buckets)
     if (bucket !== Bucket.Key) for (const [key, value] of recordsOf(parts)) yield [bucket, key, value];
@@ -79,7 +79,7 @@ export async function writeSalvaged(
     });
   const leaves = parts.some(isHole) ? [...database.revisionLeaves(), ...otherLeaves] : [];
   const unverified: RevisionRange[] = [];
-  /** The revision of each live key, negative if its page is unlinked. */
+  /** The revision of each live key. It is negated if the record came from a page that no intact parent links to. */
   const live = new Map<string, number>();
   const kv = new KeyValueReader();
   let revision = Math.max(1, findings.compactRevision);
@@ -124,7 +124,10 @@ function merged(ranges: readonly RevisionRange[]): RevisionRange[] {
   return result;
 }
 
-/** Lost users and roles are never taken from unlinked pages, which could bring back withdrawn rights. */
+/**
+ * Describes the losses outside the `key` bucket. Lost users and roles are never recovered from pages that may have been
+ * freed, because that could restore revoked permissions.
+ */
 function otherLosses({ buckets, applied }: Transaction, isOld: boolean): string[] {
   const reader = readerOf(buckets);
   const isLost = (bucket: Bucket): boolean => buckets.get(bucket)!.some(isHole);

@@ -15,11 +15,14 @@ import { type Environment, NO_CHECKSUMS_NOTE, writeSalvaged } from "./salvaged-d
 
 export interface SalvagedFile {
   readonly report: LossReport;
-  /** The file was damaged, and has no checksums to vouch for what was saved. */
+  /** True if the file was damaged and has no page checksums, so that the salvaged data could not be verified. */
   readonly isUnverified: boolean;
 }
 
-/** Writes a bare database to `target`. Throws ToolError if the file holds nothing of a database. */
+/**
+ * Writes the salvaged data to `target`, as a database without a SHA-256 trailer. Throws ToolError if nothing can be
+ * salvaged.
+ */
 export async function salvageSnapshot(
   environment: Environment,
   { path, entryCheck }: { readonly path: string; readonly entryCheck?: EntryCheck | undefined },
@@ -41,7 +44,7 @@ export async function salvageSnapshot(
       let isSuspect = false;
       if (packing !== undefined)
         await unpackSnapshot(fileSystem, { path, packing }, unpacked).catch(async (error: unknown) => {
-          // The part before the damage is worth reading.
+          // If decompression failed partway, salvage the part that was already unpacked.
           if (!(error instanceof ToolError) || !(await fileSystem.stat(unpacked))?.size) throw error;
           isSuspect = true;
         });
@@ -67,7 +70,7 @@ export async function salvageSnapshot(
   });
 }
 
-/** Names --salvage in an error that goes back to a damaged database. */
+/** Adds a hint about --salvage to an error that was caused by a damaged database. */
 export function withSalvageHint(error: unknown): unknown {
   const failure = storageFailure(error);
   if (!(failure instanceof BoltDamagedError)) return error;

@@ -1,4 +1,6 @@
-/** Paths for temporary databases. The directory is made on first use, so a run without damage needs no $TMPDIR. */
+/**
+ * Paths for temporary databases. The directory is created on first use, so a run that finds no damage needs no $TMPDIR.
+ */
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 
 /** Resolves to a new path on each call. */

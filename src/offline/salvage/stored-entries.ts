@@ -1,6 +1,6 @@
 /**
- * Log entries whose data stays in the WAL's files, for the tools that slice and compare whole logs. Each use of `data`
- * reads and verifies it again, and blocks meanwhile, so a running member must not use them.
+ * Raft entries whose data stays in the WAL files, for offline tools that slice and compare whole logs. Each access to
+ * `data` rereads and verifies it synchronously, so a running member must not use these entries.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { closeAll } from "../../io/closing.ts";
@@ -15,13 +15,13 @@ export class StoredEntry implements Entry {
   readonly type: Entry["type"];
   readonly term: number;
   readonly index: number;
-  /** Of its data. */
+  /** The CRC32C of the entry's data. */
   readonly crc: number;
   readonly #file: File;
   readonly #offset: number;
   readonly #length: number;
 
-  /** `offset`: of the entry's data in the file. */
+  /** `offset` is the position of the entry's data in the file. */
   constructor({ type, term, index, data }: Entry, file: File, offset: number) {
     this.type = type;
     this.term = term;
@@ -32,7 +32,7 @@ export class StoredEntry implements Entry {
     this.#length = data.length;
   }
 
-  /** Throws FileError or WalDamagedError. */
+  /** Reads the data from the file. Throws FileError or WalDamagedError. */
   get data(): Uint8Array {
     if (this.#length === 0) return EMPTY_BYTES;
     const data = new Uint8Array(this.#length);
@@ -42,7 +42,7 @@ export class StoredEntry implements Entry {
   }
 }
 
-/** The open segments of stored entries. The entries have no data after {@link close}. */
+/** Keeps the segment files of stored entries open. The entries' data cannot be read after {@link close}. */
 export class SegmentFiles {
   readonly fileSystem: FileSystem;
   readonly #files = new Map<string, File>();
@@ -57,7 +57,7 @@ export class SegmentFiles {
     return file;
   }
 
-  /** The entries of an intact log after `afterIndex`. Rejects with FileError or WalDamagedError. */
+  /** Returns the entries of an intact WAL after `afterIndex`. Rejects with FileError or WalDamagedError. */
   async entriesAfter(log: WalOutline, afterIndex: number): Promise<StoredEntry[]> {
     const entries: StoredEntry[] = [];
     for (const span of spansOf(log, { afterIndex })) {

@@ -1,4 +1,4 @@
-/** A snapshot from stdin. Reading a database needs random access, so it is copied to a private temporary file. */
+/** Reads a snapshot from stdin. A database needs random access, so the input is copied to a private temporary file. */
 import { join } from "node:path";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { ExitCode } from "../../base/errors/exit-code.ts";
@@ -11,7 +11,10 @@ import { declaredBytes, HEAD_BYTES, packingOf, refuseOtherFormat } from "./snaps
 const NAME = "stdin";
 const USAGE = 'pipe a snapshot into the command. Write ./- for a file named "-".';
 
-/** The file lasts until `use` settles. Unless `mayBeDamaged`, other data is refused by its first bytes. */
+/**
+ * Calls `use` with the temporary file's path, and removes the file afterwards. Unless `mayBeDamaged` is set, input that
+ * does not start like a snapshot is rejected immediately.
+ */
 export async function withPipedSnapshot(
   input: AsyncIterable<Uint8Array> & { readonly isTTY?: boolean },
   { fileSystem, mayBeDamaged }: { readonly fileSystem: FileSystem; readonly mayBeDamaged: boolean },

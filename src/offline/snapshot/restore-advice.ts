@@ -1,4 +1,4 @@
-/** The steps that are left to the operator after `snapshot restore`. */
+/** Logs the steps that the operator still has to take after `snapshot restore`. */
 import { resolve } from "node:path";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import type { Logger } from "../../io/logger.ts";

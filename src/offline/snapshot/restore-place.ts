@@ -1,7 +1,8 @@
 /**
- * Catches a --data-dir that is one level off. The restore would succeed there, and the member would start on its old
- * data, or on none. A new folder inside or beside a data directory is fine: several procedures restore there, and then
- * move the result. DIVERGES: etcdutl restores into any empty directory.
+ * Detects a restore's --data-dir that is one directory level too high or too low. The restore would succeed there, but
+ * the member would start on its old data, or on none. A new directory inside or next to a data directory is allowed,
+ * because several procedures restore there and then move the result. DIVERGES: etcdutl restores into any empty
+ * directory.
  */
 import { basename, dirname, resolve } from "node:path";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -11,22 +12,22 @@ import { FileError, type FileSystem } from "../../io/file-system.ts";
 import { joinPath } from "../../io/join-path.ts";
 import { databasePath, RESTORE_MARK } from "../../storage/data-dir.ts";
 
-/** As from /var/lib to /var/lib/etcd/default. */
+/** How many levels below --data-dir to search for a data directory, as from /var/lib to /var/lib/etcd/default. */
 const DEPTH_MAX = 2;
 
 export interface Misplacement {
-  /** Continues a sentence whose subject is the given directory. */
+  /** Why the directory is wrong, as the rest of a sentence that starts with `data-dir "PATH"`. */
   readonly reason: string;
   readonly hint: string;
 }
 
-/** Throws ToolError if {@link misplacement} finds one. */
+/** Throws ToolError if {@link misplacement} finds that the directory is at the wrong level. */
 export async function requireRightPlace(fileSystem: FileSystem, dataDir: string): Promise<void> {
   const found = await misplacement(fileSystem, dataDir);
   if (found !== undefined) throw new ToolError(`data-dir ${goQuote(dataDir)} ${found.reason}`).withHint(found.hint);
 }
 
-/** Undefined unless the files show that another directory was meant. */
+/** Explains the mistake if the existing files show that another directory was meant. Otherwise returns undefined. */
 export async function misplacement(fileSystem: FileSystem, dataDir: string): Promise<Misplacement | undefined> {
   const outer = await enclosingDataDir(fileSystem, dataDir);
   if (outer !== undefined)
@@ -44,14 +45,17 @@ export async function misplacement(fileSystem: FileSystem, dataDir: string): Pro
   };
 }
 
-/** The data directory whose `member`, `member/snap` or `member/wal` this is. Empty if the path does not tell which. */
+/**
+ * If `dataDir` is really the `member`, `member/snap` or `member/wal` of a data directory, returns that data directory,
+ * or "" if the path does not identify it. Otherwise returns undefined.
+ */
 async function enclosingDataDir(fileSystem: FileSystem, dataDir: string): Promise<string | undefined> {
   const path = resolve(dataDir);
   const [name, parent] = [basename(path), dirname(path)];
   if (["snap", "wal"].includes(name) && basename(parent) === "member") return dirname(parent);
   const isMemberFolder = (folder: string): Promise<boolean> => exists(fileSystem, joinPath(folder, "snap", "db"));
   if (await isMemberFolder(dataDir)) return name === "member" ? parent : "";
-  // The old one has been moved away, or deleted.
+  // The path ends in `member`, but the old `member` directory has been moved away or deleted.
   return name === "member" && !(await exists(fileSystem, databasePath(dataDir))) ? parent : undefined;
 }
 
@@ -73,7 +77,7 @@ async function namesIn(fileSystem: FileSystem, path: string): Promise<string[]> 
   return (await fileSystem.list(path).catch(unreadable)) ?? [];
 }
 
-/** What cannot be read is no evidence. */
+/** Treats an unreadable path as absent, since it proves no mistake. */
 function unreadable(error: unknown): undefined {
   if (error instanceof FileError) return undefined;
   throw error;

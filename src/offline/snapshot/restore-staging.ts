@@ -1,12 +1,12 @@
 /**
- * Where a restore makes its database before that gets its place:
+ * The staging area where a restore builds its database before moving it into place:
  *
  *   <data>/restore.unfinished   empty; locked while a restore runs, and removed when one has succeeded
  *   <data>/restore.db           the database, until it becomes <data>/member/snap/db
  *
- * DIVERGES: the original writes into `member` from the first byte on. What it leaves when it fails is in the way of the
- * next attempt, and a member that starts there may begin an empty cluster. Here the command can be repeated, and no
- * member starts until then (`storage/data-dir.ts`).
+ * DIVERGES: etcdutl writes directly into `member`. If it fails, its leftovers block the next attempt, and a member that
+ * starts there may found an empty cluster. Here the command can be repeated, and no member starts until it has
+ * succeeded (`data-dir.ts`).
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -22,14 +22,14 @@ import { misplacement, requireRightPlace } from "./restore-place.ts";
 
 const DATABASE = "restore.db";
 
-/** The names in a directory, without the one that a freshly formatted volume has. */
+/** Lists a directory, ignoring the `lost+found` of a freshly formatted volume. */
 export async function listContents(fileSystem: FileSystem, directory: string): Promise<string[]> {
   return (await fileSystem.list(directory)).filter((name) => name !== "lost+found");
 }
 
 /**
- * Throws ToolError unless the directory is absent, empty, or holds nothing but what an unfinished restore has staged,
- * and is in the right place.
+ * Throws ToolError unless the directory is absent, empty, or contains only the staging files of an unfinished restore.
+ * Also throws if it is at the wrong directory level (`restore-place.ts`).
  */
 export async function requireVacant(fileSystem: FileSystem, dataDir: string): Promise<void> {
   const found = await fileSystem.stat(dataDir);
@@ -41,7 +41,7 @@ export async function requireVacant(fileSystem: FileSystem, dataDir: string): Pr
     name === RESTORE_MARK || name === DATABASE || name.startsWith(LOCK_FILE_PREFIX);
   if (names.length === 0 || (names.includes(RESTORE_MARK) && names.every(isStaged)))
     return await requireRightPlace(fileSystem, dataDir);
-  // Emptying such a directory would be the wrong step.
+  // If the user picked the wrong directory level, do not advise emptying the directory.
   const misplaced = await misplacement(fileSystem, dataDir);
   if (misplaced !== undefined) throw refusal.withHint(`it ${misplaced.reason}; ${misplaced.hint}`);
   throw refusal.withHint(
@@ -49,7 +49,7 @@ export async function requireVacant(fileSystem: FileSystem, dataDir: string): Pr
   );
 }
 
-/** Throws ToolError unless the directory is absent, or empty and apart from the data directory. */
+/** Throws ToolError unless the WAL directory is absent, or is empty and does not contain the data directory. */
 export async function requireVacantLog(fileSystem: FileSystem, walDir: string, dataDir: string): Promise<void> {
   const found = await fileSystem.stat(walDir);
   if (found === undefined) return;
@@ -74,8 +74,8 @@ export class RestoreStaging {
   }
 
   /**
-   * Makes the directory, marks it, and keeps other restores out until {@link close}. Rejects with ToolError or
-   * FileError.
+   * Creates the data directory and its `restore.unfinished` file, and locks out other restores until {@link close}.
+   * Rejects with ToolError or FileError.
    */
   static async claim(fileSystem: FileSystem, dataDir: string): Promise<RestoreStaging> {
     await makeDurableDirectory(fileSystem, dataDir, true);
@@ -83,7 +83,7 @@ export class RestoreStaging {
     try {
       if (!(await mark.lock({ flockOnly: true, mayHoldLoop: true })))
         throw new ToolError(`data-dir ${goQuote(dataDir)} is being restored by another process`);
-      // Whoever had the lock a moment ago may have finished.
+      // Check again: another restore that held the lock a moment ago may have finished.
       await requireVacant(fileSystem, dataDir);
       await fileSystem.syncDirectory(dataDir);
       return new RestoreStaging(fileSystem, dataDir, mark);
@@ -93,22 +93,22 @@ export class RestoreStaging {
     }
   }
 
-  /** Moves the database, which must be synced, to `path`, making its folders. */
+  /** Moves the staged database, which must already be synced, to `path`. Creates the parent directories. */
   async install(path: string): Promise<void> {
     await makeDurableDirectory(this.#fileSystem, parentOf(path));
     await this.#fileSystem.rename(this.databasePath, path);
     await this.#fileSystem.syncDirectory(parentOf(path));
   }
 
-  /** The directory is whole: members may start in it. */
+  /** Marks the restore as complete, so that a member may start in the directory. */
   async finish(): Promise<void> {
     await this.#fileSystem.remove(this.#mark.path);
     await this.#fileSystem.syncDirectory(this.#dataDir);
   }
 
-  /** Gives back the space of a database that was not installed, and the lock. */
+  /** Removes the staged database if it was not installed, and releases the lock. */
   async close(): Promise<void> {
-    // The next attempt writes over one that stays, and the reason why this one failed matters more.
+    // Ignore errors: the next attempt overwrites a leftover file, and the restore's own error matters more.
     await this.#fileSystem.remove(this.databasePath).catch(() => undefined);
     await this.#mark.close();
   }

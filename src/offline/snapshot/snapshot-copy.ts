@@ -1,7 +1,7 @@
 /**
- * Copies a snapshot into a data directory and checks the SHA-256 that `snapshot save` put behind it: the last 32 bytes
- * of a file whose size leaves 32 when divided by 512. One pass: the next piece is read and the last one written while
- * this one is hashed.
+ * Copies a snapshot into a data directory, and verifies the SHA-256 that `snapshot save` appended to it. The hash is
+ * the last 32 bytes of a file whose size modulo 512 is 32. The copy takes one pass, in which reading, hashing and
+ * writing overlap.
  *
  *   +-----------------------+---------+
  *   | database, n * 512 B   | SHA-256 |
@@ -22,13 +22,13 @@ const SECTOR_BYTES = 512;
 
 export interface SnapshotSource {
   readonly file: File;
-  /** Of the database, without the hash behind it. */
+  /** The size of the database, excluding the trailing hash. */
   readonly bytes: number;
-  /** What the database must hash to; undefined when that is not checked. */
+  /** The expected SHA-256 of the database, or undefined if the check is skipped. */
   readonly hash: Uint8Array | undefined;
 }
 
-/** The caller closes the file. Throws ToolError when there is none, or its hash is missing. */
+/** Opens a snapshot. The caller must close the file. Throws ToolError if the file or its hash is missing. */
 export async function openSnapshot(
   fileSystem: FileSystem,
   path: string,
@@ -55,7 +55,10 @@ export async function openSnapshot(
   }
 }
 
-/** Writes over what is at `path`, and leaves the last sync to the caller. Throws ToolError when the hash is wrong. */
+/**
+ * Copies the snapshot's database over `path`. The caller must do the final fsync. Throws ToolError if the hash is
+ * wrong.
+ */
 export async function copySnapshot(
   fileSystem: FileSystem,
   { file, bytes, hash }: SnapshotSource,
@@ -67,7 +70,7 @@ export async function copySnapshot(
     const write: Write = (piece, at) => target.writev([piece], at).then(() => syncs.wrote(piece.length));
     const found = await withClosing(syncs, () => copyBytes(file, write, bytes, hash !== undefined));
     if (hash !== undefined) requireHash(hash, found);
-    // A member would take it for a database that it has yet to make.
+    // A member would treat such a file as not yet created, and start with an empty database.
     if (await wasNeverCreated(target)) throw new ToolError("invalid database");
   });
 }
@@ -83,7 +86,10 @@ export async function requireSnapshotHash(fileSystem: FileSystem, path: string):
   await verifiedBytes(fileSystem, path, false);
 }
 
-/** As {@link copySnapshot}, for a snapshot that is at its target already: checks the SHA-256 and cuts it off. */
+/**
+ * Like {@link copySnapshot}, for a snapshot that is already at its target path: verifies the SHA-256 and truncates it
+ * off.
+ */
 export async function stripHash(fileSystem: FileSystem, path: string, skipHashCheck: boolean): Promise<void> {
   const bytes = await verifiedBytes(fileSystem, path, skipHashCheck);
   const file = await fileSystem.open(path, "write");
@@ -119,10 +125,10 @@ async function whyNoHash(file: File, size: number): Promise<string> {
 
 type Write = (piece: Uint8Array, at: number) => Promise<void>;
 
-/** Returns the SHA-256 of what was copied, empty unless asked for. */
+/** Copies `bytes` bytes. Returns their SHA-256 if `hashes` is set, otherwise an empty array. */
 async function copyBytes(source: File, write: Write, bytes: number, hashes: boolean): Promise<Uint8Array> {
   const hash = createHash("sha256");
-  // Three pieces of memory: one being read, one being hashed, one being written.
+  // Three rotating buffers: one being read, one being hashed, one being written.
   const pieces = [new Uint8Array(PIECE_BYTES), new Uint8Array(PIECE_BYTES), new Uint8Array(PIECE_BYTES)] as const;
   const read = (at: number, turn: number): Promise<number> =>
     at >= bytes
@@ -131,13 +137,13 @@ async function copyBytes(source: File, write: Write, bytes: number, hashes: bool
   let reading = read(0, 0);
   let writing: Promise<void> = Promise.resolve();
   for (let at = 0, turn = 0; at < bytes; turn++) {
-    // Also when the read fails: no write may be under way when the file is closed.
+    // Await the write first, so that none is in flight when a failed read leads to the file being closed.
     await writing;
     const length = await reading;
     if (length === 0) throw new ToolError(`unexpected end of ${source.path}`);
     const piece = pieces[turn % 3]!.subarray(0, length);
     reading = read(at + length, turn + 1);
-    // Should the write fail first, the failure of this read is of no interest.
+    // Avoid an unhandled rejection: if the write fails first, this read is never awaited.
     reading.catch(() => undefined);
     writing = write(piece, at);
     writing.catch(() => undefined);

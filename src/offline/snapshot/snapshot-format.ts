@@ -34,7 +34,9 @@ export function packingOf(head: Uint8Array): Packing | undefined {
   return PACKINGS.find(([magic]) => hasMagic(head, 0, magic))?.[1];
 }
 
-/** The size of the database according to its newer meta page; undefined if `head` does not begin with a meta page. */
+/**
+ * Returns the database size that the newer meta page declares, or undefined if `head` does not start with a meta page.
+ */
 export function declaredBytes(head: Uint8Array): number | undefined {
   // A copy, since decodeMeta() relies on Uint8Array's slice(), which Buffer overrides.
   const metaAt = (at: number): ReturnType<typeof decodeMeta> =>
@@ -58,7 +60,10 @@ export function truncated(path: string, detail: string): ToolError {
   );
 }
 
-/** How the file is packed; undefined for a plain one. Throws ToolError if it is truncated or in another format. */
+/**
+ * Returns the file's compression format, or undefined for a plain snapshot. Throws ToolError if the file is truncated
+ * or in an unsupported format.
+ */
 export async function identifySnapshot(fileSystem: FileSystem, path: string): Promise<Packing | undefined> {
   const file = await fileSystem.open(path, "read");
   return await withClosing(file, async () => {

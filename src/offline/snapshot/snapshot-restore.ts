@@ -1,10 +1,10 @@
 /**
- * `etcdutl snapshot restore`: a new data directory from a snapshot, as the first member of a new cluster would have it
- * after its first entries: the database without the old members, a log that adds the new ones at term 1, a raft
- * snapshot of that.
+ * `etcdutl snapshot restore`: creates a data directory from a snapshot, in the state that a founding member of a new
+ * cluster has after its first entries. It contains the database without the old members, a WAL that adds the new
+ * members at term 1, and a Raft snapshot of that state.
  *
- * Everything is checked before the first byte is written. All changes to the database are one commit, so it is walked
- * once (the original opens it four times). Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Restore).
+ * The options are checked before anything is written. All changes to the database form one commit, so the database is
+ * walked once (etcdutl opens it four times). Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Restore).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -54,25 +54,26 @@ export interface RestoreOptions {
   readonly snapshotPath: string;
   readonly name: string;
   readonly dataDir: string;
-  /** Empty: `<dataDir>/member/wal`. */
+  /** The WAL directory. An empty string means `<dataDir>/member/wal`. */
   readonly walDir: string;
   readonly peerURLs: readonly string[];
   readonly initialCluster: string;
   readonly initialClusterToken: string;
   readonly skipHashCheck: boolean;
-  /** Accepted and logged: there is no memory map here. */
+  /** Only logged, for compatibility. This implementation does not memory-map the database. */
   readonly initialMemoryMapBytes: bigint;
-  /** How much the latest revision grows; what is before is marked as compacted. 0: not at all. */
+  /** The amount to add to the latest revision. All earlier revisions are then marked as compacted. 0 disables both. */
   readonly revisionBump: number;
-  /** Sees every entry, and throws for one on which a member would not start. */
+  /** Called for every database entry. It throws for an entry that would prevent a member from starting. */
   readonly checkEntry?: EntryVisitor | undefined;
   /**
-   * The backup history that the data continues (see `backup/lineage/origin.ts`). Called after the database is written.
+   * Returns the record of which backup history the restored data continues (see `origin.ts`). Called after the database
+   * is written.
    */
   readonly origin?: (() => { readonly kind: string }) | undefined;
 }
 
-/** Memory for pages while the database is rewritten; the walk reads each page once. */
+/** The page cache size while the database is rewritten. It can be small, because the walk reads each page once. */
 const CACHE_BYTES = 32 << 20;
 const TERM = 1;
 
@@ -82,15 +83,18 @@ export interface RestorePlan {
   readonly local: Member;
 }
 
-/** Writes the database, without a checksum, to `stagedPath` in the data directory. */
+/** Writes the database, without a SHA-256 trailer, to `stagedPath` in the data directory. */
 export type Fill = (stagedPath: string) => Promise<void>;
 
-/** Throws ToolError with the original's text. A packed snapshot needs no space outside the data directory. */
+/**
+ * Restores a snapshot file. Throws ToolError with etcdutl's message. A compressed snapshot needs no space outside the
+ * data directory.
+ */
 export function restoreSnapshot(environment: ToolEnvironment, options: RestoreOptions): Promise<void> {
   return restore(environment, options, (build) => withSnapshotSource(environment.fileSystem, options, build));
 }
 
-/** Refuses a file that is no snapshot before it calls `build`. */
+/** Checks that the file is a snapshot, and then calls `build` with a function that copies or unpacks it. */
 export async function withSnapshotSource(
   fileSystem: FileSystem,
   { snapshotPath: path, skipHashCheck }: Pick<RestoreOptions, "snapshotPath" | "skipHashCheck">,
@@ -107,12 +111,15 @@ export async function withSnapshotSource(
   });
 }
 
-/** As {@link restoreSnapshot}, for a database that `fill` produces. `snapshotPath` is only logged. */
+/** Like {@link restoreSnapshot}, for a database that `fill` produces. `snapshotPath` is only logged. */
 export function restoreDatabase(environment: ToolEnvironment, options: RestoreOptions, fill: Fill): Promise<void> {
   return restore(environment, options, (build) => build(fill));
 }
 
-/** `withSource` runs once the options are checked, and may refuse its input before `build` creates anything. */
+/**
+ * Runs a restore. `withSource` is called once the options are checked, and may reject its input before `build` creates
+ * any file.
+ */
 async function restore(
   environment: ToolEnvironment,
   options: RestoreOptions,
@@ -155,7 +162,7 @@ async function restore(
   await handOverMember(environment, { dataDir, dataRoot, logRoots, added: [] });
 }
 
-/** Gives the new files to the owner of the data directory. The roots are those of {@link firstMissing}. */
+/** Gives the new files to the owner of the data directory. `dataRoot` and `logRoots` come from {@link firstMissing}. */
 export async function handOverMember(
   environment: ToolEnvironment,
   paths: Record<"dataDir" | "dataRoot", string> & Record<"logRoots" | "added", readonly string[]>,
@@ -169,14 +176,14 @@ export async function handOverMember(
     );
 }
 
-/** The highest directory that creating `path` creates; `path` itself if it exists. */
+/** Returns the topmost directory that creating `path` would create, or `path` itself if it exists. */
 export async function firstMissing(environment: ToolEnvironment, path: string): Promise<string> {
   const parent = parentOf(path);
   const hasParent = parent === path || (await environment.fileSystem.stat(parent)) !== undefined;
   return hasParent ? path : await firstMissing(environment, parent);
 }
 
-/** The members of the new cluster, or the reason why these flags make none. */
+/** Derives the new cluster's members from the flags. Throws ToolError if the flags are invalid. */
 async function planRestore(environment: ToolEnvironment, options: RestoreOptions): Promise<RestorePlan> {
   const peerUrls = parseUrlList(options.peerURLs);
   if (!peerUrls.ok) throw new ToolError(peerUrls.reason);
@@ -198,7 +205,10 @@ async function planRestore(environment: ToolEnvironment, options: RestoreOptions
   return { members: planned.members, clusterId: planned.clusterId, local };
 }
 
-/** Resolves to the {@link startObstacles} that remain. */
+/**
+ * Replaces the membership in the database and applies the revision bump. Resolves to the {@link startObstacles} that
+ * remain.
+ */
 export async function rewriteDatabase(
   environment: ToolEnvironment,
   path: string,
@@ -216,10 +226,10 @@ export async function rewriteDatabase(
   const backend = await withOpenErrors(BoltBackend.open(options, revisionBump > 0 ? noteLatest : checkEntry));
   return await withClosing(backend, async () => {
     const revision = latest + revisionBump;
-    // Before the first write: a backend cannot be closed in the middle of a batch.
+    // Check before the first write, because a backend cannot be closed in the middle of a batch.
     if (!Number.isSafeInteger(revision)) throw new ToolError(`revision ${latest} cannot grow by ${revisionBump}`);
-    // Alarms decide how entries apply. Other members may be restored by etcd's tool, which keeps them, and would
-    // diverge.
+    // Clear alarms only for a single-member cluster. Alarms affect how entries are applied, and other members may be
+    // restored by etcd's own etcdutl, which keeps them, so the members would diverge.
     if (plan.members.length === 1) clearSpaceAlarms(environment, backend);
     logger.info("Trimming membership information from the backend...", { caller: "schema/membership.go" });
     trimMembership(backend);
@@ -261,7 +271,10 @@ function clearSpaceAlarms({ logger }: ToolEnvironment, backend: BoltBackend): vo
   );
 }
 
-/** It was vacant before: a file is our own database, when the flag named a folder above it. */
+/**
+ * Checks that the WAL directory is still empty. If --wal-dir names a parent of the database, it now contains that
+ * database.
+ */
 async function requireNoFiles(fileSystem: FileSystem, walDir: string): Promise<void> {
   const found = (await fileSystem.stat(walDir)) === undefined ? [] : await listContents(fileSystem, walDir);
   const names = found.filter((name) => name !== RESTORE_MARK);

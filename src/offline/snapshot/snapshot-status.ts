@@ -1,6 +1,7 @@
 /**
- * `etcdutl snapshot status`: checks the whole file as bbolt does, then counts and hashes what is in it: CRC32C over
- * each bucket's name and its keys and values. Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go (Status).
+ * `etcdutl snapshot status`: checks the whole file as bbolt does, then counts the keys and hashes the contents. The
+ * hash is a CRC32C over each bucket's name, keys and values. Source of behaviour: etcd etcdutl/snapshot/v3_snapshot.go
+ * (Status).
  */
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -21,22 +22,25 @@ import { withUnpacked } from "./unpack.ts";
 
 export interface SnapshotStatus {
   readonly hash: number;
-  /** Main revision of the last entry; 0 in an empty file. */
+  /** The main revision of the last entry in the `key` bucket, or 0 if the bucket is empty. */
   readonly revision: number;
-  /** Keys that live at it. */
+  /** The number of keys that exist at that revision. */
   readonly totalKey: number;
   readonly totalSizeBytes: number;
-  /** Storage version; empty in files of etcd before 3.6. */
+  /** The storage version. Empty for files from etcd before 3.6. */
   readonly version: string;
 }
 
 export interface StatusOptions {
   readonly skipHashCheck?: boolean;
-  /** The checksum is sent last, so a stream without one may have been cut. A file may be a member's database. */
+  /**
+   * True if the file came from a stream. The SHA-256 trailer is then required, because it is sent last and its absence
+   * suggests truncation. An ordinary file without it may be a member's database.
+   */
   readonly isStream?: boolean;
 }
 
-/** Throws ToolError for a file that is none or damaged. Waits for a lock as long as it takes, as the original does. */
+/** Throws ToolError if the file is damaged or not a database. Like etcdutl, it waits indefinitely for the file lock. */
 export async function snapshotStatus(
   environment: ToolEnvironment,
   path: string,
@@ -46,12 +50,12 @@ export async function snapshotStatus(
   environment.makeRoomForKeys?.(path);
   return await withUnpacked(environment, path, async (plainPath) => {
     const status = await databaseStatus(environment, plainPath).catch(async (error: unknown) => {
-      // A wrong SHA-256 says more: the file was damaged after it was saved.
+      // Prefer to report a wrong SHA-256, which shows that the file was damaged after it was saved.
       if (!skipHashCheck && error instanceof ToolError && error.cause instanceof BoltChecksumError)
         await verifySnapshot(environment.fileSystem, plainPath);
       throw error;
     });
-    // DIVERGES: etcdutl passes a backup here that its restore refuses.
+    // DIVERGES: etcdutl's status does not check the SHA-256, so it accepts backups that its restore rejects.
     if (!skipHashCheck) await (isStream ? requireSnapshotHash : verifySnapshot)(environment.fileSystem, plainPath);
     return status;
   });
@@ -88,10 +92,10 @@ async function databaseStatus({ fileSystem, clock }: ToolEnvironment, path: stri
   });
 }
 
-/** Counts the keys that live after the last entry. Entries come in order of revision. */
+/** Counts the keys that exist after the last entry. Entries must be added in revision order. */
 export class LiveKeys {
   revision: number;
-  /** A Set would end at 2^24 keys, and compare long ones one by one. */
+  /** Not a Set, which is limited to 2^24 entries and searches very long strings linearly. */
   readonly #keys: KeyMap<true>;
   readonly #kv: KeyValueReader;
 

@@ -1,6 +1,6 @@
 /**
- * Backups in gzip, zip or zstd. The database's meta pages say how large it is, which bounds the output before the
- * first byte is written.
+ * Unpacks backups in gzip, zip or zstd format. The database's meta pages declare its size, which limits the output
+ * before the first byte is written.
  */
 import { createReadStream } from "node:fs";
 import { dirname, join } from "node:path";
@@ -56,7 +56,7 @@ export async function withUnpacked<T>(
   });
 }
 
-/** Overwrites `target`, and leaves its last sync, or its removal after a failure, to the caller. */
+/** Unpacks the snapshot over `target`. The caller must do the final fsync, and remove the file after a failure. */
 export async function unpackSnapshot(fileSystem: FileSystem, source: PackedSnapshot, target: string): Promise<void> {
   const { path } = source;
   const file = await fileSystem.open(target, "truncate");
@@ -124,7 +124,7 @@ async function decompress({ path, packing }: PackedSnapshot): Promise<AsyncItera
       "unpack it with `zstd -d` first, or use Node.js 22.15 or newer.",
     );
   const input = createReadStream(systemPath(path), { highWaterMark: CHUNK_BYTES });
-  // Errors reach the reader of the returned stream.
+  // The callback can ignore errors, because the reader of the returned stream receives them.
   return pipeline(input, create({ chunkSize: CHUNK_BYTES }), () => undefined);
 }
 

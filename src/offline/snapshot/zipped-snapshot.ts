@@ -1,6 +1,6 @@
 /**
- * The snapshot in a zip archive. k3s stores it alone, RKE beside its cluster state. Entry names are never used as
- * paths.
+ * Extracts the snapshot from a zip archive. In k3s's archives it is the only entry; RKE's also contain the cluster
+ * state. Entry names are never used as paths.
  */
 import { crc32 } from "node:zlib";
 import { type Entry, openPromise, type ZipFile } from "yauzl";
@@ -12,7 +12,7 @@ import { declaredBytes } from "./snapshot-format.ts";
 
 const ENTRIES_MAX = 1000;
 
-/** The bytes of the only entry that is a database. */
+/** Yields the contents of the archive's database entry. There must be exactly one. */
 export async function* zippedSnapshot(path: string): AsyncGenerator<Uint8Array> {
   // With decodeStrings, yauzl refuses archives that contain absolute names.
   const zip = await openPromise(systemPath(path) as string, { autoClose: false, decodeStrings: false });

@@ -5,7 +5,7 @@ import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../crc32c.ts";
 import type { BoltPinnedReader } from "./pinned-reader.ts";
 
-/** Says which entries stay out; etcd's are meta/{consistent_index, term, storageVersion}. */
+/** Returns true for entries to exclude from the hash. etcd excludes meta/{consistent_index, term, storageVersion}. */
 export type HashIgnore = (bucket: string, key: Uint8Array) => boolean;
 
 export async function hashOf(reader: BoltPinnedReader, ignores?: HashIgnore): Promise<number> {

@@ -4,10 +4,10 @@ import type { FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { BoltDamagedError } from "./errors.ts";
 
-/** Durations in seconds, as etcd's histograms take them. */
+/** Receives durations in seconds, the unit of etcd's histograms. */
 export interface BackendObserver {
   commit?(seconds: number): void;
-  /** Merging trees, which holds both rebalance and spill of bbolt. */
+  /** The time spent merging changes into the B+ trees. It covers both of bbolt's phases, rebalance and spill. */
   spill?(seconds: number): void;
   write?(seconds: number): void;
   defragment?(seconds: number): void;
@@ -18,31 +18,44 @@ export interface BackendOptions {
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Of the file, `<data-dir>/member/snap/db`; its folder exists. */
+  /** The database file, `<data-dir>/member/snap/db`. Its directory must exist. */
   readonly path: string;
-  /** Longest time that a write waits for its commit to begin. Default 100. */
+  /** The longest time that a write waits for its commit to start. Default 100. */
   readonly batchIntervalMs?: number;
-  /** The same while few writes keep arriving (`commit/commit-delay.ts`). Default: `batchIntervalMs`. */
+  /**
+   * Replaces `batchIntervalMs` during a light, steady stream of writes (`commit-delay.ts`). Default: `batchIntervalMs`.
+   */
   readonly batchIntervalMaxMs?: number;
-  /** Writes after which a commit begins at once. Default 10000. */
+  /** A commit starts immediately once this many writes are buffered. Default 10000. */
   readonly batchLimit?: number;
-  /** The same for bytes of writes; when as much gathers behind a slow commit, the backend is behind. Default 16 MiB. */
+  /**
+   * A commit starts immediately once this many bytes are buffered. If as many accumulate during a slow commit, the
+   * backend reports back-pressure (`isBehind`). Default 16 MiB.
+   */
   readonly batchBytes?: number;
-  /** It is behind as well when so many writes gather there, however short. No bound by default. */
+  /**
+   * The backend also reports back-pressure if this many writes, of any size, accumulate during a slow commit. Unlimited
+   * by default.
+   */
   readonly waitingWritesMax?: number;
-  /** No sync at all (etcd --unsafe-no-fsync). */
+  /** Disables all fsync calls (etcd --unsafe-no-fsync). */
   readonly unsafeNoFsync?: boolean;
-  /** Memory for pages; default {@link CACHE_BYTES_MAX}. Reserved in two steps, used as needed. */
+  /**
+   * The page cache's memory budget; default {@link CACHE_BYTES_MAX}. It is reserved in two steps and touched on demand.
+   */
   readonly cacheBytes?: number;
-  /** Nobody is served yet. */
+  /** True during startup, when no client is served yet, so that opening may block the event loop. */
   readonly isStart?: boolean;
   /** Page size of a new file; default 4096. Existing files keep theirs. */
   readonly pageSize?: number;
-  /** The disk failed: nothing is written any more. */
+  /** Called when the disk has failed. The backend writes nothing after that. */
   readonly onFatal?: (error: Error) => void;
-  /** The file in use is damaged. Called in the middle of the read that found it, which then throws. */
+  /**
+   * Called when the current database file is found to be damaged, from within the read that detected it. That read then
+   * throws.
+   */
   readonly onDamage?: (error: BoltDamagedError) => void;
-  /** The disk is full (true), or has space again (false). */
+  /** Called with true when the disk is full, and with false when it has space again. */
   readonly onOutOfSpace?: (outOfSpace: boolean) => void;
   readonly observer?: BackendObserver;
 }

@@ -1,9 +1,9 @@
 /**
- * etcd's backend on its own bbolt file (server/storage/backend): buffered writes, batch commits, snapshots, hash,
+ * etcd's backend (server/storage/backend) on a bbolt file: buffered writes, batch commits, snapshots, hashing and
  * defragmentation.
  *
- * Writes go to a buffer that reads see at once (`group-commit.ts`); until a commit is durable reads go through: newest
- * buffer, buffer in commit, file.
+ * Writes go to a buffer, where reads see them immediately (`group-commit.ts`). Until a commit is durable, a read checks
+ * the newest buffer, then the buffer being committed, then the file.
  *
  *   put/delete -> [ buffer ] --commit--> [ committing ] --merge, write, sync--> file
  *   get/scan   <-----+----------------------+-----------------------------------+
@@ -31,7 +31,7 @@ import { BoltPinnedReader } from "./pinned-reader.ts";
 import { BoltSnapshot } from "./snapshot.ts";
 import type { Visit } from "./tree/tree-read.ts";
 
-/** Of buffered writes that a reader keeps in memory instead of waiting for their commit. */
+/** The most buffered writes that `pinWithBuffers()` copies into a reader. With more, it waits for their commit. */
 const KEPT_WRITES_MAX = 20_000;
 const KEPT_BYTES_MAX = 4 << 20;
 
@@ -43,9 +43,9 @@ export class BoltBackend implements Backend {
   readonly #writes: GroupCommit;
   readonly #defragmenter: Defragmenter;
   readonly #snapshots: Set<BoltSnapshot>;
-  /** Another file takes the name of this one. */
+  /** True once another file is about to be renamed over this database. See {@link retire}. */
   #retired: boolean;
-  /** Closed, but for readers that were there when it was retired. */
+  /** True if the backend is closed, but its file stays open for readers that existed when it was retired. */
   #isLeftToReaders: boolean;
   #closing: Promise<void> | undefined;
 
@@ -77,9 +77,10 @@ export class BoltBackend implements Backend {
   }
 
   /**
-   * Opens or creates the file, locks it, creates etcd's buckets. Rejects with {@link BoltLockedError},
-   * BoltDamagedError, BoltUnsupportedError or FileError. `visit` sees every entry in key order, bucket by bucket: the
-   * key index is built in the same pass. It is not kept. With a page map from `maps`, it sees none of the `key` bucket.
+   * Opens or creates the file, locks it, and creates etcd's buckets. Rejects with {@link BoltLockedError},
+   * BoltDamagedError, BoltUnsupportedError or FileError. `visit` is called for every entry in key order, bucket by
+   * bucket, so that the key index can be built in the same pass. It is not called after opening. If `maps` supplies a
+   * saved page map, the `key` bucket is skipped.
    */
   static async open(options: BackendOptions, visit?: EntryVisitor, maps?: PageMapSource): Promise<BoltBackend> {
     const { fileSystem, path } = options;
@@ -117,7 +118,7 @@ export class BoltBackend implements Backend {
     }
   }
 
-  /** Commits that changed the file since it was opened. */
+  /** The number of commits that have changed the file since it was opened. */
   get commits(): number {
     return this.#writes.count;
   }
@@ -126,7 +127,7 @@ export class BoltBackend implements Backend {
     return this.#writes.file.sizeBytes;
   }
 
-  /** The memory of the pages in the cache. */
+  /** The memory used by the page cache. */
   get cachedBytes(): number {
     return this.#writes.file.pager.cache.usedBytes;
   }
@@ -149,8 +150,8 @@ export class BoltBackend implements Backend {
   }
 
   /**
-   * The disk or a defragmentation is slower than the writers: what they go on writing fills the memory. Not for a full
-   * disk.
+   * True if writers should pause, because commits or a defragmentation cannot keep up and further writes would pile up
+   * in memory. A full disk does not count.
    */
   get isBehind(): boolean {
     return this.#writes.isBehind || this.#defragmenter.isOutpaced;
@@ -165,12 +166,12 @@ export class BoltBackend implements Backend {
     return this.#writes.file.stallMs();
   }
 
-  /** The last commit found no space; its writes are still buffered. */
+  /** True if the last commit failed because the disk is full. Its writes are still buffered. */
   get outOfSpace(): boolean {
     return this.#writes.outOfSpace;
   }
 
-  /** Why the backend takes no more writes. */
+  /** The error after which the backend stopped accepting writes, if any. */
   get fatalError(): Error | undefined {
     return this.#writes.fatalError;
   }
@@ -180,17 +181,17 @@ export class BoltBackend implements Backend {
     return this.#writes.file.state.meta.rootChecksum !== undefined;
   }
 
-  /** The first damage that was found in the file in use. */
+  /** The first damage that was found in the current database file. */
   get damage(): BoltDamagedError | undefined {
     return this.#writes.file.pager.verifier.damage;
   }
 
-  /** The file in use; for checks and tests. */
+  /** The current database file, for integrity checks and tests. */
   get file(): BoltFile {
     return this.#writes.file;
   }
 
-  /** Pinned readers of the file in use (etcd's openReadTxN). */
+  /** The number of pinned readers of the current file (etcd's openReadTxN). */
   get openReaders(): number {
     return this.#writes.file.readerCount;
   }
@@ -213,7 +214,7 @@ export class BoltBackend implements Backend {
     return mergedScan(source, from, to, visit);
   }
 
-  /** Throws when the backend is closed or takes no more writes. */
+  /** Throws if the backend is closed or has failed. */
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
     assert(key.length > 0 && key.length <= BUCKET_KEY_BYTES_MAX, "a key has 1 to 32768 bytes");
     this.#writes.write(bucket, key, value);
@@ -227,7 +228,9 @@ export class BoltBackend implements Backend {
     this.#writes.write(bucket, key, null);
   }
 
-  /** A read failed for those who write: half of their batch may be buffered, and nothing is written any more. */
+  /**
+   * Stops all further writes. Call when a read fails in the middle of a write batch, which may be left half buffered.
+   */
   fail(cause: unknown): void {
     this.#writes.fail(cause);
   }
@@ -237,15 +240,18 @@ export class BoltBackend implements Backend {
   }
 
   /**
-   * Resolves when everything written before is durable. Rejects with BackendOutOfSpaceError (it stays buffered) or
-   * BackendFatalError. With `bothMetaPages` both meta pages of the file name a transaction that holds it: damage to
-   * either does not lose it.
+   * Resolves when all earlier writes are durable. Rejects with BackendOutOfSpaceError (the writes stay buffered) or
+   * BackendFatalError. With `bothMetaPages`, both meta pages point to a transaction that contains the writes, so damage
+   * to either page does not lose them.
    */
   commit(options: { readonly bothMetaPages?: boolean } = {}): Promise<void> {
     return this.#writes.commit(options.bothMetaPages === true);
   }
 
-  /** On a full disk, where nothing can be committed, the reader has a copy of what is buffered. */
+  /**
+   * Commits, and returns a reader of the resulting transaction. If the disk is too full to commit, the reader gets a
+   * copy of the write buffer instead.
+   */
   async pin(): Promise<BoltPinnedReader> {
     try {
       await this.commit();
@@ -257,8 +263,8 @@ export class BoltBackend implements Backend {
   }
 
   /**
-   * As {@link pin}, but need not wait for the disk: unless very much is buffered, the reader has a copy of the
-   * references to that.
+   * Like {@link pin}, but usually does not wait for the disk: the reader gets a shallow copy of the write buffers,
+   * unless they are very large.
    */
   pinWithBuffers(): Promise<BoltPinnedReader> {
     const { buffer, committing } = this.#writes;
@@ -270,13 +276,16 @@ export class BoltBackend implements Backend {
     return Promise.resolve(this.pinCommitted(buffered));
   }
 
-  /** Pins the newest durable transaction without a commit: of what is buffered only what is given is in it. */
+  /** Pins the newest durable transaction without committing. The reader sees no buffered writes except `buffered`. */
   pinCommitted(buffered?: WriteBuffer): BoltPinnedReader {
     const file = this.#writes.file;
     return new BoltPinnedReader(file, this.#clock, { onRelease: () => this.#closeIfUnused(file), buffered });
   }
 
-  /** Whether the path still names the open file. Undefined while the member itself may be replacing or closing it. */
+  /**
+   * True if the path still refers to the open file. Undefined while the member itself may be replacing or closing the
+   * file.
+   */
   async isAtPath(): Promise<boolean | undefined> {
     const { file } = this.#writes;
     const isStable = (): boolean =>
@@ -285,7 +294,7 @@ export class BoltBackend implements Backend {
     return isStable() ? isAtPath : undefined;
   }
 
-  /** A file that was replaced lives until its last reader is gone. */
+  /** Closes a replaced file once its last reader has been released. */
   #closeIfUnused(file: BoltFile): void {
     if ((file === this.#writes.file && !this.#isLeftToReaders) || file.readerCount > 0) return;
     file.close().catch((error: unknown) => {
@@ -293,7 +302,10 @@ export class BoltBackend implements Backend {
     });
   }
 
-  /** The database as a stream of known size, consistent as of now; on a full disk with what is buffered. */
+  /**
+   * Returns a consistent snapshot of the database as a stream of known size. On a full disk it includes the buffered
+   * writes that could not be committed.
+   */
   async snapshot(): Promise<BoltSnapshot> {
     const startMs = this.#clock.now();
     let reader = await this.pin();
@@ -306,7 +318,7 @@ export class BoltBackend implements Backend {
     return snapshot;
   }
 
-  /** CRC32C over all buckets (Maintenance.Hash), in slices. */
+  /** Computes the CRC32C of all buckets (Maintenance.Hash), yielding to the event loop regularly. */
   async hash(ignores?: HashIgnore): Promise<number> {
     const reader = await this.pin();
     try {
@@ -317,16 +329,17 @@ export class BoltBackend implements Backend {
   }
 
   /**
-   * Copies everything into a new file while reads, writes and commits go on, then replaces the old one. Rejects and
-   * leaves all as it was when that fails before the switch. A call while one is under way has the outcome of that one.
+   * Copies all data into a new file while reads, writes and commits continue, then replaces the old file. A failure
+   * before the switch rejects and changes nothing. A call during a running defragmentation shares its result.
    */
   defragment(restRatio?: RestRatio): Promise<void> {
     return this.#defragmenter.run(restRatio);
   }
 
   /**
-   * Another file is about to take the name of this one: a defragmentation under way is given up, or has ended when this
-   * resolves, and later ones are refused, for they would put their copy in its place. Reads, writes and commits go on.
+   * Call before another file is renamed over this database. Cancels a running defragmentation, waits for it to stop,
+   * and rejects later ones, because they would overwrite the new file with their copy. Reads, writes and commits
+   * continue.
    */
   async retire(): Promise<void> {
     this.#retired = true;
@@ -334,8 +347,8 @@ export class BoltBackend implements Backend {
   }
 
   /**
-   * Commits what is buffered and closes the file. Rejects when that commit fails; the file is closed all the same.
-   * After {@link retire} its readers may go on to their end.
+   * Commits the buffered writes and closes the file. Rejects if that commit fails, but still closes the file. After
+   * {@link retire}, the file stays open until its existing readers finish.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

@@ -1,17 +1,17 @@
 /**
- * One bbolt file: opening and checking it, committing changes, pinning transactions.
+ * One bbolt file: opening and verifying it, committing changes, and pinning transactions for readers.
  *
  * Invariants:
- * - Pages of the transactions that the two meta pages name, and of pinned ones, are never written: a commit takes free
- *   pages only. So damage to the newer meta page costs one transaction and never the tree. (bbolt reuses what only the
- *   older one needs.)
- * - Order on disk: file length, pages, datasync, meta page, datasync. A crash in between leaves the transaction before.
- * - When a file is opened both meta pages are made to name the newest tree before the first commit: another program may
- *   have overwritten parts of the older one, and what a killed process wrote into a meta page can be read, but may not
- *   be on the disk, where an older one still counts.
- * - One commit at a time. A commit that finds no space for a page or its meta page is undone without a trace.
+ * - A commit writes only free pages. It never overwrites pages of pinned transactions or of the transactions that the
+ *   two meta pages point to. Damage to the newer meta page therefore loses one transaction, never the tree. (bbolt
+ *   reuses pages that only the older meta page needs.)
+ * - Write order: file length, pages, datasync, meta page, datasync. A crash in between leaves the previous transaction.
+ * - After opening and before the first commit, both meta pages are pointed at the newest tree. Another program may have
+ *   overwritten parts of the older tree. And a meta page that a killed process wrote may be only in the OS page cache,
+ *   while the disk still has an older one.
+ * - One commit runs at a time. A commit that runs out of space for a page or its meta page is rolled back completely.
  *
- * Source: bbolt 1.5 db.go, tx.go, bucket.go; etcd opens it with NoFreelistSync, as does this.
+ * Source: bbolt 1.5 db.go, tx.go, bucket.go. Like etcd, this code uses NoFreelistSync.
  */
 import { assert } from "../../base/assert.ts";
 import { PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
@@ -42,7 +42,7 @@ import type { TransactionState } from "./tree/bucket-state.ts";
 import { TreeLookup } from "./tree/tree-lookup.ts";
 
 export interface CommitTimes {
-  /** Milliseconds of merging trees, waits for other work included. */
+  /** Milliseconds spent merging changes into the trees, including time yielded to other work. */
   readonly buildMs: number;
   /** Milliseconds of writing and syncing. */
   readonly writeMs: number;
@@ -50,45 +50,45 @@ export interface CommitTimes {
 
 export interface BoltFileOptions {
   readonly clock: Clock;
-  /** Bytes of memory for pages, or a cache to share. */
+  /** The size in bytes of a new page cache, or an existing cache to share. */
   readonly cache: number | PageCache;
-  /** Gives up durability: no sync at all. */
+  /** Disables all fsync calls, and with them durability. */
   readonly unsafeNoFsync?: boolean;
 }
 
-/** A commit writes and syncs while it builds when this much waits. */
+/** While a commit builds its tree, it starts writing and syncing pages whenever this many bytes are ready. */
 const FLUSH_BYTES = 1 << 20;
 const GROW_BYTES_MIN = 65536;
 const GROW_BYTES_MAX = 16 << 20;
-/** A sector: every disk and file system writes it whole or not at all. */
+/** One sector, which every disk and file system writes atomically. */
 const META_WRITE_BYTES = 512;
 
 export class BoltFile {
   readonly file: File;
   readonly pager: Pager;
-  /** Reads single keys of the newest transaction. */
+  /** Looks up single keys in the newest transaction. */
   readonly lookup: TreeLookup;
   readonly #clock: Clock;
   readonly #cold: ColdPageReader;
   readonly #free: FreePages;
   #state: TransactionState;
-  /** Bytes up to the high-water mark (etcd's dbSize). Kept with the state, as every put asks for it. */
+  /** Bytes up to the high-water mark (etcd's dbSize). Stored instead of computed, because every put reads it. */
   sizeBytes: number;
-  /** Bytes of the pages that the newest transaction holds: neither free nor kept for a reader. */
+  /** Bytes in the pages of the newest transaction. Excludes free pages and pages kept only for readers. */
   dataBytes: number;
   #fileBytes: number;
-  /** No sync while a copy is made that nobody relies on yet. */
+  /** Whether commits fsync. False while the file is a copy under construction that nothing relies on yet. */
   sync: boolean;
   #committing: boolean;
-  /** When the commit under way last came a step further. */
+  /** The time at which the running commit last made progress. */
   #steppedMs: number;
-  /** Both meta pages name the newest tree. */
+  /** True if both meta pages point to the newest tree. */
   #isInBothMetaPages: boolean;
-  /** What the older meta page names, here or on the disk, may be gone in part. */
+  /** True if the tree that the older meta page points to, in the OS cache or on disk, may be partly overwritten. */
   #olderIsUnsure: boolean;
-  /** What was wrong with a meta page when the file was opened. */
+  /** The damage that was found in one meta page when the file was opened, if any. */
   readonly damagedMeta: FoundMeta["damage"];
-  /** Only of a file that was opened with a page map. */
+  /** Set only if the file was opened with a saved page map. */
   readonly #prefetch: FilePrefetch | undefined;
 
   private constructor(init: {
@@ -122,18 +122,19 @@ export class BoltFile {
   }
 
   /**
-   * Writes a database with empty buckets into an empty file. Durable when it resolves (but for the name in the folder).
+   * Writes a database with empty buckets into an empty file. The contents are durable when this resolves, but the
+   * caller must sync the directory entry.
    */
   static async create(file: File, pageSize: number, buckets: readonly string[], sync = true): Promise<void> {
-    // In one write, as bbolt does it: etcd does not start with a part of it that a kill has left.
+    // Use a single write, as bbolt does: etcd cannot start from a partial file that a killed process left.
     await file.writev([emptyDatabase(pageSize, buckets)], 0);
     if (sync) await file.datasync();
   }
 
   /**
-   * Reads a database: chooses the meta page, walks every page (which rebuilds the free pages and shows each entry to
-   * the visitor). If `maps` has the transaction's page map, the `key` bucket is left out.
-   * Rejects with {@link BoltDamagedError}, {@link BoltUnsupportedError} or FileError.
+   * Opens a database: chooses the meta page and walks every page, which rebuilds the free list and passes each entry to
+   * `visit`. If `maps` has a saved page map for the transaction, the `key` bucket is skipped. Rejects with
+   * {@link BoltDamagedError}, {@link BoltUnsupportedError} or FileError.
    */
   static async open(
     file: File,
@@ -172,17 +173,20 @@ export class BoltFile {
     });
   }
 
-  /** It was opened with a page map, so the pages of the `key` bucket were not verified. */
+  /** True if the file was opened with a saved page map, so that the pages of the `key` bucket were not verified. */
   get wasMapped(): boolean {
     return this.#prefetch !== undefined;
   }
 
-  /** The pages that the opening left out are still being read into the system's cache. */
+  /** True while the pages that opening skipped are still being prefetched into the OS page cache. */
   get isPrefetching(): boolean {
     return this.#prefetch?.isRunning === true;
   }
 
-  /** The seal of the newest meta page was damaged when the file was opened. The pages were verified without it. */
+  /**
+   * True if the newest meta page's seal (the record of the root page's checksum) was damaged when the file was opened.
+   * The pages were then verified without the seal.
+   */
   get hadDamagedSeal(): boolean {
     return this.pager.verifier.isCoverageInDoubt;
   }
@@ -192,25 +196,25 @@ export class BoltFile {
     return this.#state;
   }
 
-  /** Bytes of pages that the newest transaction or a pinned one holds (etcd's dbSizeInUse). */
+  /** Bytes in the pages of the newest transaction and of pinned ones (etcd's dbSizeInUse). */
   get sizeInUseBytes(): number {
     const { pageCount } = this.#state.meta;
     const unused = this.#free.freeCount + this.#free.pending.spareCount;
     return (pageCount - Math.min(pageCount, unused)) * this.pager.pageSize;
   }
 
-  /** Bytes of replaced pages that only pinned readers keep from reuse. */
+  /** Bytes in replaced pages that cannot be reused only because pinned readers need them. */
   get pinnedBytes(): number {
     const { pending } = this.#free;
     return (pending.count - pending.spareCount) * this.pager.pageSize;
   }
 
-  /** Valid only while no commit has taken pages that its transaction does not name yet. */
+  /** Valid only when no unpublished commit has allocated pages. */
   #countDataBytes(): number {
     return (this.#state.meta.pageCount - this.#free.freeCount - this.#free.pending.count) * this.pager.pageSize;
   }
 
-  /** Both meta pages name the newest transaction's tree: damage to one of them costs nothing. */
+  /** True if both meta pages point to the newest tree, so that damage to one of them loses nothing. */
   get isInBothMetaPages(): boolean {
     return this.#isInBothMetaPages;
   }
@@ -219,12 +223,15 @@ export class BoltFile {
     return this.#free.pending.readerCount;
   }
 
-  /** The free pages; for the checker. */
+  /** The free list, for the consistency checker. */
   get freePages(): FreePages {
     return this.#free;
   }
 
-  /** Of the newest transaction, for the next process: pages that only readers or the older meta page need are free. */
+  /**
+   * Returns the page map (used pages and checksums) of the newest transaction, to be saved for the next process. Pages
+   * that only readers or the older meta page need count as free.
+   */
   pageMap(): PageMap {
     assert(!this.#committing, "pages are mapped between commits");
     const { pageCount } = this.#state.meta;
@@ -238,7 +245,7 @@ export class BoltFile {
     return { used, checksums };
   }
 
-  /** Keeps the pages of the newest transaction until {@link unpin}. */
+  /** Protects the pages of the newest transaction from reuse until {@link unpin}. */
   pin(): TransactionState {
     this.#free.pending.addReader(this.#state.meta.txid);
     return this.#state;
@@ -257,9 +264,9 @@ export class BoltFile {
   }
 
   /**
-   * Merges the changes into the file and makes them durable. Rejects with {@link BackendOutOfSpaceError} when they have
-   * to be committed again for want of space; any other rejection leaves the file in a state that must not be written to
-   * again. With `bothMetaPages` both meta pages name the outcome.
+   * Merges the changes into the file and makes them durable. Rejects with {@link BackendOutOfSpaceError} if the disk is
+   * full; the changes must then be committed again. After any other rejection the file must not be written again. With
+   * `bothMetaPages`, both meta pages point to the result.
    */
   async commit(changes: BucketChanges, options: { readonly bothMetaPages?: boolean } = {}): Promise<CommitTimes> {
     assert(!this.#committing, "one commit at a time");
@@ -287,14 +294,14 @@ export class BoltFile {
       throw foundNoSpace(error) ? new BackendOutOfSpaceError(this.file.path, error) : error;
     } finally {
       this.#committing = false;
-      // For readers that left meanwhile: their pages may be the room that this commit lacked.
+      // Free the pages of readers that were released during the commit. A retry after a full disk may need that space.
       this.#release();
       this.pager.cache.trim();
     }
     return { buildMs, writeMs: this.#clock.now() - startMs - buildMs };
   }
 
-  /** For how long the commit under way has waited for one step of the disk, milliseconds. 0 without a commit. */
+  /** Milliseconds for which the running commit has waited on a single disk operation, or 0 if no commit is running. */
   stallMs(): number {
     return this.#committing ? this.#clock.now() - this.#steppedMs : 0;
   }
@@ -312,7 +319,7 @@ export class BoltFile {
     this.#release();
   }
 
-  /** Writes the next transaction, which changes nothing: then both meta pages name the newest tree. */
+  /** Writes an empty transaction, so that both meta pages point to the newest tree. */
   async #publishToOtherMetaPage(): Promise<void> {
     const meta = { ...this.#state.meta, txid: this.#state.meta.txid + 1 };
     await this.#writeMeta(meta);
@@ -323,9 +330,9 @@ export class BoltFile {
   }
 
   /**
-   * A file system that writes nothing in place may have no room for it: then the old one must still be there, for the
-   * pages that the new one names are written again. So the write and the sync are two steps, and the write is a sector.
-   * Nobody reads the rest of the page.
+   * Writes and syncs a meta page. On a copy-on-write file system the write may run out of space. The old meta page must
+   * then be intact, because the pages that the new one points to will be overwritten. So the write and the sync are
+   * separate steps, and only one sector is written. The rest of the page is never read.
    */
   async #writeMeta(meta: TransactionState["meta"]): Promise<void> {
     this.#steppedMs = this.#clock.now();
@@ -335,7 +342,7 @@ export class BoltFile {
     if (this.sync) await this.file.datasync();
   }
 
-  /** Pages of the persisted freelist that another program left. */
+  /** Returns the length in pages of a freelist that another program persisted. */
   async #freelistPages(id: number): Promise<number> {
     const head = new Uint32Array(PAGE_HEADER_BYTES / 4);
     await this.file.read(new Uint8Array(head.buffer), id * this.pager.pageSize);
@@ -343,8 +350,8 @@ export class BoltFile {
   }
 
   /**
-   * The file is as long as its pages before a meta page says so (Go maps it). In steps: lengths cost a journal entry
-   * each.
+   * Extends the file to cover all pages before a meta page counts them, because Go's bbolt memory-maps the file. Grows
+   * in large steps, since each length change costs a file-system journal entry.
    */
   async #grow(pageCount: number): Promise<void> {
     const bytes = pageCount * this.pager.pageSize;
@@ -375,16 +382,16 @@ export class BoltFile {
         await this.#grow(this.#free.pageCount);
         writing = transaction.writer.flush();
         if (this.sync) writing = writing.then(() => earlySync.begin());
-        // Awaited before the next flush or at the end.
+        // Avoid an unhandled rejection. `writing` is awaited before the next flush or at the end.
         writing.catch(() => undefined);
       }
     } catch (error) {
-      // Nothing may be under way when the commit is undone. A failed write goes before other errors.
+      // No write may be in flight when the commit is rolled back. A write error takes precedence over other errors.
       const [written] = await Promise.allSettled([writing]);
       throw written.status === "rejected" ? written.reason : error;
     } finally {
       this.#cold.end();
-      // Its failure is final, and so goes before a want of space.
+      // A failed fsync is fatal, so its error takes precedence over an out-of-space error.
       await earlySync.ended();
       this.#steppedMs = this.#clock.now();
     }
@@ -400,7 +407,7 @@ export class BoltFile {
   }
 }
 
-/** Of a write: after a sync that failed, what is on disk is unknown. */
+/** True if a write ran out of space. A failed fsync does not count, because the state on disk is unknown after it. */
 function foundNoSpace(error: unknown): boolean {
   return isOutOfSpace(error) && error.operation !== "datasync";
 }

@@ -1,4 +1,7 @@
-/** Reading a bbolt file at opening: which transaction it holds, what that reaches, and so what is free. */
+/**
+ * Reads a bbolt file when it is opened: finds the newest transaction, walks the pages that it reaches, and derives the
+ * free list from them.
+ */
 import { utf8Text } from "../../base/bytes.ts";
 import { decodeBucketValue } from "../../codec/bolt/bucket-value.ts";
 import { PAGE_HEADER_BYTES } from "../../codec/bolt/layout.ts";
@@ -18,29 +21,35 @@ import type { BucketState } from "./tree/bucket-state.ts";
 import { TreeWalk, type WalkVisitor } from "./tree/tree-walk.ts";
 
 /**
- * Sees every entry of a bucket in key order while the file is opened. The entry and its views are good until it
- * returns.
+ * Receives every entry of a bucket in key order while the file is opened. The entry and its views are valid only during
+ * the call.
  */
 export type EntryVisitor = (bucket: string, entry: StoredEntry) => void;
 
 export interface FoundMeta {
   /** The valid meta page with the higher txid. */
   readonly meta: Meta;
-  /** What is wrong with the other meta page: had it been newer, this is the transaction before. */
+  /** Set if the other meta page is damaged. If that page was the newer one, `meta` is the previous transaction. */
   readonly damage: { readonly offset: number; readonly reason: string } | undefined;
-  /** Its seal is damaged, or may be: `meta.rootChecksum` is a recovered one (`seal-recovery.ts`). */
+  /**
+   * Set if the meta page's seal (the record of the root page's checksum) is or may be damaged. `meta.rootChecksum` is
+   * then a recovered value (`seal-recovery.ts`).
+   */
   readonly hasDoubtfulSeal?: true;
 }
 
-/** Is asked once the file is locked. */
+/** Supplies a page map that was saved at the last clean shutdown. It is queried after the file is locked. */
 export interface PageMapSource {
-  /** How much of a file that is opened with a map is prefetched: the system cannot cache more than the memory limit. */
+  /** The most bytes to prefetch when the file is opened with a map. The OS cannot cache more than the memory limit. */
   readonly prefetchBytesMax: number;
-  /** Undefined unless it has the map of exactly this transaction, which has checksums and two sound meta pages. */
+  /**
+   * Returns the saved map, but only if it is for exactly this transaction, and the file has checksums and two valid
+   * meta pages.
+   */
   pageMapOf(found: FoundMeta): Promise<PageMap | undefined>;
 }
 
-/** Which transaction a file holds. Rejects with {@link BoltDamagedError} when no meta page tells. */
+/** Finds the newest transaction of a file. Rejects with {@link BoltDamagedError} if neither meta page is usable. */
 export async function readMeta(file: File, fileBytes: number): Promise<FoundMeta> {
   const damaged = (reason: string): BoltDamagedError => new BoltDamagedError(file.path, -1, 0, reason);
   if (fileBytes === 0) throw damaged("the file is empty");
@@ -55,7 +64,7 @@ export async function readMeta(file: File, fileBytes: number): Promise<FoundMeta
       found = { newest: first, damage: { offset: meta.pageSize, reason: "another page size" } };
     else found = second.meta.txid > meta.txid ? { newest: second, other: first } : { newest: first, other: second };
   } else {
-    // Where the second one is depends on the page size, which the first one would tell.
+    // The second meta page's offset depends on the page size, which is in the damaged first one. Try each size.
     for (let pageSize = 1024; pageSize <= 65536 && found === undefined; pageSize *= 2) {
       const second = await readMetaAt(file, pageSize);
       if (second.ok && second.meta.pageSize === pageSize)
@@ -86,7 +95,7 @@ async function readMetaAt(file: File, offset: number): Promise<ReturnType<typeof
   return decodeMeta(bytes.subarray(0, got));
 }
 
-/** As {@link walkFile}, for a file that the system may not have cached. */
+/** Like {@link walkFile}, but starts prefetching the file if reads show that it is not in the OS page cache. */
 export async function walkColdFile(
   pager: Pager,
   clock: Clock,
@@ -104,8 +113,9 @@ export async function walkColdFile(
 }
 
 /**
- * As {@link walkFile}, but leaves out the `key` bucket, of which the map tells enough. Its pages are prefetched in the
- * background instead (ADR 0064). The caller stops the prefetch before it closes the file.
+ * Like {@link walkFile}, but skips the `key` bucket, whose used pages and checksums come from the saved map. Those
+ * pages are prefetched in the background instead (ADR 0064). The caller must stop the prefetch before it closes the
+ * file.
  */
 export async function walkMappedFile(
   pager: Pager,
@@ -116,7 +126,7 @@ export async function walkMappedFile(
 ): Promise<WalkedFile> {
   const chunks = usedChunks(map.used, { pageSize: meta.pageSize, bytesMax: prefetchBytesMax });
   const prefetch = new FilePrefetch(pager.file, chunks);
-  // Before the walk, since the leases may lie all over the file.
+  // Start prefetching before the walk, since the lease bucket's pages may be scattered across the file.
   prefetch.begin();
   try {
     pager.verifier.adopt(map.checksums);
@@ -134,7 +144,7 @@ interface WalkedFile {
   readonly prefetch?: FilePrefetch;
 }
 
-/** Visits and verifies every page that the transaction reaches, with a new pager: what is not reached is free. */
+/** Visits and verifies every page that the transaction reaches. All other pages are free. `pager` must be new. */
 export function walkFile(pager: Pager, clock: Clock, meta: Meta, visit: EntryVisitor | undefined): Promise<WalkedFile> {
   return pager.verifier.learn(meta, () => walkTrees(pager, clock, meta, visit));
 }
@@ -146,7 +156,7 @@ async function walkTrees(
   visit: EntryVisitor | undefined,
   skipped?: Bucket,
 ): Promise<WalkedFile> {
-  // 1: used, as the two meta pages are. Pages beyond the file read as undefined.
+  // 1 marks a used page, starting with the two meta pages. Page numbers beyond the file read as undefined.
   const used = new Uint8Array(meta.pageCount).fill(1, 0, 2);
   const path = pager.file.path;
   const use = (page: NodePage): void => {

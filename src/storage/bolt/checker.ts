@@ -1,9 +1,9 @@
 /**
- * Checks a whole bbolt file: all that `bbolt check` does (tx_check.go), and what it does not: that a separator is its
- * child's first key, that branches have two children, that all leaves of a tree lie on one level, that no page is lost
- * between the tree and a given free-page map.
+ * Checks the consistency of a whole bbolt file. It checks everything that `bbolt check` does (tx_check.go), and also
+ * that each separator key is its child's first key, that branches have at least two children, that all leaves of a tree
+ * are at the same depth, and that every page is either in the tree or in a given free-page map.
  *
- * It shares only the page codec with the code it checks: it reads the file by itself.
+ * The checker reads the file itself, and shares only the page codec with the code that it checks.
  */
 import { compareBytes, utf8Text } from "../../base/bytes.ts";
 import { decodeBucketValue } from "../../codec/bolt/bucket-value.ts";
@@ -15,7 +15,7 @@ import type { File } from "../../io/file-system.ts";
 import type { FreePages } from "./freelist/free-pages.ts";
 
 export interface CheckReport {
-  /** One sentence each; empty when all is well. */
+  /** One sentence per problem. Empty if the file is consistent. */
   readonly problems: readonly string[];
   readonly pagesReachable: number;
 }
@@ -27,7 +27,8 @@ const WINDOWS_MAX = 16;
 const PAGES_PER_SLICE = 64;
 
 /**
- * Reads the newest transaction of a file that nobody writes to. With `free` no page may be neither reachable nor free.
+ * Checks the newest transaction of a file that is not being written. If `free` is given, every page must be either
+ * reachable or free.
  */
 export async function checkBoltFile(file: File, clock: Clock, free?: FreePages): Promise<CheckReport> {
   const check = new Checker(file, clock);
@@ -112,7 +113,7 @@ class Checker {
     if (depths.size > 1) this.#problem(`${name}: leaves lie on different levels (${[...depths].join(", ")})`);
   }
 
-  /** Returns the first key below the page. */
+  /** Checks the subtree at page `id`, and returns its first key. */
   async #node(
     id: number,
     bounds: KeyBounds,
@@ -257,7 +258,7 @@ class Checker {
   async #window(index: number): Promise<Uint8Array> {
     const known = this.#windows.get(index);
     if (known !== undefined) return known;
-    // Zeros past the end of the file: no page checks out there.
+    // Bytes past the end of the file stay zero, so any page there fails its check.
     const window = new Uint8Array(WINDOW_BYTES);
     await this.#file.read(window, index * WINDOW_BYTES);
     if (this.#windows.size >= WINDOWS_MAX) this.#windows.delete(this.#windows.keys().next().value!);

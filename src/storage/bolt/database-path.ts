@@ -1,4 +1,4 @@
-/** The folder around a database file: leftovers of crashes in it. */
+/** Handles what a crash can leave of a database: a defragmentation's temporary copy, or a partly created file. */
 import { baseNameOf, parentOf } from "../../base/text/parent-path.ts";
 import { Bucket } from "../../core/mvcc/backend.ts";
 import { removeFilesNamed } from "../../io/discard.ts";
@@ -6,8 +6,8 @@ import type { File, FileSystem } from "../../io/file-system.ts";
 import { DEFAULT_PAGE_BYTES, emptyDatabase } from "./empty-database.ts";
 
 /**
- * Removes the copy that a defragmentation left when a crash cut it short. Only for the process that has locked the
- * database: else the defragmentation may still run.
+ * Removes the temporary copy of a defragmentation that a crash interrupted. The caller must hold the database lock, or
+ * else that defragmentation could still be running.
  */
 export async function removeLeftovers(fileSystem: FileSystem, path: string): Promise<void> {
   const prefix = `${baseNameOf(path)}.tmp.`;
@@ -15,8 +15,9 @@ export async function removeLeftovers(fileSystem: FileSystem, path: string): Pro
 }
 
 /**
- * An empty file, or one that has not come beyond its creation: no longer than a fresh one, and all zero where the meta
- * pages go, or with nothing but parts of a fresh one with this page size, as a power failure leaves them.
+ * True if the file is empty or its creation never finished. That means that it is no longer than a new database, and
+ * either has only zeros where the meta pages go, or has only fragments of a new database with this page size, as after
+ * a power failure.
  */
 export async function wasNeverCreated(file: File, pageSize: number = DEFAULT_PAGE_BYTES): Promise<boolean> {
   const size = await file.size();

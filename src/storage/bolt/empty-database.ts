@@ -1,4 +1,4 @@
-/** What a database file holds when it is created. */
+/** The contents of a newly created database file. */
 import { assert } from "../../base/assert.ts";
 import { isPageSize } from "../../codec/bolt/layout.ts";
 import { encodeMeta } from "../../codec/bolt/meta.ts";
@@ -7,10 +7,10 @@ import { sealPage } from "../../codec/bolt/page-checksum.ts";
 import { crc32c } from "../crc32c.ts";
 import { writeEmptyBuckets } from "./tree/bucket-state.ts";
 
-/** Of a new file, unless another size is asked for. */
+/** The default page size of a new file. */
 export const DEFAULT_PAGE_BYTES = 4096;
 
-/** The two meta pages, and a root with these buckets. */
+/** Returns the two meta pages and a root page with these buckets, all empty. */
 export function emptyDatabase(pageSize: number, buckets: readonly string[]): Uint8Array {
   assert(isPageSize(pageSize), "a page size that bbolt knows");
   const bytes = new Uint8Array(pageSize * 3);

@@ -1,11 +1,11 @@
-/** What can go wrong with a bbolt file, as types: callers decide by class and field, never by text. */
+/** The error classes of the bbolt backend. Callers distinguish errors by class and field, never by message text. */
 import { type ByteRange, DamageError } from "../../base/errors/damage-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 
-/** The file is not what it should be. Names file, page and reason. */
+/** The database file is corrupt. The message names the file, the page and the reason. */
 export class BoltDamagedError extends DamageError {
   override readonly name = "BoltDamagedError";
-  /** Page number, -1 when it is about the file as a whole. */
+  /** The page number, or -1 if the damage concerns the whole file. */
   readonly page: number;
 
   constructor(path: string, page: number, offset: number, reason: string, failedRead?: ByteRange) {
@@ -15,10 +15,10 @@ export class BoltDamagedError extends DamageError {
   }
 }
 
-/** The page is well formed, but is not what was written. */
+/** The page is well formed, but does not match its checksum. */
 export class BoltChecksumError extends BoltDamagedError {}
 
-/** A sound file with something in it that etcd never writes (nested buckets). */
+/** The file is valid, but uses a bbolt feature that etcd never does (nested buckets). */
 export class BoltUnsupportedError extends Error {
   override readonly name = "BoltUnsupportedError";
   readonly path: string;
@@ -31,7 +31,7 @@ export class BoltUnsupportedError extends Error {
   }
 }
 
-/** Another process, or another open in this one, holds the file. */
+/** The file is locked by another process, or by another open handle in this process. */
 export class BoltLockedError extends Error {
   override readonly name = "BoltLockedError";
   readonly path: string;
@@ -42,7 +42,7 @@ export class BoltLockedError extends Error {
   }
 }
 
-/** The disk is full. Nothing is lost: the writes stay buffered, reads see them, a later commit takes them along. */
+/** The disk is full. Nothing is lost: the writes stay buffered, reads see them, and a later commit writes them. */
 export class BackendOutOfSpaceError extends Error {
   override readonly name = "BackendOutOfSpaceError";
 
@@ -52,8 +52,8 @@ export class BackendOutOfSpaceError extends Error {
 }
 
 /**
- * The disk failed a commit, or a read in the middle of a batch: what is durable or buffered is unknown, so nothing is
- * written any more. Reads may go on.
+ * A commit, or a read in the middle of a write batch, failed on disk. It is unknown which writes are durable or
+ * buffered, so nothing more is written. Reads may continue.
  */
 export class BackendFatalError extends Error {
   override readonly name = "BackendFatalError";

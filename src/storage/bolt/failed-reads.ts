@@ -1,6 +1,7 @@
 /**
- * Reads that end with EIO. One is only a suspicion: the place is damaged if it then cannot be read from the disk
- * either, and for as long as that lasts. Errors of a controller or a network volume often pass by themselves.
+ * Handles reads that fail with EIO. A single failure only makes the range suspect, since errors from a disk controller
+ * or a network volume are often transient. The range counts as damaged if a second read from the disk fails too, and
+ * only until a read succeeds.
  */
 import type { ByteRange } from "../../base/errors/damage-error.ts";
 import type { File } from "../../io/file-system.ts";
@@ -9,7 +10,7 @@ import type { PageVerifier } from "./page-verifier.ts";
 
 export type PageReads = Readonly<Pick<File, "path" | "read" | "readSync">>;
 
-/** Reads as `file` does, and tells of each EIO before it is thrown. */
+/** Wraps `file` so that `onFailure` is called with the byte range of each EIO before the error is thrown. */
 export function watchedReads(file: PageReads, onFailure: (range: ByteRange) => void): PageReads {
   const failed = (error: unknown, { length }: Uint8Array, position: number): never => {
     if (isUnreadable(error)) onFailure({ position, length });
@@ -30,7 +31,7 @@ export function watchedReads(file: PageReads, onFailure: (range: ByteRange) => v
   };
 }
 
-/** Reads the place of a failed read again, and records or ends the damage. The caller keeps the file open. */
+/** Rereads the range of a failed read, and records or clears the damage. The caller must keep the file open. */
 export async function recheckFailedRead(file: File, verifier: PageVerifier): Promise<void> {
   const range = verifier.failedRead;
   if (range === undefined) return;

@@ -1,4 +1,4 @@
-/** A bbolt file opened for reading while no server has it: for etcdutl, a start and tests. */
+/** Opens a bbolt file read-only while no server is using it. For etcdutl, member startup and tests. */
 import type { Clock } from "../../io/clock.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
@@ -13,11 +13,11 @@ export interface OfflineOptions {
   readonly clock: Clock;
   readonly path: string;
   /**
-   * Refuse a file that a server has open; default true. Off for files that are nobody's, like snapshots in read-only
-   * folders.
+   * Whether to lock the file, which fails if a server has it open. Default true. Turn it off for files that no server
+   * owns, such as snapshots in read-only directories.
    */
   readonly lock?: boolean;
-  /** Memory for pages in bytes; default 32 MB. */
+  /** The page cache size in bytes. Default 32 MB. */
   readonly cacheBytes?: number;
   readonly visit?: EntryVisitor;
 }
@@ -25,7 +25,7 @@ export interface OfflineOptions {
 const CACHE_BYTES = 32 << 20;
 
 export class OfflineBolt {
-  /** Its newest transaction: get, scan, scanSlices, bucketNames, sizeBytes. */
+  /** A reader of the file's newest transaction. */
   readonly reader: BoltPinnedReader;
   readonly #file: File;
   readonly #clock: Clock;
@@ -50,7 +50,7 @@ export class OfflineBolt {
     }
   }
 
-  /** As `bbolt check`, and more. */
+  /** Runs the checks of `bbolt check`, and the additional ones in `checker.ts`. */
   check(): Promise<CheckReport> {
     return checkBoltFile(this.#file, this.#clock);
   }

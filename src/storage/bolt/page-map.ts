@@ -1,16 +1,16 @@
 /**
- * What the walk at an opening finds out about the pages of a transaction: which are free, and the checksums of the
- * others. With a map from an earlier process, the `key` bucket need not be walked (ADR 0064).
+ * A page map holds what the tree walk at open learns about a transaction: which pages are free, and the checksums of
+ * the others. With a map that an earlier process saved, the `key` bucket need not be walked (ADR 0064).
  */
 import type { ChunkSteps, RecordReader, RecordWriter } from "../../codec/chunked-records.ts";
 
-/** Of one record. */
+/** The number of pages that one saved record describes. */
 const RECORD_PAGES = 16_384;
 
 export interface PageMap {
-  /** By page: 1 if the transaction reaches it, or it is a meta page. */
+  /** For each page, 1 if the transaction reaches it or it is a meta page, otherwise 0. */
   readonly used: Uint8Array;
-  /** By the first page of a node. */
+  /** Each node's checksum, indexed by the number of its first page. */
   readonly checksums: Uint32Array;
 }
 

@@ -1,12 +1,12 @@
 /**
- * The one check that every branch and leaf page passes on its way from the file into memory (ADR 0057).
+ * Verifies every branch and leaf page that is read from the file into memory (ADR 0057).
  *
- * It knows the checksum of each page in use, four bytes a page: from the page's parent when the file is opened, or from
- * the commit that wrote it. So a page can be verified without its parent.
+ * The verifier keeps the checksum of each page in use, at four bytes per page. It gets the checksum from the page's
+ * parent when the file is opened, or from the commit that wrote the page. So a page can be verified without its parent.
  *
- * Readers fetch bytes in whichever way suits them and ask {@link PageVerifier.isSound}. If anything is wrong they call
- * {@link PageVerifier.reread}, which alone decides that a page is damaged. Only a reader whose transaction is still
- * pinned may call it: other pages may have been written again.
+ * Callers read bytes in any way they like and then call {@link PageVerifier.isSound}. If that fails they call
+ * {@link PageVerifier.reread}, which alone declares a page damaged. A caller may reread only while its transaction is
+ * pinned, because otherwise the page may have been overwritten.
  */
 import type { ByteRange } from "../../base/errors/damage-error.ts";
 import { wordsOf } from "../../codec/bolt/layout.ts";
@@ -17,13 +17,13 @@ import type { File } from "../../io/file-system.ts";
 import { crc32c } from "../crc32c.ts";
 import { BoltChecksumError, BoltDamagedError } from "./errors.ts";
 
-/** What one read takes; bbolt's values are shorter (MaxValueSize). */
+/** The maximum size of one read. bbolt's values are shorter than this (MaxValueSize). */
 const RUN_BYTES_MAX = 2 ** 31 - 1;
 
 export interface DamageListener {
-  /** Called when the file's damage has changed, in the middle of the read that failed: it must not use the database. */
+  /** Called when new damage is recorded. It runs within the failing read, so it must not use the database. */
   damaged(error: BoltDamagedError): void;
-  /** A page was wrong at the first read and right at the second. */
+  /** Called when a page failed verification on the first read and passed on the second. */
   misread(page: number): void;
 }
 
@@ -32,16 +32,16 @@ type PageSource = Pick<File, "path" | "readSync">;
 export class PageVerifier {
   listener: DamageListener | undefined;
   /**
-   * Set before {@link learn} if the root's checksum is not from a valid seal: the tree may hold pages of another
-   * program.
+   * True if the root's checksum does not come from a valid meta page seal (`seal-recovery.ts`), so that the tree may
+   * contain pages without checksums from another program. Set it before {@link learn}.
    */
   isCoverageInDoubt: boolean;
   readonly #file: PageSource;
   readonly #pageSize: number;
   #bounds: NodeBounds;
-  /** By the first page of a node. Those of free pages are stale. */
+  /** Each node's checksum, indexed by the number of its first page. The entries of free pages are stale. */
   #checksums: Uint32Array;
-  /** Every page in use has a checksum. Otherwise only those have one that this process wrote. */
+  /** True if every page in use has a checksum. Otherwise only the pages that this process wrote have one. */
   #isCovered: boolean;
   #isLearning: boolean;
   #damage: BoltDamagedError | undefined;
@@ -60,7 +60,7 @@ export class PageVerifier {
     this.#suspect = undefined;
   }
 
-  /** Page numbers are below this. */
+  /** The number of pages in the file. */
   get pageCount(): number {
     return this.#bounds.pageCount;
   }
@@ -73,22 +73,25 @@ export class PageVerifier {
     this.#checksums = checksums;
   }
 
-  /** Known after {@link learn}. */
+  /** True if every page in use has a checksum. Valid after {@link learn}. */
   get isCovered(): boolean {
     return this.#isCovered;
   }
 
-  /** The first damage that was found in the file. Wrong bytes go before a failed read. */
+  /** The first damage that was found in the file. Corrupt bytes take precedence over an unreadable range. */
   get damage(): BoltDamagedError | undefined {
     return this.#damage;
   }
 
-  /** What is to be read again (`failed-reads.ts`). Nothing once wrong bytes are known. */
+  /**
+   * The range of a failed read that should be retried (`failed-reads.ts`). Undefined once corrupt bytes have been
+   * found.
+   */
   get failedRead(): ByteRange | undefined {
     return this.#damage === undefined ? this.#suspect : this.#damage.failedRead;
   }
 
-  /** A read has failed once. */
+  /** Records that a read of this range has failed once. */
   suspect(range: ByteRange): void {
     this.#suspect ??= range;
   }
@@ -99,13 +102,13 @@ export class PageVerifier {
     return this.record(new BoltDamagedError(this.#file.path, page, range.position, "the disk cannot read it", range));
   }
 
-  /** The disk has delivered {@link failedRead}. Its pages are verified whenever they are used. */
+  /** Clears {@link failedRead} after a successful reread. Its pages are verified later, whenever they are used. */
   readAgain(range: ByteRange): void {
     if (this.#suspect === range) this.#suspect = undefined;
     if (this.#damage?.failedRead === range) this.#damage = undefined;
   }
 
-  /** Runs the first walk over a transaction, in which each verified page gives the checksums of its children. */
+  /** Runs the first walk over a transaction. During it, each verified page supplies the checksums of its children. */
   async learn<T>({ root, rootChecksum }: Meta, walk: () => Promise<T>): Promise<T> {
     this.#isCovered = rootChecksum !== undefined;
     this.#isLearning = this.#isCovered;
@@ -117,7 +120,7 @@ export class PageVerifier {
     }
   }
 
-  /** Before {@link learn}: the checksums of the pages that its walk leaves out. */
+  /** Loads saved checksums for the pages that the first walk will skip. Call before {@link learn}. */
   adopt(checksums: Uint32Array): void {
     this.#checksums.set(checksums);
   }
@@ -126,25 +129,31 @@ export class PageVerifier {
     return this.#checksums[id] ?? NO_CHECKSUM;
   }
 
-  /** Completes a page that is about to be written, after its children. Its data ends at `dataEnd` in `page.bytes`. */
+  /**
+   * Stores the children's checksums and the page's own checksum in a page that is about to be written. Its children
+   * must be sealed first. Its data ends at `dataEnd` in `page.bytes`.
+   */
   seal(page: NodePage, dataEnd: number): void {
     if (hasLinks(page))
       for (let i = 0; i < page.count; i++) page.words[linkWord(page, i)] = this.checksumOf(linkedPage(page, i));
     this.#checksums[page.id] = sealPage(page, dataEnd, crc32c);
   }
 
-  /** Bytes of the node whose header is at `at`, overflow pages included; undefined if the header cannot be right. */
+  /**
+   * Returns the size in bytes of the node whose header is at `at`, including overflow pages. Undefined if the header is
+   * invalid.
+   */
   lengthOf(words: Uint32Array, at: number, id: number): number | undefined {
     const overflow = overflowOf(words, at);
     return this.#overflowFault(id, overflow) === undefined ? (overflow + 1) * this.#pageSize : undefined;
   }
 
-  /** Whether the page is what was written, and reads of its elements stay inside it. */
+  /** True if the page matches its checksum and all its elements lie within its bounds. */
   isSound(page: NodePage): boolean {
     return this.#fault(page) === undefined;
   }
 
-  /** Reads a page a second time, into memory of its own. Throws BoltDamagedError or FileError. */
+  /** Reads a page a second time, into a new buffer, and verifies it. Throws BoltDamagedError or FileError. */
   reread(id: number, source: PageSource = this.#file): NodePage {
     let page = this.#read(source, id, 1);
     const overflow = overflowOf(page.words, 0);
@@ -165,7 +174,7 @@ export class PageVerifier {
     return this.record(new BoltDamagedError(this.#file.path, id, id * this.#pageSize, reason));
   }
 
-  /** Records damage that was found in this file in another way. */
+  /** Records damage in this file, including damage that other code detected. Returns `error`. */
   record(error: BoltDamagedError): BoltDamagedError {
     const known = this.#damage;
     if (known !== undefined && (known.failedRead === undefined || error.failedRead !== undefined)) return error;

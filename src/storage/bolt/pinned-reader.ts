@@ -1,6 +1,6 @@
 /**
- * A pinned transaction: reads that no later write changes, also long ones in slices. Writes that are not in the file
- * may lie over it.
+ * Reads a pinned transaction, which later writes do not change. Long scans yield to the event loop. Uncommitted writes
+ * may be layered on top of the transaction.
  */
 import { assert } from "../../base/assert.ts";
 import type { PinnedReader } from "../../core/mvcc/backend.ts";
@@ -19,7 +19,7 @@ export class BoltPinnedReader implements PinnedReader {
   readonly #clock: Clock;
   readonly #lookup: TreeLookup;
   readonly #onRelease: (() => void) | undefined;
-  /** Lies over the transaction; does not change any more. */
+  /** An immutable copy of uncommitted writes, which override the transaction's data. */
   readonly buffered: WriteBuffer | undefined;
   #released: boolean;
 
@@ -42,12 +42,12 @@ export class BoltPinnedReader implements PinnedReader {
     return this.#released;
   }
 
-  /** Names in byte order, also of buckets that etcd does not know. */
+  /** The bucket names in byte order, including buckets that etcd does not know. */
   get bucketNames(): readonly string[] {
     return [...this.state.buckets.keys()];
   }
 
-  /** Takes names of buckets that etcd does not know too. */
+  /** Also accepts the names of buckets that etcd does not know. */
   get(bucket: string, key: Uint8Array): Uint8Array | undefined {
     assert(!this.#released, "a released reader is not read");
     const buffered = this.buffered?.bucket(bucket)?.get(key);
@@ -67,9 +67,10 @@ export class BoltPinnedReader implements PinnedReader {
   }
 
   /**
-   * As {@link scan} for ranges of any size: reads ahead, holds the loop for one slice at a time. Views are good until
-   * the visitor returns. The reader must not be released before it resolves. `pause` is asked after some entries each:
-   * a promise is waited for. Leaves bypass the cache unless `shouldCache` says otherwise (see {@link walkEntries}).
+   * Like {@link scan}, for ranges of any size: reads ahead, and yields to the event loop after each time slice. Views
+   * are valid until the visitor returns. The reader must not be released before the scan resolves. `pause` is called
+   * after each leaf, and a promise that it returns is awaited. Leaves bypass the cache unless `shouldCache` returns
+   * true (see {@link walkEntries}).
    */
   async scanSlices(
     bucket: string,
@@ -90,7 +91,7 @@ export class BoltPinnedReader implements PinnedReader {
     return isComplete && (over === undefined || over.visitBefore(to));
   }
 
-  /** May be called more than once. */
+  /** Unpins the transaction. May be called more than once. */
   release(): void {
     if (this.#released) return;
     this.#released = true;

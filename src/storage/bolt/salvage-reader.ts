@@ -1,9 +1,10 @@
 /**
- * Reads the intact pages of a damaged bbolt file. Unlike every other reader it goes on after a bad page, and records
- * the key range below that page as a hole.
+ * Reads the intact pages of a damaged bbolt file. Unlike every other reader, it continues after a bad page, and records
+ * the key range of that page's subtree as a hole.
  *
- * A page that no intact parent links to is *unlinked*. It may be in use or long freed, and nothing in it tells which.
- * In a file with checksums (ADR 0057) a page is returned only if it matches its own checksum or a parent's link.
+ * A page that no intact parent links to is *unlinked*. Its contents do not show whether it is in use or was freed long
+ * ago. In a file with checksums (ADR 0057), a page is returned only if it matches its own stored checksum or the one in
+ * a parent.
  */
 import { utf8Text } from "../../base/bytes.ts";
 import { type BucketValue, decodeBucketValue } from "../../codec/bolt/bucket-value.ts";
@@ -29,7 +30,7 @@ const PROBED_PAGES = 256;
 const NODE_BYTES_MAX = 2 ** 30;
 const BOUNDS = { pageCount: PAGE_ID_LIMIT, inline: false };
 
-/** The keys with from <= key < to. Undefined is unbounded. */
+/** A range of lost keys, from <= key < to. An undefined bound means unbounded. */
 export interface Hole {
   readonly from: Uint8Array | undefined;
   readonly to: Uint8Array | undefined;
@@ -38,11 +39,11 @@ export interface Hole {
 export interface Leaf {
   readonly first: Uint8Array;
   readonly last: Uint8Array;
-  /** Into memory of its own. */
+  /** Reads the leaf into a new buffer. */
   read(): NodePage;
 }
 
-/** In key order. */
+/** A bucket's intact leaves and lost key ranges, in key order. */
 export type BucketParts = readonly (Leaf | Hole)[];
 
 export interface TreeRoot extends Pick<BucketValue, "root" | "inline"> {
@@ -86,7 +87,7 @@ export class SalvageReader {
     this.hasChecksums = meta?.rootChecksum !== undefined || (doubts[0] !== false && this.#isMostlySealed());
   }
 
-  /** The leaves of a tree, and its holes. A leaf that `accepts` refuses is a hole too. */
+  /** Returns a tree's intact leaves and its holes (lost key ranges). A leaf that `accepts` rejects is a hole too. */
   walk(tree: TreeRoot, accepts: (leaf: NodePage) => boolean): BucketParts {
     const { inline } = tree;
     if (inline !== undefined) {
@@ -115,7 +116,7 @@ export class SalvageReader {
     return parts;
   }
 
-  /** Every intact leaf of the file that `accepts` takes, linked or not. */
+  /** Returns every intact leaf in the file for which `accepts` is true, whether or not a parent links to it. */
   allLeaves(accepts: (leaf: NodePage) => boolean): Leaf[] {
     this.#sound ??= this.#soundLeaves();
     return this.#sound.flatMap((id) => {
@@ -149,7 +150,10 @@ export class SalvageReader {
     return seal === "right" || (seal === "none" && this.#hasOwnOverflow(page));
   }
 
-  /** Without a checksum: no overflow page was zeroed, or was reused after the node had been freed. */
+  /**
+   * A plausibility check for a node without a checksum: true if none of its overflow pages has been zeroed, or reused
+   * after the node was freed.
+   */
   #hasOwnOverflow(page: NodePage): boolean {
     for (let at = this.#pageSize, id = page.id + 1; at < page.length; at += this.#pageSize, id++) {
       if (this.#failed.has(id) || isHeader(page.words, at, id)) return false;
@@ -170,7 +174,7 @@ export class SalvageReader {
     });
   }
 
-  /** Undefined unless it is a well-formed branch or leaf. */
+  /** Reads page `id`. Returns undefined unless it is a well-formed branch or leaf. */
   #node(id: number): NodePage | undefined {
     const size = this.#pageSize;
     let bytes = id < this.#pageCount ? this.#bytes(id * size, size) : undefined;
@@ -193,7 +197,7 @@ export class SalvageReader {
     }
   }
 
-  /** Every page begins with its own number. */
+  /** Guesses the page size from the fact that every page starts with its own page number. */
   #probePageSize(): number {
     const isPage = (id: number, size: number): boolean =>
       isHeader(wordsOf(this.#bytes(id * size, 16) ?? new Uint8Array(16)), 0, id);
@@ -212,7 +216,7 @@ export class SalvageReader {
   }
 }
 
-/** The buckets in a leaf of the root tree; undefined if it is no such leaf. */
+/** Decodes the buckets in a leaf of the root bucket. Returns undefined if the page is not such a leaf. */
 export function bucketsIn(page: NodePage, hasChecksums: boolean): Map<string, TreeRoot> | undefined {
   const buckets = new Map<string, TreeRoot>();
   for (let i = 0; i < page.count; i++) {
@@ -246,7 +250,7 @@ function sealOf(page: NodePage): Seal {
   return stored === pageChecksum(page, crc32c) ? "right" : "wrong";
 }
 
-/** Undefined for a child that another program wrote. */
+/** Returns the checksum that a page stores for a child, or undefined if another program wrote the child. */
 function linkOf(page: NodePage, index: number): number | undefined {
   return page.words[linkWord(page, index)] || undefined;
 }

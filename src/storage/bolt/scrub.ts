@@ -1,4 +1,4 @@
-/** Reads a database from its disk, front to back, and verifies every page in use. */
+/** Scrubbing: reads a database sequentially from the disk, and verifies every page in use. */
 import type { ByteRange } from "../../base/errors/damage-error.ts";
 import { decodeMeta } from "../../codec/bolt/meta.ts";
 import { withClosing } from "../../io/closing.ts";
@@ -13,17 +13,18 @@ import { StreamCheck } from "./stream-check.ts";
 const CHUNK_BYTES = 256 * 1024;
 
 export interface ScrubStep {
-  /** Where to begin: 0, or what the previous step returned. */
+  /** The file offset to start at: 0, or the value that the previous step returned. */
   readonly from: number;
   /** Called after each chunk that was read. */
   pause(bytes: number): Promise<void>;
-  /** Ends the step early, so that a transaction is not pinned for long. */
+  /** Returns true to stop the step early, so that a transaction is not pinned for long. */
   isOver(): boolean;
 }
 
 /**
- * Resolves to where the next step begins, which may read a later transaction; undefined at the end of the file, or if
- * it has no checksums. Rejects with FileError, or with BoltDamagedError, which the file's verifier has recorded.
+ * Runs one scrub step. Resolves to the offset for the next step, which may read a later transaction, or to undefined at
+ * the end of the file or if the file has no checksums. Rejects with FileError, or with a BoltDamagedError that the
+ * file's verifier has recorded.
  */
 export async function scrubDatabase(reader: BoltPinnedReader, step: ScrubStep): Promise<number | undefined> {
   const check = await StreamCheck.of(reader);
@@ -45,7 +46,10 @@ export async function scrubDatabase(reader: BoltPinnedReader, step: ScrubStep): 
   });
 }
 
-/** An unreadable block may be a free page. Zeros make each page in use a suspect, which is then read by itself. */
+/**
+ * Fills the buffer with zeros on EIO, since the unreadable block may be a free page. Each used page in the buffer then
+ * fails its checksum and is reread individually.
+ */
 async function readOrZero(disk: PageReads, into: Uint8Array, position: number): Promise<void> {
   try {
     into.fill(0, await disk.read(into, position));
@@ -67,7 +71,7 @@ function reread({ verifier }: Pager, disk: FileReader, id: number): void {
   }
 }
 
-/** One of the two is enough, and a commit may be writing the other. */
+/** Throws unless at least one meta page is valid. One is enough, because a commit may be writing the other. */
 async function requireMetaPage({ verifier, pageSize }: Pager, disk: FileReader): Promise<void> {
   const page = new Uint8Array(pageSize);
   let failed: ByteRange | undefined;

@@ -1,29 +1,36 @@
 /**
- * Finds the root page's checksum when the seal of a meta page does not give it. Every root page that we write ends with
- * its own checksum, and bbolt ends it with zeros, so damage to a seal neither turns verification off nor costs a
- * transaction.
+ * Recovers the root page's checksum when a meta page's seal, the extra record that normally stores it, is missing or
+ * damaged. Every root page that this server writes ends with its own checksum, whereas bbolt's ends with zeros. So a
+ * damaged seal neither disables verification nor loses a transaction.
  *
- * We also write the root pages of a file that is not covered yet. A reader that starts from a recovered checksum must
- * therefore accept links of 0, and the file is covered only if it meets none.
+ * This server also writes such root pages in a file whose other pages do not all have checksums yet. A reader that
+ * starts from a recovered checksum must therefore accept child checksums of 0. The file counts as fully checksummed
+ * only if the reader finds none.
  */
 import { wordsOf } from "../../codec/bolt/layout.ts";
 import type { DecodedMeta, Meta } from "../../codec/bolt/meta.ts";
 import { checkNodePage, NodePage, overflowOf } from "../../codec/bolt/node-page.ts";
 import { storedChecksum } from "../../codec/bolt/page-checksum.ts";
 
-/** Stands for the checksum of a root page that has lost it. */
+/** A placeholder for a root checksum that cannot be recovered, so that the root page fails verification. */
 const UNMATCHED_CHECKSUM = 1;
 const ROOT_BYTES_MAX = 2 ** 30;
 
-/** Undefined if the bytes are not there. */
+/** Reads a range of the file. Returns undefined if the bytes are not available. */
 type ReadBytes = (at: number, length: number) => Uint8Array | undefined;
 
-/** `other`: the other meta page, if it is valid. Zeros beside its seal are one commit of bbolt, or damage. */
+/**
+ * True if the seal is damaged or may be. `other` is the other meta page, if valid. An absent seal next to a sealed meta
+ * page can mean either a single commit by bbolt, or damage.
+ */
 export function isSealInDoubt({ seal }: DecodedMeta, other: DecodedMeta | undefined): boolean {
   return seal === "absent" ? other !== undefined && other.seal !== "absent" : seal !== "valid";
 }
 
-/** For a seal in doubt. Without a root checksum in the result, another program wrote the transaction. */
+/**
+ * Returns the meta page with a recovered root checksum, for a seal that is in doubt. If the result has no root
+ * checksum, another program wrote the transaction.
+ */
 export function withRecoveredSeal({ meta, seal }: DecodedMeta, read: ReadBytes): Meta {
   const rootChecksum =
     meta.rootChecksum ?? ownChecksumOfRoot(meta, read) ?? (seal === "damaged" ? UNMATCHED_CHECKSUM : undefined);

@@ -1,8 +1,8 @@
 /**
- * A whole database as a stream while writes go on: two meta pages of the pinned transaction (the second one transaction
- * older, as bbolt's Tx.WriteTo has it), then the pages up to its high-water mark as they are in the file. Pages that
- * the transaction does not use come along with whatever they hold. The others are verified, so a stream with a wrong
- * byte in them never reaches its end.
+ * Streams a whole database while writes continue. The stream has two meta pages for the pinned transaction (the second
+ * with the previous transaction ID, as in bbolt's Tx.WriteTo), and then the file's pages up to the transaction's
+ * high-water mark. Unused pages are included with whatever they contain. Used pages are verified, so a stream with a
+ * corrupt byte in one of them fails before its end.
  */
 import { encodeMeta } from "../../codec/bolt/meta.ts";
 import { FileError } from "../../io/file-system.ts";
@@ -13,19 +13,20 @@ import { BoltDamagedError } from "./errors.ts";
 import type { BoltPinnedReader } from "./pinned-reader.ts";
 import { StreamCheck } from "./stream-check.ts";
 
-/** Usual bytes of a piece of the stream: for 128 KiB each, sending a database took twice the CPU time. */
+/** The default chunk size of the stream. With 128 KiB chunks, sending a database took twice the CPU time. */
 export const SNAPSHOT_PIECE_BYTES = 524288;
 
 export class BoltSnapshot {
-  /** Bytes of the whole stream. */
+  /** The size of the whole stream. */
   readonly sizeBytes: number;
-  /** What is in it; good until it is closed. */
+  /** A reader of the snapshot's contents. Valid until the snapshot is closed. */
   readonly reader: BoltPinnedReader;
   /**
-   * Where the memory of pieces comes from; a piece is used up when the next one is asked for. Fresh memory unless set.
+   * Allocates the buffer for each chunk; by default a new one. A replacement may reuse a chunk's memory once the next
+   * chunk is requested.
    */
   allocate: (bytes: number) => Uint8Array;
-  /** Bytes of the pieces behind the meta pages; a multiple of the page size. The last may have fewer. */
+  /** The size of the chunks after the meta pages, a multiple of the page size. The last chunk may be smaller. */
   pieceBytes: number;
   readonly #onClose: () => void;
   #check: StreamCheck | undefined;
@@ -33,7 +34,7 @@ export class BoltSnapshot {
   #hasFailed: boolean;
   #closed: boolean;
   #cancellation: Error | undefined;
-  /** {@link pieces} has yielded, so nothing reads the file. */
+  /** True while {@link pieces} is suspended at a `yield`, so that no read is in flight. */
   #isWaiting: boolean;
 
   constructor(reader: BoltPinnedReader, onClose: () => void) {
@@ -50,12 +51,12 @@ export class BoltSnapshot {
     this.#isWaiting = false;
   }
 
-  /** {@link pieces} has given all that the file had: up to its end, or to a read that failed. */
+  /** True once {@link pieces} has reached the end of the file, or a read has failed. */
   get isExhausted(): boolean {
     return this.#hasFailed || this.#at >= this.sizeBytes;
   }
 
-  /** The next piece, undefined at the end. Pull one after the other: that is the backpressure. */
+  /** Returns the next chunk, or undefined at the end. Call it sequentially; that provides the back-pressure. */
   async read(): Promise<Uint8Array | undefined> {
     const meta = this.reader.state.meta;
     if (this.#closed || this.#at >= this.sizeBytes) return undefined;
@@ -81,15 +82,16 @@ export class BoltSnapshot {
     for (const id of this.#check?.add(piece, this.#at) ?? []) {
       const { bytes } = verifier.reread(id);
       const at = id * pageSize - this.#at;
-      // The disk has the right bytes, but they cannot be put in place of wrong ones in another piece.
+      // The reread was valid, but the node extends into another chunk, whose wrong bytes cannot be replaced.
       if (at < 0 || at + bytes.length > piece.length) throw new FileError("read", file.path, "EIO");
       piece.set(bytes, at);
     }
   }
 
   /**
-   * All pieces; closes the snapshot at the end. With `check` the transaction is walked behind the last one, when the
-   * system has the file in memory, as opening the copy would. Throws BoltDamagedError or FileError.
+   * Yields all chunks, and then closes the snapshot. With `check`, the transaction's trees are walked as opening the
+   * copy would walk them. That happens after the last chunk, when the OS has the file cached. Throws BoltDamagedError
+   * or FileError.
    */
   async *pieces(check?: EntryVisitor): AsyncGenerator<Uint8Array, void, void> {
     try {
@@ -113,7 +115,7 @@ export class BoltSnapshot {
     return this.pieces();
   }
 
-  /** Reads the file, not the cache, which would hide what the disk has done to a page. */
+  /** Walks the trees in the file itself, because the page cache would hide corruption on disk. */
   async #walk(visit: EntryVisitor): Promise<void> {
     const { file, cache } = this.reader.file.pager;
     const { clock, pageSize } = cache;
@@ -122,13 +124,13 @@ export class BoltSnapshot {
     await walkFile(pager, clock, meta, visit);
   }
 
-  /** Releases the transaction as soon as no read is under way, and makes {@link pieces} throw `reason`. */
+  /** Releases the transaction as soon as no read is in flight, and makes {@link pieces} throw `reason`. */
   cancel(reason: Error): void {
     this.#cancellation = reason;
     if (this.#isWaiting) this.close();
   }
 
-  /** Gives the transaction free. May be called more than once. */
+  /** Releases the pinned transaction. May be called more than once. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;

@@ -1,6 +1,6 @@
 /**
- * Verifies a transaction's pages in the order of the file, for snapshots and scrubbing. Free pages, which a commit may
- * be writing, are passed over.
+ * Verifies a transaction's pages in file order, for snapshots and scrubbing. It skips free pages, which a commit may be
+ * writing.
  */
 import { PAGE_HEADER_BYTES, wordsOf } from "../../codec/bolt/layout.ts";
 import { overflowOf } from "../../codec/bolt/node-page.ts";
@@ -12,9 +12,9 @@ import type { BoltPinnedReader } from "./pinned-reader.ts";
 
 export class StreamCheck {
   readonly #pager: Pager;
-  /** 1 for the first page of each node of the transaction. */
+  /** For each page, 1 if it is the first page of a node in the transaction. */
   readonly #starts: Uint8Array;
-  /** The node that the last chunk ended in. */
+  /** The multi-page node that continues past the end of the last chunk, if any. */
   #node: { readonly id: number; pagesLeft: number; crc: number } | undefined;
 
   private constructor(pager: Pager, starts: Uint8Array) {
@@ -24,8 +24,8 @@ export class StreamCheck {
   }
 
   /**
-   * Finds the pages in use by reading the branches. Undefined if the transaction has no checksums, or the reader is
-   * released meanwhile. Rejects with BoltDamagedError or FileError.
+   * Creates a check, finding the used pages by reading the branch pages. Resolves to undefined if the transaction has
+   * no checksums, or if the reader is released in the meantime. Rejects with BoltDamagedError or FileError.
    */
   static async of(reader: BoltPinnedReader): Promise<StreamCheck | undefined> {
     const { meta, buckets } = reader.state;
@@ -42,7 +42,7 @@ export class StreamCheck {
           if (slices.isOver) await slices.next();
           if (reader.isReleased) return undefined;
           const page = pager.peek(id);
-          // All leaves are on one level.
+          // All leaves are at the same depth, so the rest of this level need not be read.
           if (page.isLeaf) break;
           for (let i = 0; i < page.count; i++) below.push(page.child(i));
         }
@@ -52,14 +52,14 @@ export class StreamCheck {
     return new StreamCheck(pager, starts);
   }
 
-  /** The last chunk ended with a whole node, or in free pages. */
+  /** True if the last chunk did not end in the middle of a node. */
   get isBetweenNodes(): boolean {
     return this.#node === undefined;
   }
 
   /**
-   * Takes the next whole pages of the file, which begin at `position`. Returns the nodes that ended in them and are not
-   * what was written: the caller is to read those again (`PageVerifier.reread`).
+   * Checks the next chunk, which consists of whole pages and starts at file offset `position`. Returns the page numbers
+   * of the nodes that failed. The caller must reread those with `PageVerifier.reread`.
    */
   add(chunk: Uint8Array, position: number): number[] {
     const { pageSize, verifier } = this.#pager;
@@ -89,7 +89,10 @@ export class StreamCheck {
     return suspects;
   }
 
-  /** As its header says; undefined if the node would reach into the next one, or beyond the transaction. */
+  /**
+   * Returns the node's length in pages from its header, or undefined if it would overlap the next node or extend past
+   * the transaction's last page.
+   */
   #pagesOf(id: number, bytes: Uint8Array): number | undefined {
     const pages = overflowOf(alignedWords(bytes.subarray(0, PAGE_HEADER_BYTES)), 0) + 1;
     if (id + pages > this.#starts.length) return undefined;
@@ -97,7 +100,7 @@ export class StreamCheck {
   }
 }
 
-/** A chunk may lie anywhere in its buffer. */
+/** Copies the bytes, because a chunk may not be 4-byte aligned in its buffer. */
 function alignedWords(bytes: Uint8Array): Uint32Array {
   return wordsOf(new Uint8Array(bytes));
 }

@@ -1,10 +1,13 @@
 /**
- * The snapshot folder: `.snap` files and databases received from a leader (etcd server/etcdserver/api/snap).
+ * Manages the snapshot directory: `.snap` files, and databases received from a leader (etcd
+ * server/etcdserver/api/snap).
  *
- * Invariant: a file under its final name is complete and durable (written under a temporary name, synced, renamed,
- * folder synced; etcd writes `.snap` files in place). Here nobody reads `.snap` files, as in etcd 3.7, but for those of
- * 3.4: a start finds what they say in the log and the database, and goes by their names where to look. Older versions
- * want them.
+ * Invariant: a file with its final name is complete and durable. It is written under a temporary name, synced and
+ * renamed, and then the directory is synced (etcd writes `.snap` files in place).
+ *
+ * Like etcd 3.7, this server does not read the contents of `.snap` files, except those written by 3.4. Startup gets the
+ * same information from the WAL and the database, and uses the file names only as a hint where to look. The files are
+ * still written because older etcd versions need them.
  */
 import { assert } from "../../base/assert.ts";
 import {
@@ -22,15 +25,17 @@ import type { Logger } from "../../io/logger.ts";
 import type { Snapshot } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
 
-/** So much of a received database is synced at a time: its sender gives up when the last sync takes a minute. */
+/**
+ * A received database is synced in steps of this size, because the sender times out if the final fsync takes a minute.
+ */
 const RECEIVED_STEP_BYTES = 32 << 20;
 
 export interface SnapshotterOptions {
   readonly fileSystem: FileSystem;
   readonly log: Logger;
-  /** `<data>/member/snap`; must exist. */
+  /** The directory `<data>/member/snap`, which must exist. */
   readonly directory: string;
-  /** Told how long parts of saving took, seconds. Needs `clock`. */
+  /** Receives the durations of the phases of saving, in seconds. Requires `clock`. */
   readonly observer?: SnapshotObserver;
   readonly clock?: Clock;
 }
@@ -38,7 +43,7 @@ export interface SnapshotterOptions {
 export interface SnapshotObserver {
   marshal(seconds: number): void;
   sync(seconds: number): void;
-  /** A received database, from its first byte until it is durable; and its sync alone. */
+  /** The time from a received database's first byte until it is durable. `databaseSync` is its final fsync alone. */
   databaseSave(seconds: number): void;
   databaseSync(seconds: number): void;
 }
@@ -60,7 +65,7 @@ export class Snapshotter {
     this.#temporaryFiles = 0;
   }
 
-  /** Keeps a snapshot, durably; nothing for the empty one (index 0). Rejects with FileError. */
+  /** Saves a snapshot durably. Does nothing for the empty snapshot (index 0). Rejects with FileError. */
   async save(snapshot: Snapshot): Promise<void> {
     const { metadata } = snapshot;
     if (metadata === undefined || metadata.index === 0) return;
@@ -73,9 +78,9 @@ export class Snapshotter {
   }
 
   /**
-   * Keeps a database received from the leader, the one that belongs to the snapshot of this index. Gives its size in
-   * bytes. When the chunks fail, or the `check` of the whole file under its temporary name, nothing is kept and that
-   * error is thrown. A chunk is used up when the next one is asked for. Rejects with FileError.
+   * Saves a database received from the leader for the snapshot at `index`, and returns its size in bytes. `check` is
+   * called with the temporary path of the complete file. If `chunks` or `check` throws, the file is removed and the
+   * error is rethrown. A chunk's memory may be reused once the next chunk is requested. Rejects with FileError.
    */
   async saveDatabase(
     index: number,
@@ -101,7 +106,7 @@ export class Snapshotter {
     return bytes;
   }
 
-  /** Removes the received databases that are `unneeded`, which is asked with the index of each right before. */
+  /** Removes the received databases for whose index `unneeded` returns true. It is called right before each removal. */
   async releaseDatabases(unneeded: (index: number) => boolean): Promise<void> {
     for (const name of await this.#fileSystem.list(this.#directory)) {
       const found = parseDatabaseFileName(name);
@@ -111,7 +116,7 @@ export class Snapshotter {
     }
   }
 
-  /** Removes the oldest snapshots until `maxFiles` are left. Returns their names. */
+  /** Removes the oldest `.snap` files until `maxFiles` are left. Returns the names of the removed files. */
   async purge(maxFiles: number): Promise<string[]> {
     assert(maxFiles >= 1, "a snapshot is kept");
     const found = (await this.#fileSystem.list(this.#directory)).filter((name) => name.endsWith(".snap"));
@@ -131,7 +136,7 @@ export class Snapshotter {
     return (this.#now() - startMs) / 1000;
   }
 
-  /** A file with that content under its final name, or none. Gives the seconds that its sync took. */
+  /** Creates a file atomically, with the contents that `fill` writes. Returns the duration of its fsync in seconds. */
   async #create(temporaryName: string, name: string, fill: (file: File) => Promise<void>): Promise<number> {
     const temporary = this.#path(temporaryName);
     let syncSeconds = 0;

@@ -1,8 +1,10 @@
 /**
- * Looks past the point where the last segment stops being readable, to tell a torn write from damage (ADR 0002).
+ * Scans past the "hole", the point where the last WAL segment stops being readable, to distinguish a torn write from
+ * corruption (ADR 0002).
  *
- * Only a sync mark is proof. Intact entries and hard states are not: one write of ours holds any number of saves, a
- * follower's commit index may cover entries of the same write, and a log does not say which program wrote it.
+ * Only a sync mark (a record that says that all earlier bytes were durable) proves corruption. Intact entries and hard
+ * states after the hole do not: one write by this server can hold any number of saves, a follower's commit index may
+ * cover entries of the same write, and a WAL does not record which program wrote it.
  */
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { FRAME_LENGTH_BYTES, RecordType } from "../../codec/wal/record.ts";
@@ -12,17 +14,20 @@ import type { File } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { isAllZero } from "./zeros.ts";
 
-/** The search ends at a chunk of zeros, so that a start does not read all the reserved space (ADR 0036). */
+/** The scan stops at the first all-zero chunk, so that startup does not read all the preallocated space (ADR 0036). */
 const CHUNK_BYTES = 1 << 20;
 
 export interface AfterHole {
-  /** The offset of the first sync mark: the segment was durable up to there. */
+  /** The offset of the first sync mark after the hole, if any. The segment was durable up to that offset. */
   readonly syncedTo: number | undefined;
-  /** Records whose CRC continues that of the record before them. */
+  /** The number of records after the hole whose CRC continues the CRC of the preceding record. */
   readonly intactRecords: number;
 }
 
-/** `offset`: of the first frame that is unreadable or zero. `key`: of the segment's marks. Rejects with FileError. */
+/**
+ * Scans from `offset`, the first frame that is unreadable or zero. `key` identifies this segment's sync marks. Rejects
+ * with FileError.
+ */
 export async function lookAfterHole(
   file: Pick<File, "read">,
   { offset, fileBytes, key }: { readonly offset: number; readonly fileBytes: number; readonly key: number },
@@ -40,7 +45,7 @@ export async function lookAfterHole(
   let intactRecords = 0;
   let crc: number | undefined;
   let frameEnd = 0;
-  // Marks are looked for inside frames too: a frame that was found in a user's value may have any length.
+  // Search for sync marks inside frames too: bytes in a user's value can look like a frame of any length.
   for (let at = FRAME_LENGTH_BYTES; at < bytes.length; at += FRAME_LENGTH_BYTES) {
     const frame = frameAt(bytes, at);
     if (frame === undefined) continue;
@@ -53,7 +58,7 @@ export async function lookAfterHole(
   return { syncedTo, intactRecords };
 }
 
-/** For a start that continues the log at `offset`. */
+/** Logs a warning if resuming the WAL at `offset` drops intact records that follow the hole. */
 export function warnOfDroppedRecords(
   log: Logger,
   { path, offset, droppedRecords }: { readonly path: string; readonly offset: number; readonly droppedRecords: number },

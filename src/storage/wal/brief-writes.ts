@@ -1,27 +1,27 @@
 /**
- * Whether the event loop itself writes to the log and waits for the disk (ADR 0038). For a client that puts one key
- * after another, a write takes a fifth of a millisecond, and handing it to another thread and back costs as much again.
- * With no other client the loop has nothing else to do.
+ * Decides whether a WAL write is done synchronously on the event loop instead of in the thread pool (ADR 0038). For a
+ * client that puts one key after another, a write takes 0.2 ms, and the handoff to another thread and back costs as
+ * much again. With no other client, the event loop has nothing else to do in that time.
  */
 import type { Clock } from "../../io/clock.ts";
 
 /**
- * Larger entries in sequence give each commit of the database megabytes to sync, and a write of the log that meets it
- * waits for them all.
+ * The largest batch that is written synchronously. A stream of larger entries gives each database commit megabytes to
+ * fsync, and a WAL write that coincides with that fsync waits for all of it.
  */
 export const BRIEF_BYTES_MAX = 8192;
-/** Longest average write that the loop waits for. */
+/** Synchronous writes are used only while the average write is faster than this. */
 const BRIEF_MS = 1;
-/** A client that takes longer for its next write has time for the threads. */
+/** If the client pauses longer than this between writes, the thread pool is fast enough for it. */
 const NEXT_WRITE_MS = 2;
-/** The average forgets a slow write after some dozens of quick ones. */
+/** The weight of a new sample in the moving average. A slow write fades after a few dozen fast ones. */
 const WEIGHT = 1 / 16;
 
 export class BriefWrites {
   readonly #clock: Clock;
   #averageMs: number;
   #endedMs: number;
-  /** I/O events that the loop had handled when the last write ended. */
+  /** The number of I/O events that the event loop had handled when the last write finished. */
   #events: number;
 
   constructor(clock: Clock) {
@@ -32,8 +32,8 @@ export class BriefWrites {
   }
 
   /**
-   * A durable write has ended, after this time. One that another thread made ends by an event, which is counted once it
-   * is handled.
+   * Records a finished durable write. A write in the thread pool completes with an I/O event of its own, which the
+   * clock counts only after it has been handled.
    */
   ended(durationMs: number, onLoop: boolean): void {
     this.#averageMs += (durationMs - this.#averageMs) * WEIGHT;
@@ -41,7 +41,7 @@ export class BriefWrites {
     this.#events = this.#clock.ioEvents() + (onLoop ? 0 : 1);
   }
 
-  /** True when the disk has been quick, and the next write is the only I/O event since the last one. */
+  /** True if the disk has been fast, the last write was recent, and at most one I/O event has occurred since then. */
   expectsBrief(): boolean {
     return (
       this.#averageMs < BRIEF_MS &&

@@ -1,24 +1,24 @@
 /**
- * Where the entries of a WAL are on disk, without their data. Records are noted in the order of the files, and folded
- * into the log that they describe: an entry replaces those at and after its index (Raft paper, figure 7), and a
- * snapshot that does not match the log discards all of it.
+ * An index of where a WAL's entries are on disk, without their data. Records are added in file order and reduced to the
+ * Raft log that they describe: an entry replaces those at and after its index (Raft paper, figure 7), and a snapshot
+ * that does not match the log discards the whole log. Entries are tracked in runs, called spans.
  *
  *   records:  1..40 (term 1)   41..60 (term 2)   51..70 (term 3)   snapshot 70 (term 3)   snapshot 900   901..950
  *   the log after the third:   1..40, 41..50, 51..70               unchanged              empty          901..950
  *
- * Invariant: the spans of the log are consecutive. A snapshot that is older than all noted entries cannot be compared
- * with them. If it came from a leader, they count as the log until the next entry replaces them.
+ * Invariant: the spans of the log are consecutive. A snapshot that is older than all indexed entries cannot be compared
+ * with them. If that snapshot came from a leader, the entries count as the log until the next entry replaces them.
  */
 
-/** A span is read at once and fills one append message. It exceeds this only if it is a single entry. */
+/** A span is loaded with one read and fills one append message. Only a single-entry span exceeds this size. */
 const SPAN_BYTES_MAX = 1 << 20;
-/** Decoding so many holds the event loop for about a millisecond. */
+/** Decoding this many entries blocks the event loop for about a millisecond. */
 const SPAN_ENTRIES_MAX = 4096;
 
 /** Consecutive entries of one term in one segment. Records of other types may lie between them. */
 export interface Span {
   readonly path: string;
-  /** Of the first entry's record, and the running CRC before it. */
+  /** The file offset of the first entry's record. `crc` is the running CRC before that record. */
   readonly offset: number;
   readonly crc: number;
   readonly term: number;
@@ -28,7 +28,7 @@ export interface Span {
   end: number;
 }
 
-/** The place of an entry's record: as in {@link Span}. */
+/** The location of an entry's record. The fields mean the same as in {@link Span}. */
 export type RecordPlace = Pick<Span, "path" | "offset" | "crc" | "end">;
 
 interface EntryId {
@@ -41,14 +41,14 @@ interface SnapshotRecord extends EntryId {
 }
 
 export class LogIndex {
-  /** As they were written, replaced entries included. */
+  /** All spans and snapshot records in write order, including entries that were later replaced. */
   #written: (Span | SnapshotRecord)[];
-  /** The last of them, if the next entry may extend it. */
+  /** The last span of `#written`, if the next entry may extend it. */
   #open: Span | undefined;
   #spans: Span[];
-  /** For each span, the bytes of all before it. */
+  /** For each span, the total size of all earlier spans. */
   #bytesBefore: number[];
-  /** The snapshot that the log follows. */
+  /** The snapshot that precedes the first entry of the log. */
   #base: EntryId | undefined;
   #isCut: boolean;
 
@@ -61,12 +61,12 @@ export class LogIndex {
     this.#isCut = false;
   }
 
-  /** The log, oldest first. */
+  /** The spans of the Raft log, oldest first. */
   get spans(): readonly Readonly<Span>[] {
     return this.#spans;
   }
 
-  /** A snapshot or a gap separates the log from earlier records, so older segments cannot extend it. */
+  /** True if a snapshot or a gap separates the log from earlier records, so that older segments cannot extend it. */
   get isCut(): boolean {
     return this.#isCut;
   }
@@ -88,12 +88,12 @@ export class LogIndex {
     this.#note({ path, index, term });
   }
 
-  /** Adds the records that directly precede all that are noted here. */
+  /** Adds the records of `older`, which must directly precede the records in this index. */
   prepend(older: LogIndex): void {
     this.#rebuild([...older.#written, ...this.#written]);
   }
 
-  /** Forgets this segment and all older ones. Their names sort by age. */
+  /** Drops the records of this segment and of all older ones. Segment names sort by age. */
   forgetThrough(path: string): void {
     this.#rebuild(this.#written.filter((record) => record.path > path));
   }
@@ -102,13 +102,15 @@ export class LogIndex {
     return this.#spans[this.#positionOf(index)];
   }
 
-  /** The term before an entry of the log; undefined unless both are known. */
+  /** The term of the entry at `index - 1`. Undefined unless that term is known and `index` is in the log. */
   termBefore(index: number): number | undefined {
     if (this.spanOf(index) === undefined) return undefined;
     return this.spanOf(index - 1)?.term ?? (this.#base?.index === index - 1 ? this.#base.term : undefined);
   }
 
-  /** The bytes of the span with this entry and of all later ones; undefined if the entry is not known. */
+  /**
+   * The total size of the span that contains this entry and of all later spans. Undefined if the entry is not indexed.
+   */
   bytesFrom(index: number): number | undefined {
     const before = this.#bytesBefore[this.#positionOf(index)];
     return before === undefined ? undefined : this.#bytes - before;
@@ -127,7 +129,7 @@ export class LogIndex {
     return last === undefined ? 0 : this.#bytesBefore.at(-1)! + last.end - last.offset;
   }
 
-  /** -1 if no span has the entry. */
+  /** The position in `#spans` of the span that contains the entry, or -1. */
   #positionOf(index: number): number {
     let low = 0;
     let high = this.#spans.length - 1;
@@ -155,7 +157,7 @@ export class LogIndex {
     this.#written.push(record);
     const last = this.#spans.at(-1);
     if ("index" in record) {
-      // A member's own snapshot matches its log, or is older than the part that is noted here.
+      // A snapshot that the member took itself either matches its log or is older than the indexed entries.
       const isOwn = last === undefined || record.index < this.#spans[0]!.firstIndex;
       if (!isOwn && this.spanOf(record.index)?.term !== record.term) this.#cut();
       if (this.#spans.length === 0 && record.index >= (this.#base?.index ?? 0)) this.#base = record;

@@ -1,9 +1,9 @@
 /**
- * Finds where a member goes on from: the newest committed snapshot in the log. Reading begins at the segment that
- * should have it, and the entries behind the snapshot are outlined for {@link Wal.open}, so that a start reads the log
- * once. If that fails, segments are read from the newest back until one has a snapshot.
+ * Finds the snapshot that a member restarts from: the newest committed snapshot in the WAL. Reading starts at the
+ * segment that should contain it, and the entries after the snapshot are indexed for {@link Wal.open}, so that startup
+ * reads the WAL only once. If that fails, segments are read from newest to oldest until one has a snapshot.
  *
- * DIVERGES: etcd reads the whole log, and does not start when a part is damaged that nobody needs any more (ADR 0002).
+ * DIVERGES: etcd reads the whole WAL, and fails to start even if the damaged part is no longer needed (ADR 0002).
  */
 
 import { RecordType } from "../../codec/wal/record.ts";
@@ -15,12 +15,12 @@ import { type ReadEnd, type RecordProblem, readSegments, type SegmentFile } from
 import type { WalProblem } from "./wal-problem.ts";
 import { ContentsCollector, reading, SnapshotCollector, selectSegments, type WalStart } from "./wal-reader.ts";
 
-/** What the newest segments held behind the collector's start when they were read, before they were locked. */
+/** The contents of the newest segments after `collector.start`, as read before the segments were locked. */
 export interface ReadTail {
   readonly paths: readonly string[];
   readonly collector: ContentsCollector;
   readonly end: ReadEnd;
-  /** Of the last one. */
+  /** The size of the last segment. */
   readonly fileBytes: number;
 }
 
@@ -28,12 +28,12 @@ export type NewestSnapshotResult =
   | {
       readonly ok: true;
       readonly snapshot: WalSnapshot | undefined;
-      /** All that a start from the snapshot needs of the log; undefined when that has to be read again. */
+      /** Everything that a start from the snapshot needs from the WAL. Undefined if the WAL has to be read again. */
       readonly tail: ReadTail | undefined;
     }
   | { readonly ok: false; readonly problem: WalProblem };
 
-/** `expected`: the snapshot that it probably is. Rejects with FileError. */
+/** Finds the newest committed snapshot. `expected` is the caller's guess at it. Rejects with FileError. */
 export async function newestSnapshotEntry(
   fileSystem: FileSystem,
   directory: string,
@@ -53,7 +53,7 @@ export async function newestSnapshotEntry(
       readSegments(segments, crc32c, collector, i === 0),
     );
     if (problem !== undefined && problem.kind !== "torn") return { ok: false, problem };
-    // A segment begins with the hard state: nearly always the newest one tells what is committed.
+    // Every segment starts with the hard state, so the newest segment nearly always supplies the commit index.
     commit ??= collector.commit;
     collector.entryFollows(lowestLaterIndex);
     lowestLaterIndex = collector.lowestIndex;
@@ -64,7 +64,7 @@ export async function newestSnapshotEntry(
   return { ok: true, snapshot: newestOf(snapshots, 0), tail: undefined };
 }
 
-/** Undefined when the segments, the newest ones, are damaged or hold no committed snapshot. */
+/** Reads the newest segments (`paths`). Returns undefined if they are damaged or contain no committed snapshot. */
 async function readTail(
   fileSystem: FileSystem,
   paths: readonly string[],
@@ -83,8 +83,8 @@ async function readTail(
 }
 
 /**
- * Whether the tail is all that these segments, locked by now, hold behind the snapshot: nobody has written to it since
- * it was read.
+ * True if `tail` is still everything that the locked `segments` contain after the snapshot `start`, that is, nothing
+ * has been written since `tail` was read.
  */
 export async function holdsAll(tail: ReadTail, start: WalStart, segments: readonly SegmentFile[]): Promise<boolean> {
   if (segments.length !== tail.paths.length || segments.some(({ path }, i) => path !== tail.paths[i])) return false;
@@ -97,12 +97,12 @@ export async function holdsAll(tail: ReadTail, start: WalStart, segments: readon
   return next.every((byte) => byte === 0);
 }
 
-/** Finds the snapshots of a segment, and gathers what stands behind the newest committed one. */
+/** Finds the snapshot records in the segments, and collects the contents that follow the newest committed one. */
 class TailCollector extends SnapshotCollector {
-  /** Undefined once the segment turned out not to hold everything. */
+  /** Undefined once it is clear that the segments being read do not contain all the contents. */
   #contents: ContentsCollector | undefined;
 
-  /** Entries up to `expected` are left out. */
+  /** Entries up to and including `expected` are not collected. */
   constructor(expected: WalStart) {
     super();
     this.#contents = new ContentsCollector(expected);
@@ -120,14 +120,13 @@ class TailCollector extends SnapshotCollector {
     const problem = contents.record(type, bytes, start, end, place);
     if (type === RecordType.State) {
       this.commit = contents.hardState?.commit;
-      // The record of a snapshot from the leader comes before the commit index that makes it count, and the next
-      // entries follow that.
+      // A snapshot from the leader is written first, then the commit index that makes it valid, then the next entries.
       if ((this.snapshots.at(-1)?.index ?? 0) > contents.start.index) this.#moveStart();
       return problem;
     }
     if (problem !== undefined) this.#contents = undefined;
     else if (type === RecordType.Entry) {
-      // It is decoded already.
+      // `contents` has already decoded the entry, so do not decode it again.
       this.entryFollows(contents.lastIndex);
       return undefined;
     }
@@ -136,12 +135,17 @@ class TailCollector extends SnapshotCollector {
     return own;
   }
 
-  /** After the last record: the contents behind the newest committed snapshot, if the segment holds them all. */
+  /**
+   * Call after the last record. Returns the contents after the newest committed snapshot, if the segments had them all.
+   */
   finish(): ContentsCollector | undefined {
     return this.#moveStart() ? this.#contents : undefined;
   }
 
-  /** To the newest committed snapshot; false when there is none, or it lies before what is kept. */
+  /**
+   * Moves the start of the contents to the newest committed snapshot. Returns false if there is none, or if it precedes
+   * the collected entries.
+   */
   #moveStart(): boolean {
     const newest = newestOf(this.snapshots, this.commit);
     if (newest === undefined || this.#contents === undefined || newest.index < this.#contents.start.index) return false;
@@ -150,7 +154,10 @@ class TailCollector extends SnapshotCollector {
   }
 }
 
-/** The highest one, which need not be the last: another may have been saved late. */
+/**
+ * Returns the committed snapshot with the highest index. It need not be the last record: an older snapshot may have
+ * been saved late.
+ */
 function newestOf(snapshots: readonly WalSnapshot[], commit: number | undefined): WalSnapshot | undefined {
   if (commit === undefined) return undefined;
   let newest: WalSnapshot | undefined;

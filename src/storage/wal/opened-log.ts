@@ -1,6 +1,6 @@
 /**
- * What a log begins with when a server starts: a new first segment, or the segments that are there, read, locked and
- * made durable.
+ * Prepares the WAL when a server starts: either creates the first segment, or reads, locks and fsyncs the existing
+ * segments.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -24,33 +24,33 @@ import { SEGMENT_BYTES, type WalOptions } from "./wal-options.ts";
 import type { WalProblem } from "./wal-problem.ts";
 import { ContentsCollector, selectSegments, type WalContents, type WalStart, walExists } from "./wal-reader.ts";
 
-/** For the other records of a write, and for the block that it begins in. */
+/** A margin for the range that is rewritten at startup. It covers a write's non-entry records and its first block. */
 const UNSURE_MARGIN_BYTES = 256 * 1024;
 /**
- * A follower of etcd applies a batch of committed entries while it writes them: this much (its `maxSizePerMsg`), or one
- * entry.
+ * An etcd follower applies a batch of committed entries while it is still writing them to the WAL. The batch has at
+ * most this size (etcd's `maxSizePerMsg`), or is a single entry.
  */
 const APPLIED_EARLY_BYTES_MAX = 1 << 20;
 const REWRITE_PIECE_BYTES = 1 << 20;
 
 /**
- * The last entry that the database has seen. It was durable in the log before that; with a follower of etcd, one of the
- * last few was.
+ * The last entry that was applied to the database. It was durable in the WAL before it was applied. If an etcd follower
+ * wrote the files, that is only certain of an entry slightly before it.
  */
 export interface AppliedEntry {
   readonly index: number;
   /**
-   * No other member would send it again to the one with this metadata: a log that ends before it is a problem
-   * (`short`), also when its end is torn.
+   * True if no peer would resend the entry to the member with this WAL metadata. A WAL that ends before the entry is
+   * then reported as `short`, even if it ends in a torn write.
    */
   isRequired(metadata: Uint8Array): boolean;
 }
 
-/** A log that can be appended to. */
+/** A WAL that is ready for appending. */
 export interface OpenedLog {
-  /** Locked, oldest first. */
+  /** The locked segments, oldest first. */
   readonly segments: Segment[];
-  /** Where the records end in the last one. `isNew`: nothing but zeros follows them. */
+  /** The end of the records in the last segment. `isNew` is true if only zeros follow them. */
   readonly tail: { readonly offset: number; readonly crc: number; readonly markKey: number; readonly isNew: boolean };
   readonly metadata: Uint8Array;
   readonly hardState: HardState | undefined;
@@ -62,12 +62,12 @@ export type OpenResult =
   | { readonly ok: false; readonly problem: WalProblem };
 
 /**
- * Makes a new log in a folder that holds none: complete, or not there at all after a crash. `metadata` is the
+ * Creates a WAL in a directory that has none. After a crash the WAL is either complete or absent. `metadata` is the
  * marshalled etcdserverpb.Metadata that every segment repeats. Rejects with FileError.
  *
- * DIVERGES: etcd builds the log in a folder beside and removes the one that is in its place, with all that somebody
- * else keeps there (a `--wal-dir` that is also the data directory, a home). Here the segment gets its name last, and
- * other files stay.
+ * DIVERGES: etcd builds the WAL in a temporary directory and removes the target directory, including any unrelated
+ * files in it (such as when `--wal-dir` is also the data directory, or a home directory). Here the segment is renamed
+ * into place as the last step, and other files are kept.
  */
 export async function createLog(options: WalOptions, metadata: Uint8Array): Promise<OpenedLog> {
   const { fileSystem, directory, segmentBytes: reservedBytes = SEGMENT_BYTES } = options;
@@ -91,7 +91,7 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
     file.path = path;
     await fileSystem.syncDirectory(directory);
   } catch (error) {
-    // On a full disk the space that was reserved would be missed.
+    // Remove the file, so that its preallocated space does not stay in use on a full disk.
     await discard(fileSystem, file, temporary);
     throw error;
   }
@@ -105,10 +105,10 @@ export async function createLog(options: WalOptions, metadata: Uint8Array): Prom
 }
 
 /**
- * Opens a log for appending, from the segment of a snapshot on, and reads what is in it. A problem leaves every file as
- * it was; a torn one goes away by {@link repairWal} and opening again. The log is written again from shortly before the
- * `applied` entry; without one, the whole last segment. With `tail`, what was read while the snapshot was looked for is
- * not read again. Rejects with FileError.
+ * Opens a WAL for appending and reads its contents, starting at the segment of the snapshot `start`. If a problem is
+ * returned, no file has changed. To recover from a torn write, call {@link repairWal} and open again. The records are
+ * rewritten in place from shortly before the `applied` entry, or, without `applied`, the whole last segment is (see
+ * `makeDurable`). Pass `tail` to reuse what the search for the snapshot has already read. Rejects with FileError.
  */
 export async function openLog(
   options: WalOptions,
@@ -151,20 +151,20 @@ export async function openLog(
   }
 }
 
-/** The problem of a log that ends before an entry that it is known to have held. */
+/** Returns a `short` problem if the WAL ends before index `reach`, which it is known to have contained. */
 function tooShort(end: ReadEnd, lastIndex: number, reach: number): WalProblem | undefined {
   if ((end.problem !== undefined && end.problem.kind !== "torn") || lastIndex >= reach) return undefined;
   const reason = `the log ends here with entry ${lastIndex}, entry ${reach} was in it`;
   return { kind: "short", path: end.path, offset: end.offset, reason };
 }
 
-/** A segment that was read, with what is reserved of it. */
+/** Describes an existing segment. Its file size is taken as its preallocated size. */
 async function segmentOf({ file, path }: SegmentFile): Promise<Segment> {
   const { sequence, index } = parseSegmentFileName(baseNameOf(path))!;
   return { file, path, sequence, index, reservedBytes: await file.size() };
 }
 
-/** Reserves the tail's full size if the disk has room. */
+/** Preallocates the last segment to its full size, if the disk has enough free space. */
 async function reserveTail(tail: Segment, { segmentBytes = SEGMENT_BYTES, log }: WalOptions): Promise<Segment> {
   const { file, path } = tail;
   const reservedBytes = Math.max(tail.reservedBytes, segmentBytes);
@@ -179,15 +179,15 @@ async function reserveTail(tail: Segment, { segmentBytes = SEGMENT_BYTES, log }:
 }
 
 /**
- * From where the last segment may be of a write that the disk refused. The log stops at the first such write, and so
- * does the application of its entries.
+ * Returns the offset from which the last segment may contain data of a write that failed on disk. The WAL stops at the
+ * first failed write, and so does the application of entries, so the offset is near the applied entry.
  */
 function unsureOffset(
   { contents: { log }, replacedBytes, end }: { contents: WalContents; replacedBytes: number; end: ReadEnd },
   applied: AppliedEntry | undefined,
 ): number {
   if (applied === undefined) return 0;
-  // Back from the applied entry's span, past a batch. The records of short entries are twice as large as those.
+  // Go back by one batch from the applied entry's span. A short entry's record is twice the size of the entry.
   let first = log.spans[0];
   let batchBytes = 0;
   for (const [at, span] of spansOf(log, { lastIndex: applied.index }).reverse().entries()) {
@@ -200,10 +200,10 @@ function unsureOffset(
 }
 
 /**
- * Makes durable what was read, before the member promises anything on it. What a killed process wrote, names of files
- * too, may be only in the system's memory: it can be read, but a power failure takes it, and later writes make only
- * themselves durable. What the disk refused stays there even through a sync, because the system takes it for written:
- * so the `unsure` part of the last segment is written again.
+ * Makes the data that was read durable, before the member acknowledges anything based on it. Data and file names that a
+ * killed process wrote may exist only in the OS page cache: they can be read, but a power failure loses them, and later
+ * writes make only their own bytes durable. After a failed disk write, the OS marks the pages clean, so even fsync does
+ * not flush them. Therefore the `unsure` range of the last segment is written again.
  */
 async function makeDurable(
   options: WalOptions,
@@ -220,7 +220,7 @@ async function makeDurable(
       await tail.writev([piece.subarray(0, readBytes)], at);
     }
   } catch (error) {
-    // Where nothing is written in place.
+    // A copy-on-write file system can run out of space even when it overwrites existing bytes.
     if (!isOutOfSpace(error)) throw error;
   }
   await allEnded([options.fileSystem.syncDirectory(options.directory), ...files.map(({ file }) => file.datasync())]);

@@ -1,4 +1,7 @@
-/** Reads the entries of a WAL that has been outlined (`ContentsCollector`), one span at a time. */
+/**
+ * Reads WAL entries through an outline (their locations, from `ContentsCollector`), one span (run of entries) at a
+ * time.
+ */
 import type { LogOutline } from "../../core/start/log-outline.ts";
 import { withClosing } from "../../io/closing.ts";
 import type { FileSystem } from "../../io/file-system.ts";
@@ -6,12 +9,12 @@ import type { Entry } from "../../proto/generated/raft.ts";
 import type { Span } from "./log-index.ts";
 import { readSpan } from "./span-reader.ts";
 
-/** An outline that knows where its entries are on disk. */
+/** A `LogOutline` together with the locations of its entries on disk. */
 export interface WalOutline extends LogOutline {
   readonly spans: readonly Readonly<Span>[];
 }
 
-/** The entries after `afterIndex`, up to `lastIndex`. By default, all of the outline. */
+/** The entries after `afterIndex`, up to and including `lastIndex`. The default is all entries of the outline. */
 export type EntryRange = Partial<Pick<LogOutline, "afterIndex" | "lastIndex">>;
 
 /** The spans that hold the entries of the range. */
@@ -39,7 +42,7 @@ export async function* entryBatches(
   }
 }
 
-/** All entries of the range at once, so the caller must know that they are few. */
+/** Loads all entries of the range into memory, so the caller must know that the range is small. */
 export async function readEntries(fileSystem: FileSystem, log: WalOutline, range: EntryRange = {}): Promise<Entry[]> {
   const entries: Entry[] = [];
   for await (const batch of entryBatches(fileSystem, log, range)) entries.push(...batch);

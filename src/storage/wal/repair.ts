@@ -1,9 +1,9 @@
 /**
- * Cuts off the torn write at the end of a log (etcd server/storage/wal/repair.go). The file as it was is kept beside it
- * as `<name>.broken`.
+ * Truncates a torn write at the end of the WAL (etcd server/storage/wal/repair.go). A copy of the original segment is
+ * kept as `<name>.broken`.
  *
- * DIVERGES: not on a full disk, where etcd does not start. A write that found no room is what tears a log there (ADR
- * 0032).
+ * DIVERGES: on a full disk the copy is skipped, whereas etcd fails to start. On such a disk, the torn write is
+ * typically one that ran out of space (ADR 0032).
  */
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
 import { withClosing } from "../../io/closing.ts";
@@ -23,8 +23,8 @@ const COPY_PIECE_BYTES = 1 << 20;
 const NO_VISITOR: RecordVisitor = { record: () => undefined };
 
 /**
- * Repairs the last file, if what is wrong with it is a torn write, or with `cutsHole` a hole. Anything else is a
- * problem and is left as it is. Rejects with FileError.
+ * Truncates the last segment at a torn write or, with `cutsHole`, at a hole (zeros followed by later writes). Any other
+ * damage is returned as a problem and left unchanged. Rejects with FileError.
  */
 export async function repairWal(
   fileSystem: FileSystem,
@@ -71,7 +71,7 @@ async function keepCopy(fileSystem: FileSystem, from: File, path: string): Promi
     const piece = new Uint8Array(Math.min(COPY_PIECE_BYTES, size));
     for (let at = 0; at < size; at += piece.length) {
       const bytes = piece.subarray(0, await from.read(piece, at));
-      // The space that was only reserved stays a hole.
+      // Skip preallocated space that was never written, so that the copy is sparse.
       if (!isAllZero(bytes)) await copy.writev([bytes], at);
     }
     await copy.datasync();

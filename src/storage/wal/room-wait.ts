@@ -1,4 +1,4 @@
-/** Retries writes that meet a full disk: every second, until there is room or the writer is closed. */
+/** Retries writes that fail because the disk is full, once a second, until they succeed or the writer is closed. */
 import type { Clock } from "../../io/clock.ts";
 import { type FileError, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
@@ -9,7 +9,7 @@ const RETRY_MS = 1000;
 export class RoomWait {
   readonly #pauses: Pauses;
   readonly #log: Logger;
-  /** What is written, for log lines. */
+  /** A description of the data being written, for log messages. */
   readonly #what: string;
   #isEnded: boolean;
   #waiting: number;
@@ -22,19 +22,19 @@ export class RoomWait {
     this.#waiting = 0;
   }
 
-  /** A write has found no room, and has not ended since. */
+  /** True while a write that ran out of space is being retried. */
   get isWaiting(): boolean {
     return this.#waiting > 0;
   }
 
-  /** {@link end} was called. */
+  /** True once {@link end} has been called. */
   get isEnded(): boolean {
     return this.#isEnded;
   }
 
   /**
-   * Resolves when an attempt has succeeded. Rejects at any other error, at one that `isFinal`, and after {@link end}
-   * also when the disk is full.
+   * Calls `attempt` until it succeeds. Rejects on any error other than a full disk, on an error for which `isFinal` is
+   * true, and, after {@link end}, on a full disk too.
    */
   async write(attempt: () => Promise<void>, isFinal?: (error: FileError) => boolean): Promise<void> {
     const mayWait = (error: unknown): error is FileError =>
@@ -61,7 +61,7 @@ export class RoomWait {
     }
   }
 
-  /** Nobody waits any longer. */
+  /** Stops retrying: pending and future writes fail if the disk is full. */
   end(): void {
     this.#isEnded = true;
     this.#pauses.end();

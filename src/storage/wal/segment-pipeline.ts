@@ -1,7 +1,7 @@
 /**
- * Prepares the next segment file ahead of need: `0.tmp` or `1.tmp` in the log's folder, locked and with all its blocks
- * reserved (etcd server/storage/wal/file_pipeline.go). So a full disk shows here, long before the log runs out of room,
- * and not in the middle of a record.
+ * Prepares the next segment file in advance: `0.tmp` or `1.tmp` in the WAL directory, locked and fully preallocated
+ * (etcd server/storage/wal/file_pipeline.go). A full disk is therefore detected here, long before the current segment
+ * is full, and not in the middle of a record.
  */
 
 import type { Clock, Timer } from "../../io/clock.ts";
@@ -10,10 +10,12 @@ import { type File, FileError, type FileSystem, isOutOfSpace } from "../../io/fi
 import type { Logger } from "../../io/logger.ts";
 
 const RETRY_MS = 1000;
-/** What keeps the log from being cut, and the disk from getting room back, is said once a minute. */
+/**
+ * Log a persistent failure once a minute. It prevents segment rotation, and so the purging that would free disk space.
+ */
 const ATTEMPTS_PER_LINE = 60;
 
-/** An empty, locked file with reserved blocks under a temporary name. */
+/** An empty, locked, preallocated file with a temporary name. */
 export interface PreparedSegment {
   readonly file: File;
   readonly reservedBytes: number;
@@ -25,7 +27,7 @@ export interface PipelineOptions {
   readonly log: Logger;
   readonly directory: string;
   readonly segmentBytes: number;
-  /** Until the first one is prepared. Default 0. */
+  /** The delay before the first segment is prepared. Default 0. */
   readonly nextSegmentAfterMs?: number;
 }
 
@@ -36,10 +38,10 @@ export class SegmentPipeline {
   #preparing: Promise<void> | undefined;
   #timer: Timer | undefined;
   #failure: FileError | undefined;
-  /** Attempts that failed one after the other. */
+  /** The number of consecutive failed attempts. */
   #failures: number;
   #closed: boolean;
-  /** The first one waits for its time. */
+  /** True while the preparation of the first segment is waiting for `nextSegmentAfterMs`. */
   #isDeferred: boolean;
 
   constructor(options: PipelineOptions) {
@@ -55,23 +57,21 @@ export class SegmentPipeline {
     this.#prepareAfter(options.nextSegmentAfterMs ?? 0);
   }
 
-  /** The first segment is needed soon: it is prepared now if it was not yet time. */
+  /** Prepares the first segment immediately if it is still delayed. Call when the segment will be needed soon. */
   hurry(): void {
     if (!this.#isDeferred) return;
     this.#timer?.cancel();
     this.#prepare();
   }
 
-  /**
-   * True while no segment could be prepared because the disk (or the quota on it) is full. Tried again every second.
-   */
+  /** True while no segment can be prepared because the disk is full or its quota is exceeded. Retried every second. */
   get outOfSpace(): boolean {
     return isOutOfSpace(this.#failure);
   }
 
   /**
-   * The prepared segment, and preparation of another begins. The caller must have renamed the segment of one call
-   * before it takes the next: there are two temporary names.
+   * Returns the prepared segment, if any, and starts preparing another. The caller must rename one segment before it
+   * takes the next, because there are only two temporary names.
    */
   take(): PreparedSegment | undefined {
     const taken = this.#ready;
@@ -82,7 +82,7 @@ export class SegmentPipeline {
     return taken;
   }
 
-  /** Stops, and removes what was prepared. */
+  /** Stops the pipeline and removes the prepared segment. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#timer?.cancel();
@@ -90,7 +90,7 @@ export class SegmentPipeline {
     const left = this.#ready;
     this.#ready = undefined;
     if (left === undefined) return;
-    // It holds no record.
+    // The file contains no records, so an error on closing does not matter.
     await left.file.close().catch(passFileError);
     await this.#options.fileSystem.remove(left.file.path);
   }
@@ -128,13 +128,13 @@ export class SegmentPipeline {
 
   async #prepareFile(): Promise<PreparedSegment> {
     const { fileSystem, directory, segmentBytes } = this.#options;
-    // What a killed process had prepared under the other name may hold the very room that is missing.
+    // A killed process may have left a segment under the other temporary name, occupying the space that is needed.
     if (this.#count === 0 && this.outOfSpace) await fileSystem.remove(`${directory}/1.tmp`);
-    // Not the name that was published last: its file may not be renamed yet.
+    // Alternate the names: the segment that was taken last may not have been renamed yet.
     const path = `${directory}/${this.#count % 2}.tmp`;
-    // A process of another user has left it: somebody has started this member as root.
+    // Another user owns the leftover file, for example because this member was once started as root.
     if (this.#failure?.code === "EACCES") await fileSystem.remove(path);
-    // Emptied, because a crash may have left an old one with records in it.
+    // Truncate, because a crash may have left an old file with records in it.
     const file = await fileSystem.open(path, "truncate");
     try {
       if (!(await file.lock({ reserveBytes: segmentBytes }))) throw new FileError("lock", path, "EWOULDBLOCK");

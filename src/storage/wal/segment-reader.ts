@@ -1,7 +1,7 @@
 /**
- * Reads the records of segment files in order, 256 kB at a time, and more where they are long: the loop is held about a
- * millisecond a piece, however large the log is. Formats: `codec/wal`; behaviour: etcd server/storage/wal/wal.go
- * ReadAll and decoder.go.
+ * Reads the records of segment files in order, in chunks of 256 kB (larger for long records). Each chunk blocks the
+ * event loop for about a millisecond, however large the WAL is. Formats: `codec/wal`. Behaviour: etcd
+ * server/storage/wal/wal.go ReadAll and decoder.go.
  */
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { RecordType } from "../../codec/wal/record.ts";
@@ -13,10 +13,10 @@ import type { WalProblem, WalProblemKind } from "./wal-problem.ts";
 
 const PIECE_BYTES = 256 * 1024;
 const LONG_PIECE_BYTES = 4 << 20;
-/** In a piece, when they are long. */
+/** For long records, the chunk grows to hold about this many. */
 const RECORDS_PER_PIECE = 16;
 
-/** An open segment file under its present name. */
+/** An open segment file and its current path. */
 export interface SegmentFile {
   readonly file: File;
   readonly path: string;
@@ -27,9 +27,12 @@ interface ReadableSegment {
   readonly path: string;
 }
 
-/** Sees every record. The data is bytes[start, end): a view of memory that is not used again, so it may be kept. */
+/**
+ * Receives every record. The data is bytes[start, end). The buffer is never reused, so the visitor may keep views of
+ * it.
+ */
 export interface RecordVisitor {
-  /** Returns what is wrong with the record, if anything. */
+  /** Returns a problem if the record is invalid. */
   record(type: number, bytes: Uint8Array, start: number, end: number, place: RecordPlace): RecordProblem | undefined;
 }
 
@@ -38,7 +41,7 @@ export interface RecordProblem {
   readonly reason: string;
 }
 
-/** Where reading ended: after the last good record. `problem` says why, if it was not the end. */
+/** The position after the last valid record. `problem` is set if reading stopped before a clean end. */
 export interface ReadEnd {
   readonly path: string;
   readonly offset: number;
@@ -46,14 +49,16 @@ export interface ReadEnd {
   readonly crc: number;
   /** See `RecordDecoder.markKey`. */
   readonly markKey: number;
-  /** Intact records after a hole that may be a torn write. */
+  /**
+   * The number of intact records that were dropped because they follow an unreadable range that may be a torn write.
+   */
   readonly droppedRecords: number;
   readonly problem: WalProblem | undefined;
 }
 
 /**
- * Reads all records of the segments, which must be consecutive. `endsLog`: the last of them is the log's last one, and
- * may end in a torn write. Rejects with FileError.
+ * Reads all records of the segments, which must be consecutive. `endsLog` means that the last of them is the WAL's last
+ * segment, and so may end in a torn write. Rejects with FileError.
  */
 export async function readSegments(
   segments: readonly ReadableSegment[],
@@ -86,7 +91,8 @@ function mayBeTail(problem: WalProblem | undefined): boolean {
 }
 
 /**
- * Reads a hole before a sync mark again, because a running member may have filled it meanwhile. If not, it is damage.
+ * Rereads an unreadable range that precedes a sync mark, because a running member may have written it in the meantime.
+ * If the range is still unreadable, the segment is damaged.
  */
 async function readSynced(
   segment: ReadableSegment,
@@ -109,7 +115,7 @@ async function readSegment(
   let piece: Uint8Array = new Uint8Array(Math.min(PIECE_BYTES, fileBytes - decoder.offset));
   let end = await segment.file.read(piece, decoder.offset);
   let at = 0;
-  // Reading resumes only after the two records of the head.
+  // A nonzero offset is always past the segment's two header records (CRC and metadata).
   let records = decoder.offset === 0 ? 0 : 2;
   for (;;) {
     const { offset, crc } = decoder;
@@ -122,7 +128,7 @@ async function readSegment(
     const step = decoder.step(piece, at, end);
     switch (step) {
       case Decoded.Record: {
-        // Every file was complete up to its metadata before it got its name.
+        // A segment is renamed into place only after its header records are written, so they cannot be torn.
         if (records < 2 && decoder.type !== (records === 0 ? RecordType.Crc : RecordType.Metadata))
           return problem("damaged", "file does not begin with a crc and a metadata record");
         records++;
@@ -133,7 +139,7 @@ async function readSegment(
         break;
       }
       case Decoded.More: {
-        // A fresh piece each time: entries that are kept are views of the old ones.
+        // Allocate a new buffer each time: entries that the visitor keeps are views of the old buffers.
         const left = end - at;
         const several = Math.min(decoder.bytesNeeded * RECORDS_PER_PIECE, LONG_PIECE_BYTES);
         const wanted = Math.max(decoder.bytesNeeded, several, PIECE_BYTES);

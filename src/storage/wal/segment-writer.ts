@@ -1,13 +1,12 @@
 /**
- * The segments of the log on disk: batches of records are written to the place that was meant for them, a segment that
- * is full ends where its records end, and the next one gets its name. What goes where, and who waits for it, is decided
- * in `wal.ts`.
+ * The file I/O of the WAL: writes batches of records at their assigned offsets, truncates a full segment after its last
+ * record, and renames the next segment into place. `wal.ts` assigns the offsets and tracks the waiting callers.
  *
- * Zeros run ahead of the records: a write that comes to blocks which were never written takes a quarter of a megabyte
- * of them along (ADR 0036). So whatever a torn write left behind the end of the log is gone before a record comes there
- * (etcd zeroes the whole rest at each start).
+ * Space is zeroed ahead of the records: a write that reaches blocks which were never written also zeroes the next 256
+ * kB (ADR 0036). Anything that a torn write left after the end of the WAL is therefore erased before a record is
+ * written there (etcd zeroes the whole rest of the segment at each start).
  *
- * A write is widened to whole blocks, so that it can go past the system's cache ({@link LastBlock}, ADR 0044).
+ * Each write is padded to whole blocks, so that it can bypass the OS page cache ({@link LastBlock}, ADR 0044).
  */
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -24,27 +23,27 @@ import type { WalOptions } from "./wal-options.ts";
 
 const SLOW_SYNC_MS = 1000;
 const ZEROS_AHEAD_BYTES = 256 * 1024;
-/** A batch as long as this pays more for them than they spare the next one. */
+/** A batch of this size or more does not zero ahead: that would cost more than it saves the next batch. */
 const LONG_BATCH_BYTES = 64 * 1024;
 
-/** A segment on disk that this log holds locked. */
+/** A segment file that this WAL has locked. */
 export interface Segment {
   readonly file: File;
-  /** `<directory>/<sequence>-<index>.wal`; `file.path` is a temporary name until its head is durable. */
+  /** `<directory>/<sequence>-<index>.wal`. `file.path` is a temporary name until the segment's header is durable. */
   readonly path: string;
   readonly sequence: number;
   readonly index: number;
   readonly reservedBytes: number;
 }
 
-/** `bytes`: how much of the segment is durable, if it is still written to. */
+/** A segment for reading. `bytes` is its durable length if it is still being appended to, otherwise undefined. */
 export interface DurableSegment {
   readonly file: File;
   readonly path: string;
   readonly bytes: number | undefined;
 }
 
-/** Encoded bytes on their way to a place in a segment. */
+/** An encoded batch of records, and the segment and offset to write it to. */
 export interface Chunk {
   readonly segment: Segment;
   readonly offset: number;
@@ -52,30 +51,31 @@ export interface Chunk {
 }
 
 /**
- * The end of the block that lies so far ahead of the records' end. Zeros go up to there, but not beyond what is
- * reserved.
+ * Returns the offset up to which zeros are written: `recordsEnd + ahead`, rounded up to a block boundary, but not
+ * beyond the preallocated size.
  */
 function blockEnd(recordsEnd: number, { reservedBytes }: Segment, ahead = 0): number {
   return Math.max(recordsEnd, Math.min(Math.ceil((recordsEnd + ahead) / BLOCK_BYTES) * BLOCK_BYTES, reservedBytes));
 }
 
-/** They may be tried again when they have found no room; a sync may not. */
+/** These operations may be retried after running out of space. An fsync may not. */
 const REPEATABLE_OPERATIONS: readonly string[] = ["write", "truncate", "rename"];
 
 export class SegmentWriter {
   readonly #options: WalOptions;
-  /** Named and locked, oldest first. */
+  /** The locked segments that have their final names, oldest first. */
   readonly #segments: Segment[];
-  /** Where the records end that were written to the tail. */
+  /** The end offset of the records written to the last segment. */
   #tailEnd: number;
   /**
-   * Up to here the segment that is written to holds records or zeros; what follows is reserved at best, and may hold
-   * what a torn write left.
+   * Up to this offset, the current segment holds records or zeros. The rest is at most preallocated, and may hold the
+   * remains of a torn write.
    */
   #filledTo: number;
   /**
-   * The segment that is written to was there before. What an older torn write left in it is zeroed durably before
-   * records take its place: another torn write over it would show neither the records nor zeros, which is damage.
+   * True if the current segment existed before this start. Remains of an earlier torn write must then be zeroed durably
+   * before records overwrite them. Otherwise a second torn write could leave bytes that are neither the new records nor
+   * zeros, which a reader treats as corruption.
    */
   #mayHoldRemains: boolean;
   readonly #zeros: Uint8Array;
@@ -83,12 +83,15 @@ export class SegmentWriter {
   #bytesWritten: number;
   readonly #brief: BriefWrites;
   readonly #room: RoomWait;
-  /** While writes are held. */
+  /** Set while {@link hold} has paused writes. Resolves when they may resume. */
   #release: Settlement<void> | undefined;
-  /** {@link endWaits} has ended a wait. Kept for the close, which may come while that write is still under way. */
+  /**
+   * True once {@link endWaits} has aborted a waiting write. Remembered for the close, which may be called while that
+   * write is still in progress.
+   */
   #gaveUp: boolean;
 
-  /** `isNew`: there is nothing but zeros behind the tail's records. */
+  /** `tail.isNew` is true if only zeros follow the records of the last segment. */
   constructor(options: WalOptions, segments: Segment[], tail: { readonly offset: number; readonly isNew: boolean }) {
     this.#options = options;
     this.#segments = segments;
@@ -105,7 +108,7 @@ export class SegmentWriter {
     if (options.failsWhenFull === true) this.#room.end();
   }
 
-  /** The last segment that has its name. */
+  /** The last segment that has been renamed into place. */
   get tail(): Segment {
     return this.#segments.at(-1)!;
   }
@@ -129,11 +132,11 @@ export class SegmentWriter {
   }
 
   /**
-   * Makes a batch durable; one at a time. Rejects with FileError.
+   * Writes a batch durably. Only one call may be in progress. Rejects with FileError.
    *
-   * Writes beyond the reserved part of a segment meet a full disk, and all writes do on a file system that copies on
-   * write. They are waited for, tried again every second. What such a write has left of its records is written over;
-   * nobody was told that they are durable. A failed fsync is final all the same.
+   * A write can run out of space beyond the preallocated part of a segment, or anywhere on a copy-on-write file system.
+   * It is then retried every second. The retry overwrites any partial records, which were never acknowledged as
+   * durable. A failed fsync is never retried.
    */
   write(chunk: Chunk): Promise<void> {
     if (this.#release !== undefined) return this.#release.promise.then(() => this.write(chunk));
@@ -144,8 +147,8 @@ export class SegmentWriter {
   }
 
   /**
-   * As {@link write}, but at once, on the loop: only where that is expected to be brief. False when nothing was
-   * written, or nothing that counts. Throws FileError.
+   * Like {@link write}, but synchronous, and only if the write is expected to be fast. Returns false if the batch was
+   * not written durably; the caller must then use {@link write}. Throws FileError.
    */
   writeNow(chunk: Chunk): boolean {
     const { segment, offset, batch } = chunk;
@@ -184,14 +187,14 @@ export class SegmentWriter {
     this.#written(end, batch);
   }
 
-  /** The chunk from the beginning of its first block, and zeros behind it up to `zerosEnd`. */
+  /** Pads the chunk: the existing bytes of its first block go before it, and zeros up to `zerosEnd` after it. */
   #inBlocks({ offset, batch }: Chunk, zerosEnd: number): { readonly parts: Uint8Array[]; readonly position: number } {
     const before = this.#lastBlock.before(offset);
     const zeros = this.#zeros.subarray(0, zerosEnd - offset - batch.length);
     return { parts: [before, ...batch.parts, zeros], position: offset - before.length };
   }
 
-  /** Nothing to do when the file is filled beyond that. */
+  /** Writes zeros from `#filledTo` up to `end`. Does nothing if the file is already filled that far. */
   async #zeroTo(file: File, end: number): Promise<void> {
     const parts: Uint8Array[] = [];
     for (let at = this.#filledTo; at < end; at += ZEROS_AHEAD_BYTES)
@@ -206,7 +209,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Whether zeros must go behind records that end there: a reader of the log wants them up to the end of the sector.
+   * True if zeros must be written after records that end at `end`. A WAL reader expects zeros up to the end of the
+   * sector.
    */
   #needsZeros(end: number): boolean {
     return end + SECTOR_BYTES > this.#filledTo;
@@ -228,7 +232,7 @@ export class SegmentWriter {
       log.warn("slow fdatasync", { took: goDurationTextMs(durationMs), "expected-duration": "1s" });
   }
 
-  /** The old tail ends where its records end, durably, before a successor has a name. */
+  /** Durably truncates the old last segment after its records. This must happen before the next segment is renamed. */
   async #finishTail(tail: Segment): Promise<void> {
     await tail.file.truncate(this.#tailEnd);
     if (this.#options.noSync !== true) await tail.file.datasync();
@@ -285,22 +289,25 @@ export class SegmentWriter {
     return this.#gaveUp;
   }
 
-  /** `target`: the segment that was written to last, which after a failed write may not have its name yet. */
+  /**
+   * Closes all segments. `target` is the segment written last, which may still have a temporary name after a failed
+   * write.
+   */
   close(target: Segment): Promise<void> {
     return closeAll(target === this.tail ? this.#segments : [...this.#segments, target]);
   }
 }
 
 /**
- * The block of a segment in which the records end. A write begins with what that block holds already, so that the disk
- * gets whole blocks (ADR 0044).
+ * A copy of the segment's last, partly filled block. Each write starts with the existing bytes of that block, so that
+ * the disk receives whole blocks (ADR 0044).
  *
  *   |  earlier records | batch ...                   | zeros |
  *   ^ block            ^ offset        ^ block       ^ end   ^ block
  */
 class LastBlock {
   readonly #bytes: Uint8Array;
-  /** Not the block in which a start found the end of the log. */
+  /** False while the WAL still ends in the block where it ended at startup, whose earlier bytes were never copied. */
   #isKnown: boolean;
 
   constructor() {
@@ -309,14 +316,14 @@ class LastBlock {
   }
 
   /**
-   * What lies in its block before the offset, at which the last batch ended or a segment begins; empty when that is not
-   * known. Valid until {@link written}.
+   * Returns the bytes from the block boundary up to `offset`, which must be the end of the last batch or the start of a
+   * segment. Empty if those bytes are unknown. Valid until {@link written}.
    */
   before(offset: number): Uint8Array {
     return this.#isKnown ? this.#bytes.subarray(0, offset % BLOCK_BYTES) : EMPTY_BYTES;
   }
 
-  /** These parts are in the segment now, and end there. */
+  /** Records that `parts` have been written to the segment and end at offset `end`. */
   written(parts: readonly Uint8Array[], end: number): void {
     let missing = end % BLOCK_BYTES;
     for (let i = parts.length - 1; i >= 0 && missing > 0; i--) {

@@ -1,5 +1,6 @@
 /**
- * Reads a WAL in bounded memory: a pass over a segment notes where its entries are, and they are then read by spans.
+ * Reads a WAL in bounded memory: one pass over a segment indexes its entries, which are then read one span (run of
+ * entries) at a time.
  */
 import { RecordType } from "../../codec/wal/record.ts";
 import { decodeEntry, decodeSnapshot } from "../../codec/wal/record-data.ts";
@@ -37,8 +38,8 @@ export class IndexCollector implements RecordVisitor {
 }
 
 /**
- * The entries of a span, verified by their CRCs, as views of one new buffer. Bytes after the last entry need not have
- * been written yet. Rejects with FileError or WalDamagedError.
+ * Reads the entries of a span and verifies their CRCs. The entries are views of one new buffer. Bytes after the last
+ * entry need not have been written yet. Rejects with FileError or WalDamagedError.
  */
 export async function readSpan(file: Pick<File, "read">, span: Readonly<Span>): Promise<Entry[]> {
   const { path, offset, term, firstIndex, lastIndex } = span;

@@ -1,9 +1,11 @@
 /**
- * Decides which writes begin with a sync mark (`codec/wal/sync-mark.ts`): the first one that begins in each block after
- * a segment's first. More marks would expose no more lost blocks.
+ * Decides which WAL writes start with a sync mark (`sync-mark.ts`), a record that says that all earlier bytes are
+ * durable. The first write that starts in each block gets one, except in a segment's first block. More marks would not
+ * detect more lost blocks.
  *
- * A mark is true because each batch of the encoder is one write, a write begins only after the previous one is durable,
- * and opening a log makes it durable. None of that holds with `--unsafe-no-fsync`, which therefore writes no marks.
+ * A mark's claim holds because each batch of the encoder is one write, a write starts only after the previous one is
+ * durable, and opening a WAL makes it durable. None of that holds with `--unsafe-no-fsync`, which therefore writes no
+ * marks.
  */
 import type { RecordEncoder } from "../../codec/wal/record-encoder.ts";
 import { encodeSyncMark } from "../../codec/wal/sync-mark.ts";
@@ -16,7 +18,7 @@ export class SyncMarker {
   #key: number;
   #nextOffset: number;
 
-  /** `key`: of the segment that is continued; 0 if it has none yet. */
+  /** `key` identifies the sync marks of the segment being continued. It is 0 if the segment has no key yet. */
   constructor(encoder: RecordEncoder, key: number, { noSync }: Pick<WalOptions, "noSync">) {
     this.#encoder = encoder;
     this.#isEnabled = noSync !== true;
@@ -24,18 +26,18 @@ export class SyncMarker {
     this.#nextOffset = BLOCK_BYTES;
   }
 
-  /** The encoder's next record is the first of a segment. */
+  /** Call just before the first record of a new segment is encoded. */
   beginSegment(): void {
     this.#key = this.#encoder.crc;
     this.#nextOffset = BLOCK_BYTES;
   }
 
-  /** `offset`: of the encoder's batch in its segment. */
+  /** True if the next record should be a sync mark. `offset` is where the encoder's batch will start in its segment. */
   isDue(offset: number): boolean {
     return offset >= this.#nextOffset && this.#encoder.length === 0 && this.#isEnabled;
   }
 
-  /** To be called before records are encoded. */
+  /** Encodes a sync mark if one is due. Call before encoding records. */
   markIfDue(offset: number): void {
     if (!this.isDue(offset)) return;
     this.#key ||= this.#encoder.crc;

@@ -1,5 +1,6 @@
 /**
- * Looks for damage in a log without changing it: in a stopped member's directory, or in the segments of a running one.
+ * Checks a WAL for damage without changing it: either in a stopped member's directory, or in the open segments of a
+ * running member.
  */
 import type { ByteRange } from "../../base/errors/damage-error.ts";
 import type { WalSnapshot } from "../../codec/wal/record-data.ts";
@@ -19,21 +20,21 @@ const NO_VISITOR: RecordVisitor = { record: () => undefined };
 
 export interface IntactLog {
   readonly ok: true;
-  /** Its newest snapshot. */
+  /** The WAL's newest committed snapshot. */
   readonly start: WalSnapshot;
   readonly contents: WalContents;
   readonly end: ReadEnd;
-  /** See `ContentsCollector`. */
+  /** See `ContentsCollector.isTermMarked`. */
   readonly isTermMarked: boolean;
-  /** Spares `Wal.open()` a second read. */
+  /** The contents already read, which save `Wal.open()` a second pass. */
   readonly tail: ReadTail | undefined;
 }
 
 export type StoppedLog = IntactLog | { readonly ok: false; readonly problem: WalProblem };
 
 /**
- * Reads the segments that a start needs. A torn last write is no problem. `isThorough`: from the disk, past the
- * system's cache. `expected`: the snapshot that is probably the newest. Rejects with FileError.
+ * Verifies the segments that a restart needs. A torn last write is not reported as a problem. With `isThorough`, reads
+ * bypass the OS page cache. `expected` is the snapshot that is probably the newest. Rejects with FileError.
  */
 export async function checkStoppedLog(
   fileSystem: FileSystem,
@@ -59,8 +60,8 @@ export async function checkStoppedLog(
 }
 
 /**
- * Reads the durable records of a running log from the disk, calling `pause` after each read. Resolves to what is wrong
- * with them. Rejects with FileError, as when a segment is released meanwhile.
+ * Reads the durable records of a running member's WAL from the disk, calling `pause` after each read. Resolves to the
+ * problem found, if any. Rejects with FileError, for example if a segment is released during the read.
  */
 export async function scrubLog(
   durable: readonly DurableSegment[],
@@ -77,7 +78,7 @@ export async function scrubLog(
   });
   try {
     const { problem, path, offset } = await readSegments(segments, crc32c, NO_VISITOR);
-    // All of it was durable, so no part of it is a torn write.
+    // Everything that was read had been durable, so a problem cannot be a torn write.
     if (problem !== undefined) return { ...problem, kind: "damaged" };
     const { bytes = offset } = durable.at(-1)!;
     if (offset >= bytes) return undefined;

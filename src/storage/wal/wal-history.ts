@@ -1,6 +1,7 @@
 /**
- * Reads old entries of a WAL that is being written. Entries that this process writes are indexed as they are encoded.
- * Segments from before its start are indexed on demand, newest first, because later records may replace earlier ones.
+ * Reads old entries from a WAL that is still being written. Entries that this process writes are indexed as they are
+ * encoded. Segments from before the process started are indexed on demand, newest first, because later records may
+ * replace earlier ones.
  */
 import { baseNameOf } from "../../base/text/parent-path.ts";
 import { parseSegmentFileName } from "../../codec/wal/file-name.ts";
@@ -16,7 +17,10 @@ import { reading } from "./wal-reader.ts";
 export interface ListedSegment {
   readonly path: string;
   readonly sequence: number;
-  /** All entries that were written before this segment have a lower index, unless a later leader replaced them. */
+  /**
+   * The index in the segment's name. All entries of earlier segments have a lower index, unless a later leader replaced
+   * them.
+   */
   readonly index: number;
   readonly bytes: number;
 }
@@ -31,7 +35,7 @@ export interface IndexStart {
 export class WalHistory {
   readonly index: LogIndex;
   readonly #options: Pick<WalOptions, "fileSystem" | "directory">;
-  /** Undefined once no older records can be indexed. */
+  /** Where the indexed records start. Undefined once no older records can be indexed. */
   #start: IndexStart | undefined;
   /** The newest segment that was purged. */
   #purgedPath: string;
@@ -62,8 +66,8 @@ export class WalHistory {
   }
 
   /**
-   * Indexes the newest segment that is not indexed yet; one call at a time. Rejects with FileError or WalDamagedError,
-   * and nothing older is indexed after that.
+   * Indexes the newest segment that is not indexed yet. Only one call may be in progress. Rejects with FileError or
+   * WalDamagedError, after which no older segment is indexed.
    */
   async extend(): Promise<void> {
     const start = this.#start;
@@ -77,12 +81,12 @@ export class WalHistory {
     }
   }
 
-  /** Rejects with FileError or WalDamagedError. */
+  /** Reads the entries of a span. Rejects with FileError or WalDamagedError. */
   read(span: Readonly<Span>): Promise<Entry[]> {
     return reading(this.#options.fileSystem, [span.path], ([segment]) => readSpan(segment!.file, span));
   }
 
-  /** To be called before a segment is removed. Segments are removed oldest first. */
+  /** Call before a segment is removed. Segments must be removed oldest first. */
   purging(path: string): void {
     this.#purgedPath = path;
     this.index.forgetThrough(path);
@@ -105,7 +109,7 @@ export class WalHistory {
       return readSegments([{ path, file: { read: file.read.bind(file), size } }], crc32c, collector, false);
     });
     if (end.problem !== undefined) throw new WalDamagedError(end.problem);
-    // Records that are missing at its end could have replaced entries.
+    // A CRC mismatch means that records are missing at the end of the segment, and those could have replaced entries.
     if (end.crc !== start.crc)
       throw new WalDamagedError({
         kind: "short",

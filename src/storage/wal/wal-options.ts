@@ -1,4 +1,4 @@
-/** What a log is opened or made with. */
+/** The options for opening or creating a WAL. */
 import type { Clock } from "../../io/clock.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
@@ -12,17 +12,17 @@ export interface WalOptions {
   readonly log: Logger;
   /** `<data>/member/wal` or `--wal-dir`. */
   readonly directory: string;
-  /** {@link SEGMENT_BYTES} unless a test wants rotation sooner. */
+  /** Default {@link SEGMENT_BYTES}. Tests use a smaller size to rotate segments sooner. */
   readonly segmentBytes?: number;
   /**
-   * How long after opening the next segment is prepared, unless the present one is half full: a start has the disk for
-   * itself. Default 0.
+   * The delay between opening the WAL and preallocating the next segment, so that this I/O does not slow down startup.
+   * The delay is cut short once the current segment is half full. Default 0.
    */
   readonly nextSegmentAfterMs?: number;
   /** `--unsafe-no-fsync`: writes are not made durable. */
   readonly noSync?: boolean;
-  /** A write that finds the disk full fails, where a member's waits for room: for tools. */
+  /** If true, a write fails when the disk is full. Offline tools set this; a member waits for free space instead. */
   readonly failsWhenFull?: boolean;
-  /** Told how long each durable write took (etcd_disk_wal_fsync_duration_seconds). */
+  /** Called with the duration of each durable write (etcd_disk_wal_fsync_duration_seconds). */
   readonly observeSync?: (seconds: number) => void;
 }

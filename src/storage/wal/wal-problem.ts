@@ -1,19 +1,19 @@
-/** What can be wrong with a write-ahead log: results of reading it, and the error of a write that failed. */
+/** WAL failures: the problems that reading can return, and the error for a failed write. */
 import { type ByteRange, DamageError } from "../../base/errors/damage-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 
 /**
- * - `noFiles`: no segment in the folder.
- * - `noFileForSnapshot`: all segments begin after the index asked for.
+ * - `noFiles`: the directory contains no segment.
+ * - `noFileForSnapshot`: all segments start after the requested index.
  * - `sequenceGap`: a segment is missing between two others.
- * - `locked`: another process has the log open for writing.
- * - `torn`: power was lost during the last write; {@link repairWal} cuts it off.
- * - `short`: it ends before an entry that it is known to have held.
- * - `damaged`: bytes that no crash leaves behind. Nothing is written over them.
- * - `entryGap`: entries are missing between two others, or between the snapshot and the first.
- * - `metadataConflict`: segments of two members or clusters in one folder.
- * - `snapshotMismatch`: the snapshot's index is in the log with another term.
- * - `snapshotNotFound`: the log holds no record of the snapshot asked for.
+ * - `locked`: another process has the WAL open for writing.
+ * - `torn`: power was lost during the last write; {@link repairWal} truncates it.
+ * - `short`: the WAL ends before an entry that it is known to have contained.
+ * - `damaged`: corruption that no crash can explain. The bytes are never overwritten.
+ * - `entryGap`: entries are missing between two others, or between the snapshot and the first entry.
+ * - `metadataConflict`: the directory contains segments of two members or clusters.
+ * - `snapshotMismatch`: the WAL has the snapshot's index with a different term.
+ * - `snapshotNotFound`: the WAL has no record of the requested snapshot.
  */
 export type WalProblemKind =
   | "noFiles"
@@ -30,12 +30,15 @@ export type WalProblemKind =
 
 export interface WalProblem {
   readonly kind: WalProblemKind;
-  /** The file, or the folder when it is about no single file. */
+  /** The segment file, or the directory if the problem concerns no single file. */
   readonly path: string;
-  /** Byte offset of the frame in the file; undefined when it is about no single place. */
+  /** The byte offset of the frame in the file. Undefined if the problem has no single location. */
   readonly offset: number | undefined;
   readonly reason: string;
-  /** The last segment has zeros at the offset, and later writes after them. A slow copy of a live log can look so. */
+  /**
+   * True if the last segment has zeros at the offset, followed by later writes. A slow copy of a live WAL can look like
+   * this.
+   */
   readonly isHole?: boolean;
   /** See `DamagePlace`. */
   readonly failedRead?: ByteRange | undefined;
@@ -57,9 +60,8 @@ export class WalDamagedError extends DamageError {
 }
 
 /**
- * A write or sync of the log failed. What is on disk is unknown from then on: the member must stop. The operation is
- * never tried again, because after a failed fsync the system may have dropped the data and report success the next
- * time.
+ * A WAL write or fsync failed. The state on disk is unknown from then on, so the member must stop. The operation is
+ * never retried, because after a failed fsync the OS may drop the data and report success the next time.
  */
 export class WalWriteError extends Error {
   override readonly name = "WalWriteError";

@@ -1,6 +1,6 @@
 /**
- * Reading a log without writing to it: what `etcdutl`, checks and the start of a member need, and the part that opening
- * for writing shares. Behaviour: etcd server/storage/wal/wal.go (ReadAll, ValidSnapshotEntries, Verify).
+ * Read-only access to a WAL, for `etcdutl`, integrity checks and member startup. Opening a WAL for writing shares this
+ * code. Behaviour: etcd server/storage/wal/wal.go (ReadAll, ValidSnapshotEntries, Verify).
  */
 
 import { equalBytes } from "../../base/bytes.ts";
@@ -17,16 +17,16 @@ import { readEntries, type WalOutline } from "./outlined-entries.ts";
 import { type RecordProblem, type RecordVisitor, readSegments, type SegmentFile } from "./segment-reader.ts";
 import type { WalProblem } from "./wal-problem.ts";
 
-/** The place of the log from which entries are wanted: that of a snapshot; {0, 0} for all. */
+/** The index and term of the snapshot after which entries are read. {0, 0} reads all entries. */
 export interface WalStart {
   readonly index: number;
   readonly term: number;
 }
 
 export interface WalContents {
-  /** What {@link Wal.create} was given; the same in every segment. */
+  /** The metadata that was passed to {@link Wal.create}. It is the same in every segment. */
   readonly metadata: Uint8Array;
-  /** The last one; undefined when there is none. */
+  /** The last hard state in the WAL, or undefined if there is none. */
   readonly hardState: HardState | undefined;
   /** The entries from start.index + 1. Those after hardState.commit may still be replaced by others. */
   readonly log: WalOutline;
@@ -40,7 +40,7 @@ export type WalReadResult<Contents = WalContents> =
   | {
       readonly ok: true;
       readonly contents: Contents;
-      /** The log ends with a torn write, which was passed over. */
+      /** Set if the WAL ends with a torn write, which was ignored. */
       readonly torn: WalProblem | undefined;
     }
   | { readonly ok: false; readonly problem: WalProblem };
@@ -49,13 +49,13 @@ export type WalSnapshotsResult =
   | { readonly ok: true; readonly snapshots: WalSnapshot[] }
   | { readonly ok: false; readonly problem: WalProblem };
 
-/** Whether the folder holds a log (any file named `*.wal`, as etcd decides it). */
+/** True if the directory contains a WAL. As in etcd, any file named `*.wal` counts. */
 export async function walExists(fileSystem: FileSystem, directory: string): Promise<boolean> {
   if ((await fileSystem.stat(directory)) === undefined) return false;
   return (await fileSystem.list(directory)).some((name) => name.endsWith(".wal"));
 }
 
-/** As {@link outlineWal}, with all entries in memory: only for a log that is known to be short. */
+/** Like {@link outlineWal}, but loads all entries into memory. Use only for a WAL that is known to be short. */
 export async function readWal(
   fileSystem: FileSystem,
   directory: string,
@@ -66,7 +66,10 @@ export async function readWal(
   return { ...read, contents: { ...read.contents, entries: await readEntries(fileSystem, read.contents.log) } };
 }
 
-/** Verifies and outlines the log from a snapshot on, writing nothing and taking no lock. Rejects with FileError. */
+/**
+ * Verifies the WAL from a snapshot on, and returns the locations of its entries (an outline) without their data. Writes
+ * nothing and takes no lock. Rejects with FileError.
+ */
 export async function outlineWal(fileSystem: FileSystem, directory: string, start: WalStart): Promise<WalReadResult> {
   const selected = await selectSegments(fileSystem, directory, start.index);
   if (!selected.ok) return selected;
@@ -81,7 +84,7 @@ export async function outlineWal(fileSystem: FileSystem, directory: string, star
 }
 
 /**
- * The snapshots that the log knows and that are committed, oldest first: index at most the last hard state's commit. A
+ * Returns the WAL's committed snapshots, oldest first: those whose index is at most the last hard state's commit. A
  * member starts from the newest of these for which it has the data. Rejects with FileError.
  */
 export async function validSnapshotEntries(fileSystem: FileSystem, directory: string): Promise<WalSnapshotsResult> {
@@ -96,7 +99,7 @@ export async function validSnapshotEntries(fileSystem: FileSystem, directory: st
   });
 }
 
-/** Opens the files for reading while `read` runs. Nothing was written, so a failure to close them is not told. */
+/** Keeps the files open for reading while `read` runs. Errors on closing are ignored, because nothing was written. */
 export async function reading<R>(
   fileSystem: FileSystem,
   paths: readonly string[],
@@ -115,7 +118,10 @@ export type SelectedSegments =
   | { readonly ok: true; readonly paths: string[] }
   | { readonly ok: false; readonly problem: WalProblem };
 
-/** The segments from the one that may hold the entry after `index` on; all of them when it is undefined. */
+/**
+ * Selects the segment that may contain the entry after `index`, and all later ones. Selects all segments if `index` is
+ * undefined.
+ */
 export async function selectSegments(
   fileSystem: FileSystem,
   directory: string,
@@ -145,12 +151,12 @@ export async function selectSegments(
   return { ok: true, paths };
 }
 
-/** Gathers what {@link WalContents} holds. Of the entries' data it keeps only that of configuration changes. */
+/** Builds {@link WalContents} from records. It keeps entry data only for configuration changes. */
 export class ContentsCollector implements RecordVisitor {
   #start: WalStart;
-  /** Of the entry at the start, if it stood in what was read. */
+  /** The term of the entry at `#start.index`, if that entry was among the records read. */
   #startTerm: number | undefined;
-  /** Only its entries after the start and up to `#endIndex` count. */
+  /** The locations of the entries. Only those after `#start` and up to `#endIndex` belong to the log. */
   readonly #index: LogIndex;
   #endIndex: number;
   #changes: Entry[];
@@ -176,7 +182,7 @@ export class ContentsCollector implements RecordVisitor {
     this.#isWriteMarked = this.#isTermMarked = false;
   }
 
-  /** Whether a write of the last term has a sync mark. Every start of this server writes one, and etcd none. */
+  /** True if a write in the last term has a sync mark. This server writes one at every start; etcd never does. */
   get isTermMarked(): boolean {
     return this.#isTermMarked;
   }
@@ -194,12 +200,15 @@ export class ContentsCollector implements RecordVisitor {
     return this.#start;
   }
 
-  /** No fewer bytes than the records of the entries that a later leader has replaced. */
+  /** An upper bound on the total size of the entry records that a later leader has replaced. */
   get replacedBytes(): number {
     return this.#replacedBytes;
   }
 
-  /** Goes on as if it had started from this snapshot, whose record was seen: it is not before the present start. */
+  /**
+   * Continues as if collection had started at this snapshot. Its record must have been read, and it must not precede
+   * the current start.
+   */
   moveStart(snapshot: WalStart): void {
     this.#changes = this.#changes.filter(({ index }) => index > snapshot.index);
     this.#endIndex = Math.max(this.#endIndex, snapshot.index);
@@ -247,23 +256,25 @@ export class ContentsCollector implements RecordVisitor {
     this.#lastIndex = entry.index;
     if (entry.index > this.#endIndex + 1)
       return { kind: "entryGap", reason: `entry ${entry.index} where ${this.#endIndex + 1} is next` };
-    // An entry of a later term replaces that of a leader which lost, and all after it (Raft paper, figure 7).
-    // DIVERGES: also when it is at or before the start. In etcd an entry of the lost leader would stand behind a
-    // snapshot of a later term, and the member would vote for others that have it and lack what the snapshot holds.
+    // An entry of a later term replaces a deposed leader's entry at that index, and all after it (Raft paper, figure
+    // 7).
+    // DIVERGES: this also applies if the new entry is at or before the start snapshot. In etcd, a deposed leader's
+    // entry would remain after a snapshot of a later term, and the member would vote for peers that have that entry but
+    // lack the snapshot's contents.
     this.#endAt(Math.max(this.#start.index, entry.index - 1));
     this.#index.noteEntry(entry, place);
     if (entry.index === this.#start.index) this.#startTerm = entry.term;
     if (entry.index <= this.#start.index) return undefined;
     this.#endIndex = entry.index;
-    // A copy, since a view would keep all that was read with it.
+    // Copy the data, since a view would keep the whole read buffer alive.
     if (entry.type !== EntryType.EntryNormal) this.#changes.push({ ...entry, data: new Uint8Array(entry.data) });
     return undefined;
   }
 
   #snapshot(snapshot: WalSnapshot): RecordProblem | undefined {
     if (snapshot.index > this.#lastIndex) this.#lastIndex = snapshot.index;
-    // What a lost leader had added behind the place of a later one's snapshot. Raft dropped it, and --force-new-cluster
-    // would commit it.
+    // Drop the entries that a deposed leader had appended after the index of a later leader's snapshot. Raft discarded
+    // them, and --force-new-cluster would otherwise commit them.
     const offset = snapshot.index - this.#start.index;
     const span = offset > 0 && snapshot.index <= this.#endIndex ? this.#index.spanOf(snapshot.index) : undefined;
     const term = offset === 0 ? this.#startTerm : span?.term;
@@ -284,7 +295,7 @@ export class ContentsCollector implements RecordVisitor {
     this.#endIndex = lastIndex;
   }
 
-  /** After all records: the snapshot that should have been among them. */
+  /** Call after all records. Returns a problem if the record of the start snapshot was not among them. */
   missing(directory: string): WalProblem | undefined {
     if (this.#matched) return undefined;
     const reason = `no record of snapshot ${this.#start.index} of term ${this.#start.term}`;
@@ -303,19 +314,20 @@ export class ContentsCollector implements RecordVisitor {
 }
 
 /**
- * Gathers the snapshots, committed or not, but none that an entry at or before its index follows. The member has ended
- * between the record of such a one and the commit index that makes it count, and gone on from its old log.
+ * Collects snapshot records, committed or not, but drops a snapshot that is followed by an entry at or before its
+ * index. In that case the member stopped between writing the snapshot record and the commit index that makes it valid,
+ * and then continued from its old log.
  *
- * DIVERGES: in etcd it counts once the commit index has come so far. The database may be behind it then, or its record
- * in a segment that a start does not read.
+ * DIVERGES: in etcd such a snapshot becomes valid once the commit index reaches it. The database may then lag behind
+ * the snapshot, or its record may be in a segment that startup does not read.
  */
 export class SnapshotCollector implements RecordVisitor {
   snapshots: WalSnapshot[];
-  /** Of the last hard state. */
+  /** The commit index of the last hard state. */
   commit: number | undefined;
-  /** Of all entries. */
+  /** The lowest index of all entries seen. */
   lowestIndex: number;
-  /** No snapshot has a higher index. */
+  /** An upper bound on the indexes in `snapshots`. */
   #snapshotIndexMax: number;
 
   constructor() {
@@ -342,7 +354,9 @@ export class SnapshotCollector implements RecordVisitor {
     return undefined;
   }
 
-  /** An entry with this index stands behind all that was seen. */
+  /**
+   * Notes that an entry with this index follows all records seen so far, and drops the snapshots that it invalidates.
+   */
   entryFollows(index: number): void {
     if (index < this.lowestIndex) this.lowestIndex = index;
     if (index > this.#snapshotIndexMax) return;

@@ -1,21 +1,21 @@
 /**
- * The write-ahead log: append, rotation, release. Reading is in `wal-reader.ts`, formats in `codec/wal`. Behaviour:
- * etcd server/storage/wal/wal.go.
+ * The write-ahead log (WAL): appending, segment rotation and release. Reading is in `wal-reader.ts`, formats are in
+ * `codec/wal`. Behaviour: etcd server/storage/wal/wal.go.
  *
- * Group commit: `save` encodes at once into the gathering buffer; a durable write that is under way takes nothing more
- * in, and when it ends, all that has gathered leaves in the next one. One write per batch, made durable in the same
- * trip off the main thread, or on it where that is brief (`brief-writes.ts`).
+ * Group commit: `save` encodes its records into a buffer immediately. Records that arrive while a write is in progress
+ * accumulate there and form the next batch. Each batch is written and synced in a single thread-pool operation, or on
+ * the event loop if the write is expected to be fast (`brief-writes.ts`).
  *
  * Invariants:
- * - What `save` promised is durable when its promise resolves, in the order of the calls, and so is all that was saved
- *   before it.
- * - Bytes go only into space that is reserved, as long as the disk has room for the next segment: a batch that does not
- *   fit the rest of a segment begins the next one. DIVERGES: etcd writes across the end and rotates afterwards. Both
- *   read both.
- * - While no next segment can be prepared and the present one is half full, `outOfSpace` is true (the caller refuses
- *   writes; what makes room again still goes in) and the log goes on beyond the segment's end, where a write may have
- *   to wait for room.
- * - After the first failure nothing is written any more and every call rejects with WalWriteError.
+ * - The promises of `save` resolve in call order. When one resolves, the records that it had to sync are durable, and
+ *   so is everything saved before them.
+ * - Records go only into preallocated space, as long as the disk has space for the next segment: a batch that does not
+ *   fit in the rest of a segment starts the next one. DIVERGES: etcd writes past the end and rotates afterwards. Each
+ *   implementation reads the other's files.
+ * - While the next segment cannot be preallocated and the current one is half full, `outOfSpace` is true. The caller
+ *   then rejects writes, except those that free space. The WAL continues past the segment's end, where a write may have
+ *   to wait for free space.
+ * - After the first failure nothing more is written, and every call rejects with WalWriteError.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -53,17 +53,17 @@ export class Wal {
   readonly #marker: SyncMarker;
   readonly #pipeline: SegmentPipeline;
   readonly #writer: SegmentWriter;
-  /** Where the encoder's bytes go: the tail, or the one that will be the tail when the queue is written. */
+  /** The segment that the encoder's bytes will go to: the last segment, or its successor if a rotation is queued. */
   #target: Segment;
-  /** Offset in the target of the encoder's first byte. */
+  /** The offset in `#target` of the encoder's first byte. */
   #offset: number;
-  /** Bytes of the target before the records of the first batch in it. */
+  /** The size of the header records (CRC, metadata, hard state) that rotation put at the start of `#target`. */
   #headBytes: number;
   #queue: Chunk[];
   #spare: Uint8Array | undefined;
   #hardState: HardState | undefined;
   #lastIndex: number;
-  /** Those whose records are in the encoder; undefined when nobody waits for what is there. */
+  /** Settles when the next batch is durable. Undefined if no caller is waiting for that batch. */
   #gathering: Settlement<void> | undefined;
   #writing: boolean;
   #isCutDue: boolean;
@@ -92,12 +92,12 @@ export class Wal {
     this.#pipeline = new SegmentPipeline({ ...options, segmentBytes: options.segmentBytes ?? SEGMENT_BYTES });
   }
 
-  /** Makes a new log in a folder that holds none, see {@link createLog}. Rejects with FileError. */
+  /** Creates a WAL in a directory that has none; see {@link createLog}. Rejects with FileError. */
   static async create(options: WalOptions, metadata: Uint8Array): Promise<Wal> {
     return new Wal(options, await createLog(options, metadata));
   }
 
-  /** Opens a log for appending and gives what is in it, see {@link openLog}. Rejects with FileError. */
+  /** Opens a WAL for appending and returns its contents; see {@link openLog}. Rejects with FileError. */
   static async open(
     options: WalOptions,
     start: WalStart,
@@ -109,68 +109,70 @@ export class Wal {
   }
 
   /**
-   * True while the disk has no room for the next segment and the present one is half full: writes should be refused
-   * until it is false again. (Before that a volume with room for one segment is as good as any.) Also while a write
-   * waits for room.
+   * True if the caller should reject writes: either a WAL write is waiting for free space, or the next segment cannot
+   * be preallocated and the current one is half full. (Until it is half full, space for one segment is enough.)
    */
   get outOfSpace(): boolean {
     if (this.waitsForRoom) return true;
     return this.#pipeline.outOfSpace && this.#offset + this.#encoder.length > this.#target.reservedBytes / 2;
   }
 
-  /** A write has met a full disk, and is tried again. */
+  /** True while a write is being retried because the disk is full. */
   get waitsForRoom(): boolean {
     return this.#writer.waitsForRoom;
   }
 
-  /** The last segment that has its name. */
+  /** The file of the last segment that has been renamed into place. */
   get tailFile(): File {
     return this.#writer.tail.file;
   }
 
-  /** The segments that a start would read, oldest first. Their durable records do not change any more. */
+  /** The segments that a restart would read, oldest first. Their durable records never change. */
   get durableSegments(): DurableSegment[] {
     return this.#writer.durableSegments;
   }
 
-  /** While held, no write begins, as on a disk that stands still. {@link endWaits} and {@link close} end that. */
+  /**
+   * Pauses or resumes writes. While paused, no write starts, as on a stalled disk. {@link endWaits} and {@link close}
+   * also resume writes.
+   */
   hold(isHeld: boolean): void {
     this.#writer.hold(isHeld);
   }
 
-  /** The next batch begins a new segment, if one is prepared by then. */
+  /** Makes the next batch start a new segment, if one is prepared by then. */
   cutSoon(): void {
     this.#isCutDue = true;
     this.#pipeline.hurry();
   }
 
-  /** Index of the entry (or of the snapshot ahead of it) that was saved last. */
+  /** The index of the last saved entry, or of a saved snapshot if that is higher. */
   get lastIndex(): number {
     return this.#lastIndex;
   }
 
-  /** Bytes handed to the disk since the log was opened (etcd_disk_wal_write_bytes_total). */
+  /** Bytes written since the WAL was opened (etcd_disk_wal_write_bytes_total). */
   get bytesWritten(): number {
     return this.#writer.bytesWritten;
   }
 
-  /** Why the log stopped, once a write failed. */
+  /** The write error that stopped the WAL, if any. */
   get failure(): WalWriteError | undefined {
     return this.#failure;
   }
 
   /**
-   * Appends entries and the hard state. Resolves when they are durable; at once when nothing in them has to be (only
-   * `commit` moved: it goes out with the next durable write, as in etcd). The entries' data must stay as it is until
-   * then. Rejects with WalWriteError.
+   * Appends entries and the hard state. Resolves when they are durable. If only `commit` changed, resolves immediately,
+   * and the state goes out with the next durable write, as in etcd. The caller must not modify the entries' data until
+   * the promise resolves. Rejects with WalWriteError.
    */
   save(state: HardState | undefined, entries: readonly Entry[]): Promise<void> {
     return this.append(state, entries, false) ?? DONE;
   }
 
   /**
-   * As {@link save}; undefined when there is nothing to wait for. With `mayHoldLoop` a single entry may be written
-   * before this returns.
+   * Like {@link save}, but returns undefined if there is nothing to wait for. With `mayHoldLoop`, a single entry may be
+   * written synchronously.
    */
   append(state: HardState | undefined, entries: readonly Entry[], mayHoldLoop: boolean): Promise<void> | undefined {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
@@ -195,7 +197,7 @@ export class Wal {
   }
 
   /**
-   * Records that a snapshot of this place exists. The snapshot itself must be durable before. Rejects with
+   * Records that a snapshot exists at this index and term. The snapshot itself must already be durable. Rejects with
    * WalWriteError.
    */
   saveSnapshot(snapshot: WalSnapshot): Promise<void> {
@@ -209,37 +211,38 @@ export class Wal {
     return this.#flush();
   }
 
-  /** Makes durable what was saved without need to be. Rejects with WalWriteError. */
+  /** Flushes records that were saved without a sync (commit-only hard states). Rejects with WalWriteError. */
   sync(): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return this.#encoder.length === 0 && !this.#writing ? DONE : this.#flush();
   }
 
   /**
-   * Lets go of segments that hold nothing after `index`: unlocks all before the one that may hold it, so that
-   * {@link purge} may remove them. The index is that of a snapshot.
+   * Unlocks all segments before the one that may contain `index`, so that {@link purge} can remove them. `index` is the
+   * index of a snapshot.
    */
   releaseTo(index: number): Promise<void> {
     return this.#writer.releaseTo(index);
   }
 
   /**
-   * Removes the oldest segments until `maxFiles` are left or one is still needed. Returns the names of those removed.
-   * Rejects with FileError.
+   * Removes the oldest segments until `maxFiles` are left or the oldest is still needed. Returns the names of the
+   * removed files. Rejects with FileError.
    */
   purge(maxFiles: number): Promise<string[]> {
     return this.#writer.purge(maxFiles, (path) => this.history.purging(path));
   }
 
   /**
-   * No write waits any more, for room or because it is held. True when one did: it may fail, and its caller is told so.
+   * Stops writes from waiting for free space or on {@link hold}. Returns true if a write was waiting. That write may
+   * now fail, and its caller then gets the error.
    */
   endWaits(): boolean {
     return this.#writer.endWaits();
   }
 
   /**
-   * Writes out what is left, and gives the files back. Rejects with WalWriteError, unless that failure was reported
+   * Flushes the remaining records and closes the files. Rejects with WalWriteError, unless that failure was reported
    * before.
    */
   async close(): Promise<void> {
@@ -262,15 +265,15 @@ export class Wal {
     this.history.index.noteEntry(entry, { path: this.#target.path, offset, crc, end: this.#offset + encoder.length });
   }
 
-  /** Begins the next segment when the batch may not fit into what is reserved of this one. */
+  /** Rotates to the next segment if the batch may not fit in the preallocated space of the current one. */
   #makeRoom(entries: readonly Entry[]): void {
     const markBytes = this.#marker.isDue(this.#offset) ? SYNC_MARK_BYTES_MAX : 0;
     const bytes = markBytes + entryRecordBytesMax(entries) + RECORD_OVERHEAD_BYTES_MAX;
     const length = this.#offset + this.#encoder.length;
     if (length + bytes > this.#target.reservedBytes / 2) this.#pipeline.hurry();
     if (length + bytes <= this.#target.reservedBytes && !this.#isCutDue) return;
-    // Not while another one still has its temporary name, and not right after a head: the batch is larger than any
-    // segment.
+    // Do not rotate while the previous rotation's segment still has its temporary name. Nor right after a segment
+    // header: in that case the batch is larger than any segment.
     if (this.#target !== this.#writer.tail || length <= this.#headBytes) return;
     const prepared = this.#pipeline.take();
     if (prepared !== undefined) this.#cut(prepared);
@@ -294,12 +297,12 @@ export class Wal {
     this.#encoder.data(RecordType.Metadata, this.#metadata);
     if (this.#hardState !== undefined) this.#encoder.hardState(this.#hardState);
     this.#headBytes = this.#encoder.length;
-    // Only the head is written under the temporary name: after a crash, etcd would take that file as its next segment
-    // without emptying it.
+    // Queue the header separately, so that only the header is written under the temporary name. After a crash, etcd
+    // would reuse that file as its next segment without truncating it.
     this.#enqueue();
   }
 
-  /** Moves what was encoded to the queue. */
+  /** Moves the encoded records to the write queue. */
   #enqueue(): void {
     if (this.#encoder.length === 0) return;
     const batch = this.#encoder.take(this.#spare);
@@ -308,7 +311,10 @@ export class Wal {
     this.#offset += batch.length;
   }
 
-  /** Writes what was encoded before it returns; false when that is not the moment, or the disk failed. */
+  /**
+   * Tries to write the encoded records synchronously. Returns false if conditions do not allow that, or if the write
+   * failed.
+   */
   #writeNow(): boolean {
     if (this.#writing) return false;
     this.#enqueue();
@@ -324,7 +330,10 @@ export class Wal {
     return true;
   }
 
-  /** A promise for all that was encoded so far; the write begins at once unless one is under way. */
+  /**
+   * Returns a promise that resolves when all records encoded so far are durable. Starts a write unless one is in
+   * progress.
+   */
   #flush(): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     this.#gathering ??= settlement();
@@ -333,7 +342,7 @@ export class Wal {
     return promise;
   }
 
-  /** Writes batch after batch until nobody waits. Never rejects. */
+  /** Writes one batch after another until no caller is waiting. Never rejects. */
   async #writeAll(): Promise<void> {
     this.#writing = true;
     while (this.#gathering !== undefined) {

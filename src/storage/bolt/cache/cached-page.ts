@@ -1,8 +1,11 @@
-/** A page in the cache, and its owner, which is told when it is evicted. */
+/** A page in the page cache, and the interface by which its owner is notified of its eviction. */
 import { NodePage } from "../../../codec/bolt/node-page.ts";
 import type { PageMemory } from "./frame-memory.ts";
 
-/** Forgets evicted pages: the pager. A slot that it notes for another page by now stays. */
+/**
+ * The owner of cached pages (the pager). `dropSlot` reports an eviction. The owner ignores it if the page number has
+ * been mapped to another slot since.
+ */
 export interface PageOwner {
   dropSlot(id: number, slot: number): void;
 }
@@ -10,11 +13,14 @@ export interface PageOwner {
 /** A node page held by the cache. */
 export class CachedPage extends NodePage {
   readonly owner: PageOwner;
-  /** Index in the cache's slots: below the frame count a frame, else own memory. -1 when dropped. */
+  /**
+   * The index in the cache's slots, or -1 once dropped. A slot below the frame count is a fixed-size frame; a page in a
+   * higher slot has its own buffer.
+   */
   slot: number;
-  /** A commit relies on the memory: no eviction, no reuse. */
+  /** The pin count. While it is positive, a commit uses this memory, which must not be evicted or reused. */
   pins: number;
-  /** Mark of the turn that touched it last. */
+  /** The cache's number for the event-loop iteration in which the page was last accessed. */
   turn: number;
   referenced: boolean;
 

@@ -1,20 +1,21 @@
 /**
- * Pages that a commit needs and the cache does not have: read as by a walk, into memory that is used again. Only pages
- * that the commit changes enter the cache, but not a leaf that loses all its entries, as many do after a compaction.
+ * Loads pages that a commit needs and that are not cached. They are read into a reusable buffer, as in a tree walk.
+ * Only the pages that the commit modifies enter the cache. A leaf that loses all its entries, as many do after a
+ * compaction, does not.
  */
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
 import { PageWindow } from "./page-window.ts";
 import type { Pager } from "./pager.ts";
 
-/** What one step reads: fewer pages when they are long. */
+/** The target size of one read step. A step has fewer pages if they are large. */
 const STEP_BYTES = 2 << 20;
 const STEP_PAGES_MAX = 32;
-/** After pages of this length the window holds so much memory that the next commit gets a new one. */
+/** If the average page was longer than this, the read buffer has grown so large that the next commit gets a new one. */
 const LONG_PAGE_BYTES = 1 << 16;
 
 export interface ColdPages {
   readonly ids: readonly number[];
-  /** Whether the page is to enter the cache; looks at it in this turn only. */
+  /** Returns true if the page should enter the cache. `page` is valid only in the current event-loop iteration. */
   needs(page: NodePage): boolean;
 }
 
@@ -30,7 +31,9 @@ export class ColdPageReader {
     this.#pageBytes = STEP_BYTES / 8;
   }
 
-  /** One call at a time. Rejects with BoltDamagedError or FileError. */
+  /**
+   * Reads the pages and caches those that are needed. One call at a time. Rejects with BoltDamagedError or FileError.
+   */
   async read(cold: ColdPages): Promise<void> {
     const { ids } = cold;
     for (let at = 0; at < ids.length; ) {
@@ -46,7 +49,7 @@ export class ColdPageReader {
     }
   }
 
-  /** The commit is over. */
+  /** Call when the commit has finished. */
   end(): void {
     if (this.#pageBytes > LONG_PAGE_BYTES) this.#window = new PageWindow(this.#pager);
   }

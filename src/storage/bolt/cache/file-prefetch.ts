@@ -1,15 +1,16 @@
 /**
- * Reads a file from front to back in the thread pool, only so that the system caches it: what etcd has from
- * MAP_POPULATE. After a reboot, a walk or a list would otherwise wait for the disk at each leaf (ADR 0049).
+ * Reads a file sequentially in the thread pool, only to fill the OS page cache. etcd gets the same effect from
+ * MAP_POPULATE. After a reboot, a tree walk or a range read would otherwise wait for the disk at each leaf (ADR 0049).
  *
- * One read is under way at a time, so the reads of clients and the writes of the WAL take turns with it.
+ * Only one read is in flight at a time, so that client reads and WAL writes interleave with the prefetch.
  */
 import { type File, FileError } from "../../../io/file-system.ts";
 import { readMemory } from "../../../io/read-memory.ts";
 
 /**
- * The next read is issued only when the loop turns, so a list on the loop gets several reads for each chunk. With 1 MiB
- * it took most of a slow disk's reads. Larger chunks make the reads of clients wait longer behind them.
+ * The next chunk is requested only in a later event-loop iteration, so a synchronous range read gets in several disk
+ * reads per chunk. With 1 MiB chunks, the range read took most of a slow disk's capacity. Larger chunks delay client
+ * reads for longer.
  */
 const CHUNK_BYTES = 4 << 20;
 
@@ -18,7 +19,7 @@ export function allChunks(bytes: number): number[] {
   return Array.from({ length: Math.ceil(bytes / CHUNK_BYTES) }, (_, i) => i * CHUNK_BYTES);
 }
 
-/** The positions of the chunks with a page in use, up to `bytesMax` in all. `used` has a byte for each page. */
+/** The positions of the chunks that contain a used page, up to `bytesMax` in total. `used` has one byte per page. */
 export function usedChunks(used: Uint8Array, { pageSize, bytesMax }: { pageSize: number; bytesMax: number }): number[] {
   return allChunks(used.length * pageSize)
     .filter((at) => used.subarray(at / pageSize, (at + CHUNK_BYTES) / pageSize).includes(1))
@@ -26,7 +27,7 @@ export function usedChunks(used: Uint8Array, { pageSize, bytesMax }: { pageSize:
 }
 
 export class FilePrefetch {
-  /** It has begun, and has chunks left to read. */
+  /** True if the prefetch has started and has chunks left to read. */
   isRunning: boolean;
   readonly #file: Pick<File, "read">;
   readonly #chunks: readonly number[];
@@ -42,12 +43,12 @@ export class FilePrefetch {
     this.#isStopped = false;
   }
 
-  /** Does nothing the second time, or once stopped. */
+  /** Starts the prefetch. Does nothing if it was already started or stopped. */
   begin(): void {
     this.#reading ??= this.#readAll();
   }
 
-  /** Resolves when no read is under way. */
+  /** Stops the prefetch. Resolves when no read is in flight. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#reading;
@@ -59,7 +60,7 @@ export class FilePrefetch {
     try {
       for (const at of this.#chunks) if (!this.#isStopped) await this.#file.read(chunk, at);
     } catch (error) {
-      // The bad place may be a free page. If not, whoever needs it reports it.
+      // Ignore I/O errors: the unreadable range may be a free page. If not, the code that reads the page reports it.
       if (!(error instanceof FileError)) throw error;
     } finally {
       this.isRunning = false;

@@ -1,16 +1,16 @@
 /**
- * Memory for single pages, in frames of one size.
+ * The page cache's memory for single pages, divided into frames of one page each.
  *
- * Two array buffers, touched frame by frame, so that resident memory follows use. Fresh external memory beyond 64 MB
- * makes V8 collect the whole heap (8 to 16 ms, and 80 ms of CPU at a start). The first buffer stays far below that,
- * also when several members start in a process, and is all that a small database needs. The second is reserved at once,
- * so that this happens once: when a frame of it is used, or before a larger database is opened, while the heap is still
- * small.
+ * There are two array buffers, touched frame by frame, so that resident memory grows with use. Allocating more than 64
+ * MB of external memory makes V8 run a full garbage collection (8 to 16 ms, and 80 ms of CPU at startup). The first
+ * buffer stays far below that, even with several members in a process, and is all that a small database needs. The
+ * second is allocated whole, so that this collection happens only once: when its first frame is used, or before a
+ * larger database is opened, while the heap is still small.
  */
 
 const FIRST_BYTES = 8 << 20;
 
-/** Where a page lies. `at` and `length` in bytes. */
+/** The location of a page in memory. `at` and `length` are in bytes. */
 export interface PageMemory {
   readonly bytes: Uint8Array;
   readonly words: Uint32Array;
@@ -39,7 +39,7 @@ export class FrameMemory {
     this.#first = reserve(this.#firstCount * pageSize);
   }
 
-  /** So many frames are likely to be used. */
+  /** Allocates the second buffer now if `count` frames would need it. */
   expect(count: number): void {
     if (Math.min(count, this.count) > this.#firstCount) this.#second();
   }
@@ -49,7 +49,7 @@ export class FrameMemory {
     return this.#rest;
   }
 
-  /** The memory of a frame from 0 to `count - 1`; contents undefined. */
+  /** Returns the memory of a frame, with arbitrary contents. `index` is from 0 to `count - 1`. */
   frame(index: number): PageMemory {
     const length = this.#pageSize;
     let { bytes, words } = this.#first;

@@ -1,13 +1,13 @@
 /**
- * Memory of cached pages, shared by the files of one backend (two while a defragmentation runs).
+ * The page cache, shared by the files of one backend (two files during a defragmentation).
  *
- * Single pages live in frames (`frame-memory.ts`). Runs with overflow pages have buffers of their own within a second
- * budget.
+ * A single page lives in a fixed-size frame (`frame-memory.ts`). A run, which is a node with overflow pages, gets its
+ * own buffer from a second budget.
  *
- * Eviction is second chance. Never evicted: pinned pages (a commit builds or writes them) and pages touched since the
- * last turn mark, because views of them may be in the hands of code that is still running. The mark moves by `nextTurn`
- * once the frames are nearly all in use. When nothing can be evicted a page gets memory of its own, which the garbage
- * collector takes back later.
+ * Eviction uses the second-chance algorithm. Two kinds of page are never evicted: pinned pages, which a commit is
+ * building or writing, and pages accessed in the current event-loop iteration ("turn"), because running code may hold
+ * views of them. The turn counter advances through `nextTurn` only once nearly all frames are in use. If nothing can be
+ * evicted, a page gets its own buffer, which the garbage collector reclaims later.
  */
 import { unfilledBuffer } from "../../../base/platform.ts";
 import { wordsOf } from "../../../codec/bolt/layout.ts";
@@ -19,30 +19,30 @@ import { ProbationQueue } from "./probation-queue.ts";
 
 export interface PageCacheOptions {
   readonly clock: Clock;
-  /** Bytes for single pages and runs together. */
+  /** The total budget for single pages and multi-page nodes. */
   readonly cacheBytes: number;
   readonly pageSize: number;
 }
 
 const FRAMES_MIN = 64;
-/** Of the budget, for pages on probation. */
+/** The share of the budget for pages on probation (`probation-queue.ts`). */
 const PROBATION_SHARE = 1 / 32;
-/** Of the budget, for a list that is repeated. */
+/** The leaves of a repeated range read stay cached if they fit in this share of the budget. */
 const REPEATED_LIST_SHARE = 1 / 4;
-/** With more of it in use the cache counts as full: frames come and go through the probation queue. */
+/** Above this utilization the cache counts as full, and new pages pass through the probation queue. */
 const FULL_SHARE = 7 / 8;
-/** Most bytes of memory for runs that wait to be used again. */
+/** The maximum size of the pool of spare buffers for multi-page nodes. */
 const POOL_BYTES_MAX = 8 << 20;
 
 /**
- * Runs get a quarter of a small budget, and a sixteenth of a large one. The kernel caches the file too, and for a large
- * value a read from there adds little to the copies that a response needs anyway (ADR 0042).
+ * Multi-page nodes get a quarter of a small budget, and a sixteenth of a large one. The kernel caches the file too, and
+ * for a large value a read from there adds little to the copies that a response needs anyway (ADR 0042).
  */
 function runBudget(cacheBytes: number): number {
   return Math.floor(Math.max(Math.min(cacheBytes / 4, 16 << 20), cacheBytes / 16));
 }
 
-/** Memory for a run in one of four sizes per power of two, so that it fits the next run too. */
+/** Rounds a buffer size up to one of four size classes per power of two, so that the buffer can be reused. */
 function capacityFor(length: number, pageSize: number): number {
   const step = Math.max(pageSize, 2 ** Math.floor(Math.log2(length)) / 4);
   return Math.ceil(length / step) * step;
@@ -51,15 +51,17 @@ function capacityFor(length: number, pageSize: number): number {
 export class PageCache {
   readonly pageSize: number;
   readonly clock: Clock;
-  /** A page counts as read again soon if no more than so many bytes of others came in between. */
+  /**
+   * A page counts as reread soon, and so stays cached, if at most this many bytes of other pages were read in between.
+   */
   readonly probationBytes: number;
-  /** The same for a leaf of a list in the order of the file. */
+  /** Like `probationBytes`, for a leaf of a range read that proceeds in file order. */
   readonly repeatedListBytes: number;
   readonly #frameCount: number;
   readonly #runBytesMax: number;
   readonly #frames: FrameMemory;
   readonly #slots: (CachedPage | undefined)[];
-  /** Frames below this were used before. */
+  /** The first frame that has never been used. */
   #freshFrame: number;
   readonly #freeFrames: number[];
   readonly #freeSlots: number[];
@@ -67,11 +69,11 @@ export class PageCache {
   #runHand: number;
   #runBytes: number;
   #turn: number;
-  /** Turn in which no frame could be evicted. */
+  /** The last turn in which no frame could be evicted. */
   #exhaustedTurn: number;
   #turnAsked: boolean;
   #retired: CachedPage[];
-  /** Memory of runs by size. */
+  /** Spare buffers for multi-page nodes, by capacity. */
   readonly #pool: Map<number, ArrayBuffer[]>;
   #poolBytes: number;
   readonly #probation: ProbationQueue;
@@ -104,7 +106,7 @@ export class PageCache {
     });
   }
 
-  /** Made when first needed: most caches never fill. */
+  /** Created on first use, because most caches never fill. */
   get bypass(): CacheBypass {
     this.#bypass ??= new CacheBypass(this.clock);
     return this.#bypass;
@@ -115,42 +117,43 @@ export class PageCache {
     return (this.#freshFrame - this.#freeFrames.length) * this.pageSize + this.#runBytes;
   }
 
-  /** A file of so many pages is about to be opened. */
+  /** Reserves memory for a file of `pages` pages that is about to be opened. */
   expect(pages: number): void {
     this.#frames.expect(pages);
   }
 
-  /** Whether pages of so many bytes can be taken in without evicting others soon. */
+  /** True if pages of `length` bytes can be added without soon evicting others. */
   hasRoomFor(length: number): boolean {
     if (length > this.pageSize) return this.#runBytes < this.#runBytesMax * FULL_SHARE;
     return this.#freshFrame - this.#freeFrames.length < this.#frameCount * FULL_SHARE;
   }
 
-  /** Pages that a commit holds in memory; none between commits. */
+  /** The number of pages that a commit has pinned. Zero between commits. */
   get pinnedPages(): number {
     let count = 0;
     for (const page of this.#slots) if (page !== undefined && page.pins > 0) count++;
     return count;
   }
 
-  /** The cached page of a slot that a pager noted. */
+  /** Returns the page in an occupied slot. */
   page(slot: number): CachedPage {
     return this.#slots[slot]!;
   }
 
-  /** Marks a page as read now: its views stay valid until the turn ends. */
+  /** Marks a page as recently used. Its views stay valid for the current event-loop iteration. */
   touch(page: CachedPage): void {
     page.turn = this.#turn;
     page.referenced = true;
   }
 
-  /** Views of the page stay valid until the turn ends, but it does not count as use. */
+  /** Keeps views of the page valid for the current event-loop iteration, without marking it as recently used. */
   hold(page: CachedPage): void {
     page.turn = this.#turn;
   }
 
   /**
-   * A page with memory for `length` bytes, contents undefined; the caller fills it and notes `page.slot` in its table.
+   * Allocates a page of `length` bytes with arbitrary contents. The caller fills it and records `page.slot` in its
+   * table.
    */
   allocate(owner: PageOwner, id: number, length: number): CachedPage {
     if (length === this.pageSize) {
@@ -160,7 +163,7 @@ export class PageCache {
     return this.#allocateOwn(owner, id, length);
   }
 
-  /** As {@link allocate} for a single page that is not needed, only welcome: undefined when every frame is in use. */
+  /** Like {@link allocate}, for a single page that is optional to cache. Returns undefined if no frame is available. */
   tryAllocate(owner: PageOwner, id: number): CachedPage | undefined {
     const frame = this.#takeFrame();
     if (frame < 0) return undefined;
@@ -169,7 +172,7 @@ export class PageCache {
     return page;
   }
 
-  /** Takes a page out of its slot; its memory is reused. Views of it must be dead. */
+  /** Removes a page from its slot and frees its memory for reuse. No view of the page may still be in use. */
   drop(page: CachedPage): void {
     const slot = page.slot;
     if (slot < 0) return;
@@ -190,11 +193,13 @@ export class PageCache {
     return buffer;
   }
 
-  /** Memory of a run that nobody looks at any more: fresh external memory makes V8 collect garbage. */
+  /**
+   * Pools a buffer that is no longer referenced. Allocating new external memory would trigger V8's garbage collector.
+   */
   #keepBuffer(buffer: ArrayBuffer): void {
     const capacity = buffer.byteLength;
     if (this.#poolBytes + capacity > POOL_BYTES_MAX) {
-      // Other sizes are in demand now.
+      // The pool is full. Drop the buffers of other sizes, since this size is the one in use now.
       const same = this.#pool.get(capacity);
       this.#pool.clear();
       if (same !== undefined) this.#pool.set(capacity, same);
@@ -207,26 +212,27 @@ export class PageCache {
     this.#poolBytes += capacity;
   }
 
-  /** Takes a page out of its slot once no code of this turn can look at its memory any more. */
+  /** Drops a page after the current event-loop iteration, when no code can hold a view of it. */
   retire(page: CachedPage): void {
     this.#retired.push(page);
     this.#askTurn();
   }
 
   /**
-   * The page stays for a while, and longer once it is read. This may retire older pages that are not pinned, even if
-   * they are pinned later in this turn: so it must not be called within a slice of a merge.
+   * Caches the page briefly, and keeps it only if it is read in that time. This may retire older unpinned pages, even
+   * if they get pinned later in the same event-loop iteration. It must therefore not be called during a time slice of a
+   * tree merge.
    */
   putOnProbation(page: CachedPage): void {
     this.#probation.add(page);
   }
 
-  /** Back into the budget, when pages that a commit held in memory may go. */
+  /** Evicts multi-page nodes down to their budget. Call after a commit has unpinned its pages. */
   trim(): void {
     if (this.#runBytes > this.#runBytesMax) this.#evictRuns(0);
   }
 
-  /** Takes all pins off an owner's pages, when its commit was given up. */
+  /** Unpins all pages of an owner whose commit was rolled back. */
   unpinAll(owner: PageOwner): void {
     for (const page of this.#slots) if (page !== undefined && page.owner === owner) page.pins = 0;
   }
@@ -246,7 +252,7 @@ export class PageCache {
       const frame = this.#hand;
       this.#hand = frame + 1 === this.#frameCount ? 0 : frame + 1;
       const page = this.#slots[frame];
-      if (page === undefined) continue; // In #freeFrames, which was empty: a frame that is being handed out.
+      if (page === undefined) continue; // #freeFrames was empty, so this frame is just being allocated.
       if (page.pins > 0 || page.turn === this.#turn) continue;
       if (page.referenced) {
         page.referenced = false;
@@ -257,7 +263,7 @@ export class PageCache {
       this.#slots[frame] = undefined;
       return frame;
     }
-    // No use in looking again before the turn ends.
+    // Searching again is useless until the next event-loop iteration.
     this.#exhaustedTurn = this.#turn;
     return -1;
   }
@@ -267,7 +273,7 @@ export class PageCache {
     if (this.#runBytes + length > this.#runBytesMax) this.#evictRuns(length);
     let slot = this.#freeSlots.pop();
     if (slot === undefined) {
-      // Slots of own memory lie above those of the frames; holes for frames that are not used yet are filled first.
+      // Slots for pages with their own buffer come after the frames' slots, so first pad the array for unused frames.
       while (this.#slots.length < this.#frameCount) this.#slots.push(undefined);
       slot = this.#slots.length;
       this.#slots.push(undefined);
@@ -291,7 +297,8 @@ export class PageCache {
         page.referenced = false;
         continue;
       }
-      // Views stay good whatever the turn: memory that was looked at in this turn is left to the garbage collector.
+      // This is safe even for a page accessed in this event-loop iteration: its buffer is then left to the garbage
+      // collector instead of being reused.
       page.owner.dropSlot(page.id, page.slot);
       this.drop(page);
     }
@@ -311,13 +318,13 @@ export class PageCache {
 }
 
 const LEAF_BYTES_MAX = 65536;
-/** For the values of one turn. */
+/** The buffer size for all values that are read in one event-loop iteration. */
 const VALUES_BYTES = 2 << 20;
 
 /**
- * The way of a look-up past a full cache (ADR 0042): its leaf is read into memory that the next one uses again, and
- * only the value is kept, until the turn ends. That memory stays in the processor's cache, and nothing lives long
- * enough for the garbage collector to copy it.
+ * Lets a single-key lookup bypass a full cache (ADR 0042). The leaf is read into a buffer that the next lookup reuses,
+ * and only the value is kept, for the current event-loop iteration. That buffer stays in the CPU cache, and no object
+ * lives long enough for the garbage collector to copy it.
  */
 class CacheBypass {
   readonly #clock: Clock;
@@ -332,15 +339,15 @@ class CacheBypass {
   }
 
   /**
-   * Memory to read a page into, good until the next call. Undefined when the page is too long, or this turn may have no
-   * room for its value.
+   * Returns memory to read a page into, valid until the next call. Returns undefined if the page is too long, or if the
+   * value buffer may be too full for its value.
    */
   lend(id: number, length: number): NodePage | undefined {
     if (length > LEAF_BYTES_MAX || this.#valuesEnd + length > VALUES_BYTES) return undefined;
     return new NodePage(id, this.#leafBytes, this.#leafWords, 0, length);
   }
 
-  /** A copy of one value of the page that was lent last, valid in this turn. */
+  /** Copies a value out of the page from {@link lend}. The copy is valid for the current event-loop iteration. */
   keep(value: Uint8Array): Uint8Array {
     const at = this.#valuesEnd;
     if (at === 0) this.#clock.nextTurn(() => void (this.#valuesEnd = 0));

@@ -1,11 +1,12 @@
 /**
- * Pages that a walk sees once: read in pieces as large as their places allow, into memory that the next ones use again.
- * They do not enter the cache: that would cost a copy and an object each, and push out what others read again.
+ * A read buffer for pages that a tree walk visits once. Nearby pages are fetched in one read, and each load reuses the
+ * memory of the previous one. The pages do not enter the cache, which would cost a copy and an object each, and evict
+ * pages that are reread.
  *
  *     await window.load([17, 18, 19, 40]);      4: one read of 17..19, one of 40; cached pages are not read
- *     window.page(18);                          good until the next load
+ *     window.page(18);                          valid until the next load
  *
- * Only `page()` verifies: a load that reads ahead may outlast its walk, and the pinned transaction with it.
+ * Only `page()` verifies a page, because a read-ahead load may outlive its walk and the walk's pinned transaction.
  */
 import { wordsOf } from "../../../codec/bolt/layout.ts";
 import { NodePage } from "../../../codec/bolt/node-page.ts";
@@ -13,19 +14,22 @@ import type { File } from "../../../io/file-system.ts";
 import { readMemory } from "../../../io/read-memory.ts";
 import type { Pager } from "./pager.ts";
 
-/** Longest read, and the largest hole that one read bridges. */
+/** The maximum size of one read, and the largest gap between pages that one read covers. */
 const READ_BYTES = 2 << 20;
 const BRIDGED_BYTES = 32768;
-/** What 128 short pages take, so that the memory seldom grows. */
+/** The size of 128 single pages, so that the buffer seldom has to grow. */
 const MEMORY_BYTES_MIN = 524288;
-/** Most bytes in all that are read for nothing when pages are shorter than the last ones. */
+/** Limits the bytes that one load reads in vain if it overestimates page lengths from the previous pages. */
 const GUESSED_BYTES_MAX = 16 << 20;
 /**
- * With so many bytes of runs that were longer than expected, a load takes no further one: behind small values, its 128
- * pages may be hundreds of megabytes.
+ * A load stops once it has read this many bytes of nodes that were longer than expected. If large values follow small
+ * ones, its 128 pages could otherwise take hundreds of megabytes.
  */
 const LONG_BYTES = 2 << 20;
-/** A load with more reads than this is scattered. Fewer are left to the thread pool, beside which the loop can work. */
+/**
+ * A load with more reads than this uses `ScatteredReads`. Fewer reads go to the thread pool, leaving the event loop
+ * free.
+ */
 const POOLED_READS_MAX = 2;
 
 const MISREAD = -1;
@@ -34,7 +38,7 @@ type Source = Pick<File, "read">;
 
 interface Group {
   readonly ids: number[];
-  /** Where it begins in the window's memory. */
+  /** The group's offset in the window's buffer. */
   readonly at: number;
   readonly length: number;
 }
@@ -43,15 +47,18 @@ export class PageWindow {
   readonly #pager: Pager;
   #bytes: Uint8Array;
   #words: Uint32Array;
-  /** Where each page begins in the memory; {@link MISREAD} if it was cut, or its header is wrong. */
+  /** Each page's offset in the buffer, or {@link MISREAD} if the page was truncated or has an invalid header. */
   readonly #offsets: Map<number, number>;
-  /** Runs that were longer than the read that met them. */
+  /** Multi-page nodes that did not fit in their group's read and were read separately. */
   readonly #long: Map<number, NodePage>;
-  /** Overflow pages of such runs, until they are read. */
+  /** The overflow page counts of nodes that still need such a separate read. */
   readonly #unread: Map<number, number>;
-  /** Memory of such runs that is free: fresh one for each makes V8 collect the whole heap again and again. */
+  /**
+   * Spare buffers for separately read nodes. Allocating one for each node would trigger repeated full garbage
+   * collections.
+   */
   readonly #spare: Uint8Array[];
-  /** Overflow pages of the run that was met last: those of unknown length are likely as long. */
+  /** The overflow page count of the last node read. It is the estimate for nodes of unknown length. */
   #overflow: number;
   #loading: Promise<unknown>;
 
@@ -68,8 +75,9 @@ export class PageWindow {
   }
 
   /**
-   * Forgets what was loaded and reads those of the pages that are not cached. Resolves to how many of them are loaded,
-   * from the first on: fewer than all, but at least one, when they turn out to be long. Rejects with FileError.
+   * Discards the previous load and reads those of the pages that are not cached. Resolves to the number of leading
+   * `ids` that are available: at least one, but fewer than all if the nodes turn out to be long. Rejects with
+   * FileError.
    */
   load(ids: readonly number[]): Promise<number> {
     const loading = this.#load(ids);
@@ -77,7 +85,7 @@ export class PageWindow {
     return loading;
   }
 
-  /** The last call. The memory goes to other windows as soon as no read is under way. */
+  /** Releases the buffer for use by other windows, as soon as no read is in flight. Must be the last call. */
   close(): void {
     const giveBack = (): void => {
       if (this.#bytes.length > 0) this.#pager.windowMemory.giveBack(this.#bytes);
@@ -98,7 +106,7 @@ export class PageWindow {
       this.#words = wordsOf(this.#bytes);
     }
     const source = this.#sourceFor(groups.length);
-    // One at a time: each more at once takes a processor from the loop, and a thread from the writes of the log.
+    // Read sequentially: each concurrent read would take a core from the event loop and a thread from WAL writes.
     for (const group of groups) await this.#read(source, group);
     return this.#unread.size === 0 ? ids.length : this.#loadLong(ids);
   }
@@ -122,12 +130,12 @@ export class PageWindow {
     return ids.length;
   }
 
-  /** One of the pages that were loaded. Throws BoltDamagedError or FileError. */
+  /** Verifies and returns one of the loaded pages. Throws BoltDamagedError or FileError. */
   page(id: number): NodePage {
     const { verifier } = this.#pager;
     const at = this.#offsets.get(id);
     const page = at === undefined ? this.#long.get(id) : this.#pageAt(at, id);
-    // Cached when the window was loaded; if not any more it is read now.
+    // The page was cached at the time of the load. If it has been evicted since, `peek` reads it.
     if (at === undefined && page === undefined) return this.#pager.peek(id);
     return page !== undefined && verifier.isSound(page) ? page : verifier.reread(id);
   }
@@ -140,7 +148,7 @@ export class PageWindow {
   #groups(ids: readonly number[]): Group[] {
     const { pageSize, pageCount } = this.#pager;
     const missing = ids.filter((id) => this.#pager.cached(id) === undefined).sort((a, b) => a - b);
-    // A run that fills a read is read by itself, once its length is known.
+    // A node that is expected to fill a whole read is fetched separately, once its header has given its length.
     const spanMax = Math.min(READ_BYTES, GUESSED_BYTES_MAX / missing.length) / pageSize;
     const endOf = (id: number): number => {
       const span = this.#pager.spanOf(id) ?? this.#overflow + 1;

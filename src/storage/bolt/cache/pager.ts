@@ -1,9 +1,9 @@
 /**
- * The pages of one bbolt file: looks them up in the cache, reads what is missing, checks what it read.
+ * Page access for one bbolt file: looks pages up in the cache, reads missing ones, and verifies what it reads.
  *
- * A page that entered the cache has passed the verifier (`page-verifier.ts`), so that later reads stay inside of it
- * whatever the file holds. Cold single pages are read synchronously, with their neighbours of the same 16 kB where
- * those are likely to be of use; whoever walks many pages has them read before (`page-window.ts`).
+ * Every cached page has passed the verifier (`page-verifier.ts`), so accesses stay within the page's bounds whatever
+ * the file contains. An uncached single page is read synchronously, together with its neighbours in the same 16 kB if
+ * they are likely to be useful. Code that walks many pages prefetches them instead (`page-window.ts`).
  */
 
 import { SpareMemory } from "../../../base/memory/spare-memory.ts";
@@ -20,19 +20,19 @@ import type { PageCache } from "./page-cache.ts";
 import { PageTable } from "./page-table.ts";
 import { ScatteredReads } from "./scattered-reads.ts";
 
-/** What one synchronous read takes (64-kB reads cost a cold get 24 us, 16 kB 11 us). */
+/** The size of one synchronous read. An uncached get costs 24 us with 64-kB reads, and 11 us with 16 kB. */
 const SYNC_READ_BYTES = 16384;
-/** Pages between two looks at the clock. */
+/** The number of pages that `forgetAll()` drops between two checks of its time slice. */
 const FORGOTTEN_AT_ONCE = 1024;
 
 export class Pager implements PageOwner {
   readonly pageSize: number;
   readonly cache: PageCache;
   readonly file: File;
-  /** Reads of `file` whose failure the verifier hears of. */
+  /** Reads `file`, and reports failed reads to the verifier. */
   readonly reads: PageReads;
   readonly verifier: PageVerifier;
-  /** For pages that walks read past the cache. A compaction begins a walk each second. */
+  /** Reusable buffers for tree walks, which bypass the cache. A compaction starts a new walk every second. */
   readonly windowMemory: SpareMemory;
   readonly scatteredReads: ScatteredReads;
   readonly #table: PageTable;
@@ -41,11 +41,14 @@ export class Pager implements PageOwner {
   readonly #scratchWords: Uint32Array;
   /** The first page of the scratch memory. */
   readonly #scratchPage: Uint8Array;
-  /** The page behind the last synchronous read. */
+  /** The number of the page that follows the last synchronous read. */
   #nextId: number;
-  /** Pages read from the file; for tests and benchmarks. */
+  /** The number of pages read from the file, for tests and benchmarks. */
   pagesRead: number;
-  /** Milliseconds that synchronous reads took. While the cache fills, most of that is the first touch of its memory. */
+  /**
+   * Total milliseconds spent in synchronous reads. While the cache fills, most of that is page faults on its fresh
+   * memory.
+   */
   waitedMs: number;
 
   constructor(file: File, cache: PageCache, pageCount: number) {
@@ -67,7 +70,7 @@ export class Pager implements PageOwner {
     this.waitedMs = 0;
   }
 
-  /** Page numbers are below this; grows with commits. */
+  /** The number of pages in the file. Commits increase it. */
   get pageCount(): number {
     return this.verifier.pageCount;
   }
@@ -77,7 +80,7 @@ export class Pager implements PageOwner {
     this.#table.reserve(pageCount);
   }
 
-  /** The page, read now when it is not cached. Throws {@link BoltDamagedError} or FileError. */
+  /** Returns the page, reading it synchronously if it is not cached. Throws {@link BoltDamagedError} or FileError. */
   page(id: number): CachedPage {
     const page = this.cached(id) ?? this.#readNow(id);
     this.cache.touch(page);
@@ -85,8 +88,8 @@ export class Pager implements PageOwner {
   }
 
   /**
-   * As {@link page}, for look-ups of single keys: a leaf stays in a full cache only if it is read again soon. A result
-   * that is no CachedPage is a leaf that the cache's bypass has lent.
+   * Like {@link page}, for single-key lookups: in a full cache, a leaf stays only if it is reread soon. A result that
+   * is not a CachedPage is a leaf in the cache's temporary bypass buffer.
    */
   lookUp(id: number): NodePage {
     if (this.#table.slotOf(id) >= 0) return this.page(id);
@@ -103,8 +106,9 @@ export class Pager implements PageOwner {
   }
 
   /**
-   * As {@link page}, for the next leaf of look-ups in order: it stays in a full cache only if the list is repeated and
-   * not too long, or if it has overflow pages. Not within a slice of a merge, as {@link PageCache.putOnProbation}.
+   * Like {@link page}, for the next leaf of a range read (lookups in key order). In a full cache, the leaf stays only
+   * if the range read is repeated and not too long, or if the leaf has overflow pages. Like
+   * {@link PageCache.putOnProbation}, it must not be called during a time slice of a tree merge.
    */
   nextLeaf(id: number): CachedPage {
     const { cache, pageSize } = this;
@@ -117,26 +121,26 @@ export class Pager implements PageOwner {
   }
 
   #dropBehind(leaf: CachedPage): void {
-    // A commit may have given its number to a page that is not written yet.
+    // A commit may have reused this page number for a page that is not written yet, which must stay cached.
     if (this.cached(leaf.id) !== leaf) return;
     this.forget(leaf.id);
     this.#table.noteBypass(leaf.id, 1);
   }
 
-  /** The page if it is cached, without counting as use. */
+  /** Returns the page if it is cached, without marking it as recently used. */
   cached(id: number): CachedPage | undefined {
     const slot = this.#table.slotOf(id);
     return slot >= 0 ? this.cache.page(slot) : undefined;
   }
 
-  /** As {@link page}, but does not save the page from eviction later: for walks over everything. */
+  /** Like {@link page}, but does not mark the page as recently used. For full scans. */
   peek(id: number): CachedPage {
     const page = this.cached(id) ?? this.#readNow(id);
     this.cache.hold(page);
     return page;
   }
 
-  /** Memory for a page that a commit writes, pinned. Whatever was cached under its numbers before is stale and goes. */
+  /** Allocates a pinned page for a commit to write. Drops any stale cached pages with the same page numbers. */
   newPage(id: number, pages: number): CachedPage {
     for (let i = id; i < id + pages; i++) this.forget(i);
     const page = this.cache.allocate(this, id, pages * this.pageSize);
@@ -146,7 +150,7 @@ export class Pager implements PageOwner {
     return page;
   }
 
-  /** Takes a page that is free now out of the cache. */
+  /** Removes a page from the cache, typically because it has been freed. */
   forget(id: number): void {
     const page = this.cached(id);
     if (page === undefined) return;
@@ -154,12 +158,15 @@ export class Pager implements PageOwner {
     this.cache.retire(page);
   }
 
-  /** The cache evicted a page. */
+  /** Called by the cache when it evicts a page. */
   dropSlot(id: number, slot: number): void {
     if (this.#table.slotOf(id) === slot) this.#table.setSlot(id, -1);
   }
 
-  /** Takes all pages out of the cache, once the file is closed. In slices: a full cache takes 10 ms. */
+  /**
+   * Removes all of this file's pages from the cache, after the file is closed. Yields to the event loop, because a full
+   * cache takes 10 ms.
+   */
   async forgetAll(): Promise<void> {
     const slices = new Slices(this.cache.clock);
     for (let id = 0; id < this.pageCount; id++) {
@@ -187,7 +194,10 @@ export class Pager implements PageOwner {
     return id >= this.#nextId && (id - this.#nextId) * this.pageSize < SYNC_READ_BYTES;
   }
 
-  /** False unless the file has a sound leaf of that length there. What else it has is for {@link page} to find out. */
+  /**
+   * Reads a leaf into `leaf`. Returns false unless the file has a valid leaf of that length there; {@link page} then
+   * handles whatever is there instead.
+   */
   #readLeaf(leaf: NodePage): boolean {
     const { clock } = this.cache;
     const pages = leaf.length / this.pageSize;
@@ -200,7 +210,7 @@ export class Pager implements PageOwner {
     return this.verifier.isSound(leaf) && leaf.isLeaf;
   }
 
-  /** `passing` gets the neighbours that came along. */
+  /** Reads the page into the cache. Neighbours that were cached by the same read are added to `passing`. */
   #readNow(id: number, passing?: PassingLeaves): CachedPage {
     const { clock } = this.cache;
     const startMs = clock.now();
@@ -211,8 +221,8 @@ export class Pager implements PageOwner {
 
   #readIntoCache(id: number, passing: PassingLeaves | undefined): CachedPage {
     const pageSize = this.pageSize;
-    // In a full cache the neighbours of a page anywhere in the file only push out others that are as likely to be read
-    // (ADR 0042).
+    // In a full cache, the neighbours of a randomly accessed page would only evict pages that are just as likely to be
+    // read (ADR 0042).
     const wantsNeighbours =
       this.#followsLastRead(id) || ((this.spanOf(id) ?? 1) === 1 && this.cache.hasRoomFor(pageSize));
     const scratch = wantsNeighbours ? this.#scratchBytes : this.#scratchPage;
@@ -228,7 +238,7 @@ export class Pager implements PageOwner {
       if (this.verifier.isSound(read)) page = this.#install(read);
     }
     if (page === undefined) return this.#install(this.verifier.reread(id));
-    // The neighbours came along: keep those that are pages in their own right.
+    // Cache the neighbours from the same read, if they are valid single-page nodes.
     page.pins++;
     for (let other = first; other < first + perRead && other < this.pageCount; other++) {
       const otherAt = (other - first) * pageSize;
@@ -252,14 +262,14 @@ export class Pager implements PageOwner {
     return this.#table.spanOf(id);
   }
 
-  /** As {@link PageVerifier.lengthOf}. The length is noted for the next read of the page. */
+  /** Like {@link PageVerifier.lengthOf}, and also records the length for the next read of the page. */
   lengthOf(words: Uint32Array, at: number, id: number): number | undefined {
     const length = this.verifier.lengthOf(words, at, id);
     if (length !== undefined) this.#table.setSpan(id, length / this.pageSize);
     return length;
   }
 
-  /** Reads a node straight into the cache. Undefined if it is not sound. */
+  /** Reads a multi-page node directly into the cache. Returns undefined if it fails verification. */
   #readLong(id: number, length: number): CachedPage | undefined {
     const page = this.cache.allocate(this, id, length);
     let isSound = false;
@@ -286,28 +296,29 @@ export class Pager implements PageOwner {
   }
 }
 
-/** More than one read brings. */
+/** More leaves than a single read loads. */
 const LEAVES_MAX = 32;
 
 /**
- * Drop-behind (ADR 0042): leaves that a list in the order of the file has read into a full cache go again right behind
- * it. So they displace nothing, and their objects do not live long enough for the garbage collector to copy them.
- * Probation would not do: the list itself reads each leaf many times.
+ * Drop-behind (ADR 0042): when a range read loads leaves in file order into a full cache, they are evicted as soon as
+ * it has passed them. They therefore displace nothing, and their objects do not live long enough for the garbage
+ * collector to copy them. The probation queue would not work here, because the range read itself reads each leaf many
+ * times.
  */
 class PassingLeaves {
   readonly #leave: (leaf: CachedPage) => void;
-  /** Oldest first. */
+  /** The most recently added leaves, oldest first. */
   readonly #leaves: CachedPage[] = [];
 
   /**
-   * `leave` is called for a leaf when {@link LEAVES_MAX} were added after it, unless a commit has pinned it. It may
-   * have left the cache already.
+   * `leave` is called for a leaf once {@link LEAVES_MAX} newer leaves have been added, unless a commit has pinned it.
+   * The leaf may already have been evicted by then.
    */
   constructor(leave: (leaf: CachedPage) => void) {
     this.#leave = leave;
   }
 
-  /** Branches stay in the cache. */
+  /** Ignores branch pages, which stay in the cache. */
   add(page: CachedPage): void {
     if (!page.isLeaf || this.#leaves.push(page) <= LEAVES_MAX) return;
     const oldest = this.#leaves.shift()!;

@@ -1,12 +1,12 @@
 /**
- * Pages that stay in the cache only if they are read soon, oldest first (the small queue of S3-FIFO):
+ * A FIFO queue of pages that stay cached only if they are read soon (the small queue of S3-FIFO). It holds:
  *
- * - What a commit wrote. Most of it is never read: values go to watchers and readers from the write buffer.
- * - What a look-up read into a full cache, where it could not go past it (`CacheBypass`). A list of all keys reads
- *   each page of a large file, and none of them soon again.
+ * - Pages that a commit wrote. Most are never read, because watchers and readers get new values from the write buffer.
+ * - Pages that a lookup read into a full cache when it could not use `CacheBypass`. A range read over all keys reads
+ *   each page of a large file, and none of them again soon.
  *
- * They get a small part of the cache, and the memory of the oldest serves the next. So a server that is only written to
- * does not fill its cache, and what is read often stays in it.
+ * These pages get a small part of the cache, and a new one reuses the memory of the oldest. So a write-only workload
+ * does not fill the cache, and frequently read pages stay in it.
  */
 import type { CachedPage } from "./cached-page.ts";
 
@@ -14,11 +14,11 @@ export class ProbationQueue {
   readonly #bytesMax: number;
   readonly #leave: (page: CachedPage) => void;
   #pages: CachedPage[];
-  /** Index of the oldest. */
+  /** The index in `#pages` of the oldest queued page. */
   #first: number;
   #bytes: number;
 
-  /** `leave` takes a page out of the cache that was not read while `bytesMax` were added after it. */
+  /** `leave` is called to evict a page that was not read before another `bytesMax` bytes of pages were added. */
   constructor(bytesMax: number, leave: (page: CachedPage) => void) {
     this.#bytesMax = bytesMax;
     this.#leave = leave;
@@ -34,7 +34,7 @@ export class ProbationQueue {
     while (this.#bytes > this.#bytesMax) {
       const oldest = this.#pages[this.#first++]!;
       if (oldest.pins > 0) {
-        // The commit still takes keys from it.
+        // Requeue the page: the commit that pinned it still reads keys from it.
         this.#pages.push(oldest);
         break;
       }

@@ -1,25 +1,28 @@
 /**
- * Reads for walks over leaves that lie all over the file, as they do after some compactions (ADR 0049).
+ * Reads for tree walks whose leaves are scattered across the file, as they are after some compactions (ADR 0049).
  *
- * Handing a short read to the thread pool costs ten times as much as copying its bytes from the system's cache, and
- * takes a turn of the event loop. So the loop makes such reads itself, in slices, while they are quick. Node cannot ask
- * what the system has cached; a token bucket of milliseconds finds out.
+ * Handing a short read to the thread pool costs ten times as much as copying its bytes from the OS page cache, and
+ * takes an event-loop iteration. So such reads are made synchronously, in time slices, as long as they are fast. Node
+ * cannot ask what the OS has cached, so a token bucket of milliseconds (the credit) detects slow reads.
  */
 import type { Clock } from "../../../io/clock.ts";
 import type { File } from "../../../io/file-system.ts";
 import { Slices } from "../../../io/slices.ts";
 
 const SHORT_BYTES_MAX = 131072;
-/** What a read on the loop earns: about what handing it over would have cost. */
+/** The credit that each synchronous read earns: about the cost of a handoff to the thread pool. */
 const HANDOVER_MS = 0.05;
-/** A quick read looks slow when the thread loses its core for some milliseconds. */
+/** The credit limit. It absorbs fast reads that look slow because the thread was descheduled for a few milliseconds. */
 const CREDIT_MS_MAX = 20;
-/** When the credit is used up, all reads go to the pool for so long. Then the loop tries again, with little credit. */
+/**
+ * When the credit is used up, all reads go to the thread pool for this long. Synchronous reads then resume with a small
+ * credit.
+ */
 const BACKOFF_MS = 10_000;
 const RETRY_CREDIT_MS = 0.5;
 /**
- * A CPU quota stops the whole process for the rest of its period of 100 ms, or of two. Reads of such a length cost no
- * credit while they are rare.
+ * A cgroup CPU quota can stop the whole process for the rest of one or two 100 ms periods. Reads with a duration in
+ * this range cost no credit, as long as they are rare.
  */
 const OUTLIER_MS_MIN = 10;
 const OUTLIER_MS_MAX = 200;
@@ -31,7 +34,7 @@ export class ScatteredReads {
   onSlow: (() => void) | undefined;
   readonly #file: Pick<File, "read" | "readSync">;
   readonly #clock: Clock;
-  /** One for all walks of the file. */
+  /** One time-slice budget, shared by all walks of the file. */
   readonly #slices: Slices;
   #nextSlice: Promise<void> | undefined;
   #creditMs: number;
@@ -49,7 +52,7 @@ export class ScatteredReads {
     this.#outliersLeft = 1;
   }
 
-  /** As `File.read`, but may resolve in this turn. */
+  /** Like `File.read`, but may resolve within the current event-loop iteration. */
   async read(into: Uint8Array, position: number): Promise<number> {
     while (into.length <= SHORT_BYTES_MAX && this.#clock.now() >= this.#retryAtMs) {
       if (!this.#slices.isOver) return this.#readOnLoop(into, position);

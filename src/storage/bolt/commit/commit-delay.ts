@@ -1,6 +1,7 @@
 /**
- * Decides how long a light, steady stream of writes waits for its commit. A commit has a fixed cost of two syncs and
- * a path of branch pages, however little it holds. The WAL has made the writes durable already.
+ * Decides how long a light, steady stream of writes waits for its database commit. However small it is, a commit costs
+ * two fsyncs and rewriting a path of branch pages. Waiting is safe, because the WAL has already made the writes
+ * durable.
  *
  * DIVERGES: etcd commits every 100 ms (ADR 0054).
  */
@@ -8,24 +9,27 @@
 /** A batch of this size is worth a commit of its own. */
 const WORTHWHILE_BYTES = 1 << 20;
 const WORTHWHILE_WRITES = 1000;
-/** A short burst is committed as in etcd: tools and tests kill a member after a few puts and read its database. */
+/**
+ * Only a stream of writes that has lasted this long is delayed. A short burst is committed as in etcd, because tools
+ * and tests kill a member after a few puts and then read its database.
+ */
 const STREAM_AGE_MIN_MS = 5000;
 
 export interface BatchIntervals {
-  /** A commit begins once no write has arrived for this long. */
+  /** A commit starts once no write has arrived for this long. */
   readonly intervalMs: number;
-  /** It begins after this long in any case. */
+  /** A commit starts after this long even if writes keep arriving. */
   readonly intervalMaxMs: number;
 }
 
 export interface WaitingBatch {
   readonly bytes: number;
   readonly writes: number;
-  /** Since the batch began to wait. */
+  /** The time since the batch started waiting. */
   readonly ageMs: number;
-  /** Since its last write. */
+  /** The time since the batch's last write. */
   readonly idleMs: number;
-  /** Since the last pause in the writes that was longer than `intervalMaxMs`. */
+  /** The time since the last pause in the writes that was longer than `intervalMaxMs`. */
   readonly streamAgeMs: number;
 }
 

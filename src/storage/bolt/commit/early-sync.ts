@@ -1,16 +1,16 @@
 /**
- * Syncs that run while a large commit is still being built. The disk then gets its pages in parts, and writes of the
- * log pass between them, where they would wait behind all pages at the commit's end (docs/internals/tuning.md). Nothing
- * relies on these syncs for durability.
+ * Runs fsyncs while a large commit is still being built. The disk then receives the pages in portions, and WAL writes
+ * can run between them instead of waiting for all pages at the end of the commit (docs/internals/tuning.md). Durability
+ * does not depend on these fsyncs.
  *
- * Invariants: one at a time, and none after a failure. That failure must end the commit: Linux reports lost pages once,
- * so the next sync would succeed.
+ * Invariants: one fsync runs at a time, and none after a failure. A failure must abort the commit, because Linux
+ * reports lost pages only once, so the next fsync would succeed.
  */
 import type { File } from "../../../io/file-system.ts";
 
 export class EarlySync {
   readonly #file: File;
-  /** Under way, or failed. */
+  /** The fsync that is in progress or has failed, if any. */
   #sync: Promise<void> | undefined;
 
   constructor(file: File) {
@@ -18,16 +18,16 @@ export class EarlySync {
     this.#sync = undefined;
   }
 
-  /** For what is written so far. Does nothing while the disk is busy with the last one. */
+  /** Starts an fsync of the pages written so far. Does nothing if the previous one is still running. */
   begin(): void {
     this.#sync ??= this.#file.datasync().then(() => {
       this.#sync = undefined;
     });
-    // Reported by `ended`.
+    // Avoid an unhandled rejection. `ended()` reports the error.
     this.#sync.catch(() => undefined);
   }
 
-  /** Settles when none is under way. Rejects with FileError if one has failed. */
+  /** Settles when no fsync is in progress. Rejects with FileError if one has failed. */
   async ended(): Promise<void> {
     await this.#sync;
   }

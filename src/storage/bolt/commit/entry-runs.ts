@@ -1,6 +1,7 @@
 /**
- * Long lists of entries in a write buffer, which stay as their writer gave them: a deletion of millions of keys makes
- * each entry only when it is read. No other key of the buffer lies between the first and the last key of a run.
+ * Runs: long sorted lists of entries that a write buffer keeps in the lazy form in which the writer supplied them. A
+ * deletion of millions of keys thus creates each entry only when it is read. No other key of the buffer lies between
+ * the first and the last key of a run.
  *
  *   single keys   a  b            x
  *   runs                [c … w]      [y … z]
@@ -17,12 +18,12 @@ export interface EntryRun {
   readonly lastKey: Uint8Array;
 }
 
-/** `entries` is not empty. */
+/** `entries` must not be empty. */
 export function entryRun(entries: Sequence<LazyEntry>): EntryRun {
   return { entries, firstKey: bytesOfKey(entries.at(0)!), lastKey: bytesOfKey(entries.at(entries.length - 1)!) };
 }
 
-/** The run whose range contains the key, of runs in key order. */
+/** Returns the run whose key range contains `key`, if any. `runs` must be in key order. */
 export function runAround(runs: readonly EntryRun[], key: Uint8Array): EntryRun | undefined {
   let low = 0;
   let high = runs.length;
@@ -35,10 +36,10 @@ export function runAround(runs: readonly EntryRun[], key: Uint8Array): EntryRun 
   return run !== undefined && compareBytes(run.firstKey, key) <= 0 ? run : undefined;
 }
 
-/** Single changes and runs as one list. Valid until either changes. */
+/** Returns a sorted view that combines the single changes and the runs. It is valid until either changes. */
 export function flattened(singles: TreeOps, runs: readonly EntryRun[]): TreeOps {
   const starts: number[] = [];
-  /** Entries of all runs up to and including each. */
+  /** For each run, the total number of entries in it and all earlier runs. */
   const sums: number[] = [];
   let sum = 0;
   for (const { entries, firstKey } of runs) {
@@ -46,7 +47,7 @@ export function flattened(singles: TreeOps, runs: readonly EntryRun[]): TreeOps 
     sum += entries.length;
     sums.push(sum);
   }
-  // A commit asks for the key and the value of an entry in turn.
+  // Cache the last entry created, because a commit reads an entry's key and then its value.
   let madeIndex = -1;
   let made: LazyEntry | undefined;
   const column = <Item>(items: Sequence<Item>): Sequence<Item | OpKey> => ({

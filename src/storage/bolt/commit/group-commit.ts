@@ -1,13 +1,13 @@
 /**
- * Writes gather in a buffer and are committed together. A commit takes the whole buffer at the end of a batch and
- * merges it into the file in slices while the next buffer gathers.
+ * Buffers writes and commits them together. A commit takes the whole buffer at the end of a batch (the writes of one
+ * event-loop iteration) and merges it into the file in time slices, while new writes go to the next buffer.
  *
  *   write -> [ buffer ] --commit--> [ committing ] --merge, write, sync--> file
  *
- * Invariants: one commit at a time; a buffer is in the file or in one of the two, so that a reader that looks at
- * buffer, committing and file in this order misses nothing. A disk that fails is final: `onFatal` is told once and
- * nothing is written any more. A full disk is not: the commit is undone, its writes stay buffered, `onOutOfSpace` is
- * told, and it is tried again.
+ * Invariants: one commit runs at a time. Every write is in `buffer`, in `committing` or in the file, so a reader that
+ * checks them in this order misses nothing. A disk failure is fatal: `onFatal` is called once and nothing more is
+ * written. A full disk is not fatal: the commit is rolled back, its writes stay buffered, `onOutOfSpace` is called, and
+ * the commit is retried.
  */
 import { assert } from "../../../base/assert.ts";
 import type { SortedEntries } from "../../../core/mvcc/backend.ts";
@@ -22,7 +22,7 @@ const BATCH_INTERVAL_MS = 100;
 const BATCH_LIMIT = 10000;
 const BATCH_BYTES = 16 << 20;
 const OUT_OF_SPACE_RETRY_MS = 1000;
-/** A commit that takes longer meets a slow disk, or a busy one. */
+/** A commit that takes longer than this indicates a slow or busy disk. */
 const SLOW_COMMIT_MS = 1000;
 
 /** Callers that wait for a buffer to become durable. */
@@ -42,7 +42,7 @@ class Waiters {
 }
 
 export class GroupCommit {
-  /** Commits that changed the file. */
+  /** The number of commits that have changed the file. */
   count: number;
   readonly #options: BackendOptions;
   readonly #intervals: BatchIntervals;
@@ -52,24 +52,24 @@ export class GroupCommit {
   #file: BoltFile;
   #buffer: WriteBuffer;
   #committing: WriteBuffer | undefined;
-  /** For the commit that takes #buffer. */
+  /** The callers waiting for the commit of `#buffer`. */
   #waiters: Waiters | undefined;
-  /** When #committing was taken. */
+  /** The time at which the commit of `#committing` started. */
   #committingSinceMs: number;
-  /** The commit under way; settles without rejecting. */
+  /** The running commit loop, if any. Never rejects. */
   #running: Promise<void> | undefined;
   #wanted: boolean;
   #batchOpen: boolean;
   #lastWriteMs: number;
   #streamSinceMs: number;
   #timer: Timer | undefined;
-  /** Commits wait while another file takes the place of this one. */
+  /** True while {@link switchFile} replaces the file. No commit starts during that time. */
   #held: boolean;
   #outOfSpace: boolean;
   #fatal: BackendFatalError | undefined;
   #closed: boolean;
 
-  /** `onCommitted` hears what each commit has brought into the file, and must not keep the buffer. */
+  /** `onCommitted` is called with each buffer that has been committed to the file. It must not keep the buffer. */
   constructor(file: BoltFile, options: BackendOptions, onCommitted: (buffer: WriteBuffer) => void) {
     this.count = 0;
     this.#options = options;
@@ -95,7 +95,7 @@ export class GroupCommit {
     this.#closed = false;
   }
 
-  /** What has been committed. Another one after {@link switchFile}. */
+  /** The file with the committed data. {@link switchFile} replaces it. */
   get file(): BoltFile {
     return this.#file;
   }
@@ -105,12 +105,12 @@ export class GroupCommit {
     return this.#buffer;
   }
 
-  /** Older writes, which are on their way into the file. */
+  /** The older writes that are being committed, if any. */
   get committing(): WriteBuffer | undefined {
     return this.#committing;
   }
 
-  /** The last commit found no space; its writes are still buffered. */
+  /** True if the last commit failed because the disk is full. Its writes are still buffered. */
   get outOfSpace(): boolean {
     return this.#outOfSpace;
   }
@@ -119,7 +119,7 @@ export class GroupCommit {
     return this.#fatal;
   }
 
-  /** The disk is slower than the writers: a full batch waits behind a commit that has been under way for long. */
+  /** True if the disk cannot keep up with the writers: a full buffer is waiting for a slow commit to finish. */
   get isBehind(): boolean {
     if (this.#committing === undefined || this.#outOfSpace) return false;
     const { clock, waitingWritesMax = Number.POSITIVE_INFINITY } = this.#options;
@@ -127,14 +127,14 @@ export class GroupCommit {
     return clock.now() - this.#committingSinceMs > SLOW_COMMIT_MS;
   }
 
-  /** A null value deletes. Throws when the backend is closed or takes no more writes. */
+  /** Buffers a put, or a delete if `value` is null. Throws if the backend is closed or has failed. */
   write(bucket: string, key: Uint8Array, value: Uint8Array | null): void {
     if (this.#fatal !== undefined || this.#closed) this.#refuse();
     this.#batchOpen = true;
     this.#buffer.set(bucket, key, value);
   }
 
-  /** The same for many new keys behind all others. */
+  /** Like {@link write}, for many new keys that sort after all existing ones. */
   append(bucket: string, entries: SortedEntries): void {
     if (this.#fatal !== undefined || this.#closed) this.#refuse();
     this.#batchOpen = true;
@@ -145,7 +145,7 @@ export class GroupCommit {
     throw this.#fatal ?? new BackendClosedError(this.#options.path);
   }
 
-  /** After the last write of a turn. */
+  /** Starts or schedules a commit. Call after the last write of an event-loop iteration. */
   endBatch(): void {
     if (this.#batchOpen) {
       const nowMs = this.#options.clock.now();
@@ -153,14 +153,14 @@ export class GroupCommit {
       this.#lastWriteMs = nowMs;
     }
     this.#batchOpen = false;
-    // A full disk is tried again by timer, and when somebody asks.
+    // On a full disk, only the retry timer or an explicit `commit()` starts another attempt.
     if (this.#outOfSpace && !this.#wanted) return;
     if (this.#wanted || this.#buffer.writes >= this.#batchLimit || this.#buffer.bytes >= this.#batchBytes)
       this.#start();
     else if (this.#timer === undefined && this.#running === undefined && !this.#buffer.isEmpty) this.#arm();
   }
 
-  /** See the backend's `commit`. */
+  /** See `BoltBackend.commit`. */
   commit(bothMetaPages: boolean): Promise<void> {
     if (this.#fatal !== undefined) return Promise.reject(this.#fatal);
     if (this.#closed) return Promise.reject(new BackendClosedError(this.#options.path));
@@ -170,7 +170,7 @@ export class GroupCommit {
   #commitAll(bothMetaPages: boolean): Promise<void> {
     if (this.#buffer.isEmpty && this.#waiters === undefined) {
       if (this.#committing === undefined && (!bothMetaPages || this.#file.isInBothMetaPages)) return Promise.resolve();
-      // What is being committed may fail for want of space: then it is in the buffer again, and wanted.
+      // Fall through and wait: the running commit may run out of space, which returns its writes to the buffer.
     }
     this.#waiters ??= new Waiters();
     this.#waiters.bothMetaPages ||= bothMetaPages;
@@ -190,7 +190,7 @@ export class GroupCommit {
       const batch = { bytes, writes, ageMs: nowMs - sinceMs, idleMs: nowMs - this.#lastWriteMs, streamAgeMs };
       const moreMs = this.#outOfSpace ? 0 : commitDelayMs(batch, this.#intervals);
       if (moreMs > 0) this.#arm(moreMs, sinceMs);
-      // A timer fires between turns, when no batch is open.
+      // Timers run in their own callback, so no batch is open here.
       else this.#start();
     });
   }
@@ -207,10 +207,10 @@ export class GroupCommit {
     this.#running = this.#run();
   }
 
-  /** Commits until nothing more is wanted. Never rejects. */
+  /** Runs commits until no further commit is requested. Never rejects. */
   async #run(): Promise<void> {
     while (this.#wanted && !this.#held && this.#fatal === undefined) {
-      // Off the caller's turn, and then all batches are closed.
+      // Wait for the next event-loop iteration, by which time the caller has ended its batch.
       await yieldTurn(this.#options.clock);
       if (this.#fatal !== undefined) break;
       assert(!this.#batchOpen, "endBatch() is called before control returns to the event loop");
@@ -260,12 +260,13 @@ export class GroupCommit {
         this.#options.logger.warn("no space left to commit the backend, keeping the writes in memory", {
           path: this.#options.path,
         });
-        // Only the second meta page found none: the file has the writes, and a copy of it must not get just some of
-        // them.
+        // If only the second meta page ran out of space, the file does have the writes. Report them, so that a running
+        // defragmentation does not copy just some of them.
         if (this.#file.state.buckets !== bucketsBefore) this.#onCommitted(buffer);
         this.#buffer.mergeUnder(buffer);
         this.#committing = undefined;
-        // Only a commit ends that state: without writes to try again it would last, as a member refuses new ones.
+        // Only a successful commit clears the out-of-space state. With no writes to retry it would never clear, because
+        // the member rejects new writes in that state.
         this.#setOutOfSpace(!this.#buffer.isEmpty);
         return cause;
       }
@@ -273,7 +274,7 @@ export class GroupCommit {
     }
   }
 
-  /** Nothing is written any more, for this reason. */
+  /** Stops all further writes because of `cause`, and returns the fatal error. */
   fail(cause: unknown): BackendFatalError {
     if (this.#fatal !== undefined) return this.#fatal;
     const error = new BackendFatalError(this.#options.path, cause);
@@ -292,7 +293,7 @@ export class GroupCommit {
     this.#options.onOutOfSpace?.(outOfSpace);
   }
 
-  /** Lets the commit under way end, and has later ones go to the file that `replace` resolves with. */
+  /** Waits for the running commit, then directs later commits to the file that `replace` resolves to. */
   async switchFile(replace: () => Promise<BoltFile>): Promise<void> {
     this.#held = true;
     try {
@@ -306,13 +307,13 @@ export class GroupCommit {
     }
   }
 
-  /** Takes no more writes from now on. */
+  /** Rejects all further writes. */
   stop(): void {
     assert(!this.#batchOpen, "no batch is open when the backend is closed");
     this.#closed = true;
   }
 
-  /** After `stop`: the last commit. Rejects when it fails. */
+  /** Runs the final commit. Call after `stop`. Rejects if the commit fails. */
   async finish(): Promise<void> {
     try {
       if (this.#fatal === undefined) await this.#commitAll(false);

@@ -1,14 +1,11 @@
-/** Scans of a tree with write buffers on top of it. */
+/** Range scans that merge a B+ tree with the write buffers layered on top of it. */
 import { compareBytes } from "../../../base/bytes.ts";
 import type { Pager } from "../cache/pager.ts";
 import { bytesOfKey, bytesOfValue, compareKey } from "../tree/tree-ops.ts";
 import { type TreeRoot, treeScan, type Visit } from "../tree/tree-read.ts";
 import type { BucketBuffer } from "./write-buffer.ts";
 
-/**
- * Merges the entries of a buffer into those below it, which come in order. Of two with the same key the buffer's
- * counts.
- */
+/** Merges a buffer's entries into the sorted entries of the older layers. For equal keys, the buffer's entry wins. */
 export class BufferLayer {
   readonly #buffer: BucketBuffer;
   readonly #visit: Visit;
@@ -20,7 +17,10 @@ export class BufferLayer {
     this.#at = buffer.lowerBound(from);
   }
 
-  /** Visits what is left before a key, undefined: all. False when the visitor wants no more. */
+  /**
+   * Visits the buffer's remaining entries before `end`, or all of them if `end` is undefined. Returns false if the
+   * visitor stopped the scan.
+   */
   visitBefore(end: Uint8Array | undefined): boolean {
     const { keys, values } = this.#buffer;
     for (; this.#at < keys.length; this.#at++) {
@@ -32,7 +32,10 @@ export class BufferLayer {
     return true;
   }
 
-  /** An entry from below, after all of the buffer that come before it. */
+  /**
+   * Visits the buffer's entries that precede `key`, and then this entry of an older layer unless the buffer overrides
+   * it.
+   */
   visitBelow(key: Uint8Array, value: Uint8Array): boolean {
     if (!this.visitBefore(key)) return false;
     const next = this.#buffer.keys.at(this.#at);
@@ -44,12 +47,13 @@ export class BufferLayer {
 export interface MergedSource {
   readonly pager: Pager;
   readonly tree: TreeRoot | undefined;
-  /** The newest first. */
+  /** The write buffers, newest first. */
   readonly buffers: readonly (BucketBuffer | undefined)[];
 }
 
 /**
- * Visits entries with from <= key < to in order; true when it reached the end of the range. The visitor must not write.
+ * Visits entries with from <= key < to in order. Returns true if the scan reached the end of the range. The visitor
+ * must not write.
  */
 export function mergedScan(source: MergedSource, from: Uint8Array, to: Uint8Array | undefined, visit: Visit): boolean {
   const { pager, tree, buffers } = source;

@@ -1,4 +1,7 @@
-/** The next transaction: merges the changes of a commit bucket by bucket, then the root tree that names the buckets. */
+/**
+ * Builds the next bbolt transaction: merges a commit's changes bucket by bucket, then updates the root bucket that
+ * points to them.
+ */
 import { assert } from "../../../base/assert.ts";
 import { compareBytes, utf8 } from "../../../base/bytes.ts";
 import { BUCKET_ELEMENT_FLAG } from "../../../codec/bolt/layout.ts";
@@ -18,14 +21,14 @@ import type { WriteTransaction } from "./write-transaction.ts";
 /** Changes of one commit by bucket name. */
 export type BucketChanges = ReadonlyMap<string, TreeOps>;
 
-/** etcd's `key` bucket is appended to: full pages (batch_tx.go UnsafeSeqPut). */
+/** etcd only appends to the `key` bucket, so its pages are packed fuller (batch_tx.go UnsafeSeqPut). */
 const APPENDED_BUCKET = "key";
 const APPENDED_FILL = 0.9;
 const FILL = 0.5;
 
 /**
- * Merges the changes into the buckets of a transaction, and names those in the root tree of the next one. Undefined
- * when nothing changes.
+ * Merges the changes into the given transaction's buckets and returns the state of the next transaction, or undefined
+ * if nothing changes.
  */
 export function* nextTransaction(
   transaction: WriteTransaction,
@@ -63,7 +66,7 @@ export function* nextTransaction(
   };
 }
 
-/** The bucket after its changes; undefined when they change nothing. */
+/** Returns the bucket's state after the changes, or undefined if they change nothing. */
 function* mergeBucket(
   transaction: WriteTransaction,
   name: string,

@@ -1,17 +1,18 @@
 /**
- * Writes the pages that a commit made, off the main thread: sorted into runs of adjacent pages, memory that is adjacent
- * too in one part. The cached page is the write buffer (nothing is copied); it stays pinned until it is written.
+ * Writes a commit's new pages in the thread pool. Pages that are adjacent in the file form one writev call, and pages
+ * that are also adjacent in memory form one buffer of it. Pages are written directly from the cache, without a copy,
+ * and stay pinned until they are written.
  *
- * All runs are handed to the threads at once. Each is a short copy into the system's cache, and a busy event loop
- * notices its end 25 ms later: one after the other, the 50 holes that a compaction leaves for a commit to fill took
- * over a second.
+ * All calls are issued at once. Each is a short copy into the OS page cache, but a busy event loop notices its
+ * completion 25 ms later. Issued sequentially, the writes into the 50 gaps that a compaction leaves for a commit to
+ * fill took over a second.
  */
 import type { File } from "../../../io/file-system.ts";
 import type { CachedPage } from "../cache/cached-page.ts";
 import type { Pager } from "../cache/pager.ts";
 import { KEPT_BYTES_MAX } from "../tree/node-content.ts";
 
-/** Linux takes 1024 parts in one call. */
+/** Linux accepts at most 1024 buffers in one writev call. */
 const PARTS_MAX = 1000;
 
 interface WriteRun {
@@ -36,7 +37,7 @@ export class PageWriter {
     this.#waitingBytes = 0;
   }
 
-  /** Bytes that wait for {@link flush}. */
+  /** The size of the pages that are waiting for {@link flush}. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
@@ -46,21 +47,22 @@ export class PageWriter {
     this.#waitingBytes += page.length;
   }
 
-  /** Writes what waits. Rejects with the first FileError. Not durable before a datasync. */
+  /** Writes the waiting pages. Rejects with the first FileError. The pages are not durable until a datasync. */
   async flush(): Promise<void> {
     const pages = this.#pages;
     this.#pages = [];
     this.#waitingBytes = 0;
-    // The last large value stays in memory: the next commit puts its values behind it, and looks at its key.
+    // Keep the last large page cached: the next commit appends after it and needs to read its key.
     const last = pages.findLast(isLarge);
     const runs = this.#runs(pages.sort((a, b) => a.id - b.id));
     const written = await Promise.allSettled(runs.map((run) => this.#file.writev(run.parts, run.position)));
     const failed = written.find((outcome) => outcome.status === "rejected");
-    // They stay pinned until the commit is undone: read back from the file, they would pass for damage.
+    // Keep the pages pinned until the commit is rolled back. If they were reread from the file, they would look
+    // damaged.
     if (failed !== undefined) throw failed.reason;
     for (const page of pages) {
       page.pins--;
-      // Its memory serves the next large value. A later read of this one goes to the file.
+      // Evict a large page right away, so that the next large value reuses its memory. A later read goes to the file.
       if (isLarge(page) && page !== last && page.pins === 0) this.#pager.forget(page.id);
       else this.#pager.cache.putOnProbation(page);
     }

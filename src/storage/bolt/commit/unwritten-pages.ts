@@ -1,6 +1,6 @@
 /**
- * A database on a full disk, as it would be if its last writes had room there: they are committed to a file whose new
- * pages are in memory, over those of the last transaction on disk. For snapshots, which are a stream of pages.
+ * Lets a snapshot include buffered writes when the disk is too full to commit them. A snapshot is a stream of pages, so
+ * the writes are committed to a virtual file that overlays in-memory pages on the last transaction on disk.
  */
 import { encodeMeta } from "../../../codec/bolt/meta.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -12,8 +12,8 @@ import type { WriteBuffer } from "./write-buffer.ts";
 const CACHE_BYTES = 8 << 20;
 
 /**
- * A reader of one transaction with all that the given one sees in the file, and `buffered`. It takes the place of the
- * other, which is released with it. Reads the whole file once. Rejects with BoltDamagedError or FileError.
+ * Returns a reader of a single transaction that contains `reader`'s committed data plus `buffered`. It takes ownership
+ * of `reader`, and releasing it releases both. Reads the whole file once. Rejects with BoltDamagedError or FileError.
  */
 export async function committedInMemory(
   reader: BoltPinnedReader,
@@ -31,13 +31,13 @@ export async function committedInMemory(
   }
 }
 
-/** The file below is read only. */
+/** A file that keeps its writes in memory and only reads from the underlying file. */
 class OverlaidFile implements File {
   readonly path: string;
   readonly #below: File;
   readonly #pageSize: number;
   #size: number;
-  /** What was written, by page number. */
+  /** The written pages, by page number. */
   readonly #pages: Map<number, Uint8Array>;
 
   constructor({ file, state, sizeBytes }: BoltPinnedReader) {
@@ -47,7 +47,7 @@ class OverlaidFile implements File {
     this.#pageSize = meta.pageSize;
     this.#size = sizeBytes;
     this.#pages = new Map();
-    // Those on disk may name a later transaction soon.
+    // Keep both meta pages in memory, because those on disk may soon point to a later transaction.
     for (const txid of [meta.txid, meta.txid + 1]) {
       const page = new Uint8Array(meta.pageSize);
       encodeMeta({ ...meta, freelist: undefined, txid }, page);

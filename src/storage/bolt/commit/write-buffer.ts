@@ -1,9 +1,10 @@
 /**
- * Writes that are not in the file yet: per bucket the changed keys in order, null = deleted. Reads go to the newest
- * buffer first.
+ * Writes that are not in the file yet. Each bucket has its changed keys in sorted order; a null value is a deletion.
+ * Reads check the newest buffer first.
  *
- * Sorted arrays: the `key` bucket is appended to (one comparison), compaction deletes in ascending order (gathered, and
- * inserted together), the rest is small. A buffer holds at most what gathers during one commit.
+ * Sorted arrays are fast enough: the `key` bucket is appended to (one comparison), compaction deletes in ascending
+ * order (those keys are collected and inserted together), and the other buckets are small. A buffer holds at most the
+ * writes that arrive during one commit.
  */
 
 import { assert } from "../../../base/assert.ts";
@@ -21,23 +22,26 @@ import {
 } from "../tree/tree-ops.ts";
 import { type EntryRun, entryRun, flattened, runAround } from "./entry-runs.ts";
 
-/** More stay in their own list (`entry-runs.ts`). */
+/** A longer appended list is kept as a lazy run (`entry-runs.ts`) instead of being copied into the arrays. */
 const PUSHED_ENTRIES_MAX = 64;
-/** They become the arguments of one call. */
+/** Limits the keys that are inserted together, because they become the arguments of one `splice` call. */
 const GATHERED_MAX = 4096;
 
 export class BucketBuffer implements TreeOps {
   #keys: OpKey[];
   #values: OpValue[];
-  /** Where the last key went that was not appended. */
+  /** The position of the last key that was inserted rather than appended. */
   #hint: number;
-  /** Ascending, and all to go in at the hint. One by one, a thousand in front of a million others took two seconds. */
+  /**
+   * Ascending keys that are waiting to be inserted together at `#hint`. Inserting a thousand keys one by one in front
+   * of a million others took two seconds.
+   */
   readonly #gatheredKeys: Uint8Array[];
   readonly #gatheredValues: OpValue[];
 
-  /** In key order. */
+  /** Lazy lists of appended entries (`entry-runs.ts`), in key order. */
   #runs: EntryRun[];
-  /** With the runs; undefined after a change. */
+  /** A cached view of the single changes and the runs together. Reset to undefined by each change. */
   #flattened: TreeOps | undefined;
 
   constructor(keys: OpKey[] = [], values: OpValue[] = [], runs: EntryRun[] = []) {
@@ -50,7 +54,7 @@ export class BucketBuffer implements TreeOps {
     this.#flattened = undefined;
   }
 
-  /** Valid until the next change. */
+  /** All changed keys in order. Valid until the next change. */
   get keys(): Sequence<OpKey> {
     this.#insertGathered();
     return this.#runs.length === 0 ? this.#keys : this.#all().keys;
@@ -129,8 +133,8 @@ export class BucketBuffer implements TreeOps {
   }
 
   /**
-   * Makes single changes of a run, so that a key can go in between. A member has no such writes: it compacts only what
-   * is committed.
+   * Expands a run into single changes, so that a key can be inserted within its range. A member never needs this,
+   * because it compacts only committed revisions.
    */
   #dissolve(run: EntryRun): void {
     this.#insertGathered();
@@ -142,7 +146,7 @@ export class BucketBuffer implements TreeOps {
     this.#flattened = undefined;
   }
 
-  /** First index with a key >= `key`. */
+  /** Returns the first index with a key >= `key`. */
   #find(key: Uint8Array): number {
     const keys = this.#keys;
     const hint = this.#hint;
@@ -151,7 +155,7 @@ export class BucketBuffer implements TreeOps {
     return lowerBoundOf(keys, key, 0, keys.length);
   }
 
-  /** undefined: not here; null: deleted. */
+  /** Returns the buffered value, null if the key is deleted, or undefined if the buffer does not have the key. */
   get(key: Uint8Array): Uint8Array | null | undefined {
     this.#insertGathered();
     const entries = this.#runs.length === 0 ? undefined : runAround(this.#runs, key)?.entries;
@@ -163,7 +167,7 @@ export class BucketBuffer implements TreeOps {
     return compareKey(keys.at(at)!, key) === 0 ? bytesOfValue((entries ?? this.#values).at(at)!) : undefined;
   }
 
-  /** Whether a key with from <= key < to is here. */
+  /** True if the buffer has a key with from <= key < to. */
   hasKeyIn(from: Uint8Array, to: Uint8Array | undefined): boolean {
     const first = this.keys.at(this.lowerBound(from));
     return first !== undefined && (to === undefined || compareKey(first, to) < 0);
@@ -186,7 +190,7 @@ export class BucketBuffer implements TreeOps {
     return new BucketBuffer(this.#keys.slice(), this.#values.slice(), this.#runs.slice());
   }
 
-  /** Both in one. Of two changes of a key, that of `above` counts. */
+  /** Returns this buffer merged with the newer buffer `above`. If both change a key, `above` wins. */
   under(above: BucketBuffer): BucketBuffer {
     this.#dissolveAround(above);
     above.#dissolveAround(this);
@@ -198,7 +202,7 @@ export class BucketBuffer implements TreeOps {
     return new BucketBuffer(keys, values, runs);
   }
 
-  /** Dissolves the runs among whose keys the other has one. */
+  /** Expands every run whose key range contains a key of `other`. */
   #dissolveAround(other: BucketBuffer): void {
     this.#insertGathered();
     for (const run of this.#runs) {
@@ -210,7 +214,7 @@ export class BucketBuffer implements TreeOps {
 
 export class WriteBuffer {
   readonly buckets: Map<string, BucketBuffer>;
-  /** Writes since the last commit took the buffer (etcd's pending: repeated keys count again). */
+  /** The number of writes to this buffer. Like etcd's `pending`, it counts a repeated key each time. */
   writes: number;
   /** Bytes of keys and values. */
   bytes: number;
@@ -250,8 +254,9 @@ export class WriteBuffer {
   }
 
   /**
-   * After its commit. V8 may have put objects of the commit straight into the old generation. Dead as they are, each
-   * scavenge would copy all keys that they lead to: 15 ms instead of 2 during a compaction of a million keys.
+   * Empties the buffer after its commit. V8 may have allocated the commit's objects directly in the old generation.
+   * Although they are dead, each scavenge would copy all the keys that they reference: 15 ms instead of 2 during a
+   * compaction of a million keys.
    */
   clear(): void {
     for (const bucket of this.buckets.values()) bucket.clear();
@@ -259,7 +264,9 @@ export class WriteBuffer {
     this.bytes = 0;
   }
 
-  /** With the same bytes; later writes change only one of the two. */
+  /**
+   * Returns a shallow copy, which shares the key and value bytes. Later writes to one buffer do not affect the other.
+   */
   copy(): WriteBuffer {
     const copy = new WriteBuffer();
     for (const [name, bucket] of this.buckets) copy.buckets.set(name, bucket.copy());
@@ -268,7 +275,7 @@ export class WriteBuffer {
     return copy;
   }
 
-  /** Puts an older buffer, whose commit was undone, below this one. */
+  /** Merges in an older buffer whose commit was rolled back. This buffer's changes win. */
   mergeUnder(older: WriteBuffer): void {
     for (const [name, below] of older.buckets) {
       const above = this.buckets.get(name);
@@ -288,7 +295,10 @@ interface SingleChanges {
   readonly values: OpValue[];
 }
 
-/** Keys are compared only up to the last one of `below`: what lies above it is mostly behind it. */
+/**
+ * Merges two sorted lists; `above` wins on equal keys. Comparison stops at the last key of `below`, since most keys of
+ * `above` sort after it.
+ */
 function merged(below: SingleChanges, above: SingleChanges): SingleChanges {
   const keys: OpKey[] = [];
   const values: OpValue[] = [];

@@ -1,6 +1,6 @@
 /**
- * The pages of one commit: takes free pages for new ones, notes which the new transaction does not use, undoes all of
- * it.
+ * Page bookkeeping for one commit: allocates free pages, records the pages that the new transaction no longer uses, and
+ * can roll all of that back.
  */
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -10,11 +10,11 @@ import type { Pager } from "../cache/pager.ts";
 import type { FreePages } from "../freelist/free-pages.ts";
 import { PageWriter } from "./page-writer.ts";
 
-/** Everything that one commit takes and gives back. */
+/** The pages that one commit allocates and frees. */
 export class WriteTransaction {
   readonly pager: Pager;
   readonly writer: PageWriter;
-  /** Runs (first page, count) that the new transaction does not use. */
+  /** The page ranges that the new transaction no longer uses, as flat (first page, count) pairs. */
   readonly freed: number[];
   readonly slices: Slices;
   readonly #txid: number;
@@ -33,12 +33,12 @@ export class WriteTransaction {
     this.#pageCountBefore = free.pageCount;
   }
 
-  /** Of the file, with the new pages. */
+  /** The number of pages in the file, including the new ones. */
   get pageCount(): number {
     return this.#free.pageCount;
   }
 
-  /** A fresh pinned page of so many adjacent pages, which will be written with this commit. */
+  /** Allocates a pinned node of `pages` adjacent pages, which this commit will write. */
   newPage(pages: number): CachedPage {
     const id = this.#free.allocate(pages);
     this.#free.pending.written(this.#txid, id, pages);
@@ -49,18 +49,18 @@ export class WriteTransaction {
     return page;
   }
 
-  /** The pages are not part of the new tree. */
+  /** Records that the node's pages are not part of the new tree. */
   freePage(page: NodePage): void {
     const { freed } = this;
     const pages = page.length / this.pager.pageSize;
     const last = freed.length - 2;
-    // Old revisions lie side by side. A backup that is read slowly keeps all of its own that compactions free
-    // meanwhile, and then that is given free in one turn.
+    // Coalesce adjacent ranges, since old revisions are adjacent in the file. A slowly read snapshot retains all of its
+    // pages that compactions free meanwhile, and they are then all released in one event-loop iteration.
     if (last >= 0 && freed[last]! + freed[last + 1]! === page.id) freed[last + 1]! += pages;
     else freed.push(page.id, pages);
   }
 
-  /** As if the commit had never begun. */
+  /** Rolls the commit back, as if it had never started. */
   undo(): void {
     this.pager.cache.unpinAll(this.pager);
     for (let i = 0; i < this.#allocated.length; i += 2) {

@@ -1,14 +1,14 @@
 /**
- * Entries on their way from the leaves of one file into a commit of another. Memory and objects serve one batch after
- * the other: new ones would be alive at each scavenge, which copies them while the event loop waits
- * (docs/internals/tuning.md).
+ * A batch of entries that defragmentation copies from the leaves of one file into a commit of another. Its memory and
+ * objects are reused from batch to batch. New ones would be live at each V8 scavenge, which blocks the event loop while
+ * it copies them (docs/internals/tuning.md).
  */
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
 import type { LazyEntry } from "../../../core/mvcc/backend.ts";
 import { copyRange, type TreeOps } from "../tree/tree-ops.ts";
 
-/** Key and value lie side by side, as in a leaf. */
+/** An entry whose key and value are adjacent in memory, as in a leaf. */
 class CopiedEntry implements LazyEntry {
   memory: Uint8Array = EMPTY_BYTES;
   start = 0;
@@ -26,18 +26,21 @@ class CopiedEntry implements LazyEntry {
 
 export class CopyBatch {
   count = 0;
-  /** Of keys and values. */
+  /** The total size of the keys and values. */
   bytes = 0;
-  /** Those from `count` on are spare. */
+  /** The entries from index `count` on are unused and kept for reuse. */
   readonly #entries: CopiedEntry[] = [];
   #memory: Uint8Array = EMPTY_BYTES;
   #used = 0;
 
-  /** Copies entries from..to of a leaf, at least one. Their keys follow those that are here. */
+  /**
+   * Copies the leaf's entries from index `from` up to `to`, at least one. Their keys must sort after those in the
+   * batch.
+   */
   add(leaf: NodePage, from: number, to: number): void {
     let start = leaf.keyStart(from);
     let end = start;
-    // The format allows the data of a leaf in any order.
+    // The bbolt format allows a leaf's data to be stored in any order.
     for (let i = from; i < to; i++) {
       start = Math.min(start, leaf.keyStart(i));
       end = Math.max(end, leaf.keyStart(i) + leaf.dataSize(i));
@@ -53,7 +56,7 @@ export class CopyBatch {
     }
   }
 
-  /** Empties the batch. What it had is good until the next {@link add}. */
+  /** Returns the entries and empties the batch. They are valid until the next {@link add}. */
   take(): TreeOps {
     const entries = this.#entries.slice(0, this.count);
     this.count = 0;
@@ -62,7 +65,9 @@ export class CopyBatch {
     return { keys: entries, values: entries };
   }
 
-  /** Returns where the copy starts. When the memory grows, earlier entries stay in the old one. */
+  /**
+   * Copies the bytes and returns their offset. If the buffer has to grow, earlier entries keep using the old buffer.
+   */
   #copy(from: Uint8Array, start: number, length: number): number {
     const at = this.#used;
     if (at + length > this.#memory.length)

@@ -1,11 +1,11 @@
 /**
- * Defragmentation without a pause (etcd's holds everything for its length): a pinned transaction is copied into a new
- * file in batches with full pages while commits to the old file go on and note the keys they change. Rounds copy those
- * keys as they are by then, until few are left; the last of them are copied while commits wait, then the new file
- * replaces the old one.
+ * Online defragmentation (etcd's blocks all requests while it runs). A pinned transaction is copied into a new file in
+ * batches, with full pages, while commits to the old file continue and record the keys that they change. Catch-up
+ * rounds then copy the current values of those keys until few are left. The last ones are copied while commits wait,
+ * and then the new file replaces the old one.
  *
- * A crash at any moment leaves a whole database: the old file gets every commit until the switch, and the new one is
- * durable before it.
+ * A crash at any moment leaves a complete database: the old file receives every commit until the switch, and the new
+ * file is durable before the switch.
  */
 import { parentOf } from "../../../base/text/parent-path.ts";
 import { type Clock, sleep } from "../../../io/clock.ts";
@@ -24,42 +24,42 @@ import { CopyBatch } from "./copy-batch.ts";
 import { KeyLog } from "./key-log.ts";
 
 /**
- * etcd's batches have 10000 keys. The objects of a batch of changes live until it is written: with 10000 every scavenge
- * meanwhile copied megabytes, 10 to 40 ms each on a busy machine (bench/stalls.ts).
+ * etcd's batches have 10000 keys. A batch's objects live until it is written, and with 10000 keys every V8 scavenge in
+ * that time copied megabytes, taking 10 to 40 ms on a busy machine (bench/stalls.ts).
  */
 const BATCH_KEYS = 2000;
 const BATCH_BYTES = 1 << 20;
 /**
- * Each batch rewrites the last leaf of the one before and leaves a hole in its place. With values of a megabyte,
- * batches of one or two keys made the copy larger than the original. So a batch has this many keys at least, unless it
- * has so many bytes.
+ * Each batch rewrites the last leaf of the previous batch and leaves a gap in its place. With 1 MB values, batches of
+ * one or two keys made the copy larger than the source file. So a batch has at least this many keys, unless it reaches
+ * `BATCH_BYTES_MAX`.
  */
 const BATCH_KEYS_MIN = 32;
 const BATCH_BYTES_MAX = 16 << 20;
-/** So few changed keys are copied while commits wait. */
+/** Once at most this many changed keys are left, they are copied while commits wait. */
 const LAST_ROUND_KEYS = 2000;
 const ROUNDS_MAX = 16;
-/** A cancellation waits for the end of a rest. */
+/** The longest pause between batches. A cancellation has to wait for the pause to finish. */
 const REST_MS_MAX = 250;
 
 export interface DefragmentationOptions {
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
-  /** Of the file to replace. */
+  /** The path of the file to replace. */
   readonly path: string;
   readonly source: BoltFile;
   readonly sync: boolean;
   readonly restRatio?: RestRatio | undefined;
 }
 
-/** How long to rest after a batch, as a multiple of the time that it took. */
+/** Returns how long to pause after a batch, as a multiple of the time that the batch took. */
 export type RestRatio = () => number;
 
 function isFull(keys: number, bytes: number): boolean {
   return keys >= BATCH_KEYS || (bytes >= BATCH_BYTES && keys >= BATCH_KEYS_MIN) || bytes >= BATCH_BYTES_MAX;
 }
 
-/** The database is being closed. */
+/** Thrown when a defragmentation is cancelled because the database is being closed or replaced. */
 export class DefragmentationCancelledError extends Error {
   override readonly name = "DefragmentationCancelledError";
 }
@@ -71,7 +71,7 @@ export class Defragmentation {
   #target: BoltFile | undefined;
   #changed: KeyLog;
   readonly #pace: CopyPace;
-  /** Length of the copy when it was made durable last. */
+  /** The size of the new file at its last fsync. */
   #syncedBytes: number;
   #cancelled: boolean;
 
@@ -86,13 +86,13 @@ export class Defragmentation {
     this.#cancelled = false;
   }
 
-  /** A commit to the old file was made durable. */
+  /** Records the keys of a commit that has become durable in the old file. */
   note(buffer: WriteBuffer): void {
     this.#changed.add(buffer);
     this.#pace.committed(buffer.writes, buffer.bytes, this.#options.clock.now());
   }
 
-  /** Writers are to wait a little. */
+  /** True if writers should pause briefly to let the copy catch up. */
   get isOutpaced(): boolean {
     return this.#pace.isOutpaced(this.#options.clock.now());
   }
@@ -124,7 +124,8 @@ export class Defragmentation {
   }
 
   /**
-   * Copies the rest; no commit may run until the file was published. Returns the durable new file, not in place yet.
+   * Copies the remaining changes. No commit may run from here until {@link publish} has finished. Returns the new file,
+   * which is durable but still has its temporary name.
    */
   async finish(): Promise<BoltFile> {
     const target = this.#target!;
@@ -134,7 +135,7 @@ export class Defragmentation {
     return target;
   }
 
-  /** Puts the new file in place of the old one. */
+  /** Renames the new file over the old one. */
   async publish(): Promise<void> {
     const { fileSystem, path } = this.#options;
     await fileSystem.rename(this.#temporaryPath, path);
@@ -143,13 +144,13 @@ export class Defragmentation {
   }
 
   /**
-   * Whether it is certain that {@link publish} changed nothing when it failed so: it was not permitted, there was no
-   * room for the name, or the folder is gone.
+   * True if {@link publish} certainly changed nothing when it failed with this error: the rename was not permitted,
+   * there was no space for the directory entry, or the directory is gone.
    */
   async isUnpublished(error: unknown): Promise<boolean> {
     if (!(error instanceof FileError) || error.operation !== "rename") return false;
     if (error.code !== "ENOENT") return error.code === "EPERM" || isOutOfSpace(error);
-    // NFS also says ENOENT for a rename that it was asked for twice, and did.
+    // NFS also returns ENOENT when a retransmitted rename had already succeeded.
     const { fileSystem, path } = this.#options;
     return fileSystem.stat(path).then(
       (found) => found === undefined,
@@ -164,7 +165,7 @@ export class Defragmentation {
     try {
       await target?.close();
     } finally {
-      // NFS may tell of a full disk at the close too, and then the room is needed most.
+      // Remove the file even if closing fails: NFS may report a full disk on close, just when the space is needed most.
       if (this.#temporaryPath !== "") await this.#options.fileSystem.remove(this.#temporaryPath);
     }
   }
@@ -174,7 +175,7 @@ export class Defragmentation {
     this.#temporaryPath = `${path}.tmp.${Math.floor(clock.wallNow())}`;
     const file: File = await fileSystem.open(this.#temporaryPath, "truncate");
     try {
-      // Before it has the name: at no moment another process can take it.
+      // Lock the file before it is renamed, so that no other process can ever lock it under the final name.
       if (!(await file.lock())) throw new BoltLockedError(this.#temporaryPath);
       await BoltFile.create(file, pageSize, [], false);
       return await BoltFile.open(file, { clock, cache: this.#source.pager.cache, unsafeNoFsync: true });
@@ -192,7 +193,8 @@ export class Defragmentation {
     const flush = async (): Promise<void> => {
       this.#pace.copied(batch.count, batch.bytes);
       const ratio = this.#pace.isOwing ? 0 : (restRatio?.() ?? 0);
-      // The WAL waits for each sync of the copy, so beside writers they are small.
+      // WAL writes wait for each fsync of the copy. When writers are active, fsync after every batch to keep each one
+      // short.
       await this.#writeAll(new Map([[name, batch.take()]]), ratio > 0 ? 0 : SYNC_STEP_BYTES);
       if (ratio > 0) await sleep(clock, Math.min(REST_MS_MAX, ratio * (clock.now() - beganMs)));
       beganMs = clock.now();
@@ -236,9 +238,10 @@ export class Defragmentation {
   async #writeAll(batch: BucketChanges, syncStepBytes: number = SYNC_STEP_BYTES): Promise<void> {
     if (this.#cancelled) throw new DefragmentationCancelledError("defragmentation was cancelled");
     const target = this.#target!;
-    // No meta page names the transaction before, a smaller part of the copy: its pages are free for the next batch.
+    // Write both meta pages, so that neither points to the previous transaction and the next batch can reuse its pages.
     await target.commit(batch, { bothMetaPages: true });
-    // The log waits behind a sync: all of 250 MB at the end held writers for 100 ms (bench/stalls.ts).
+    // Sync in steps, because WAL writes wait for an fsync: one of 250 MB at the end blocked writers for 100 ms
+    // (bench/stalls.ts).
     if (!this.#options.sync || target.sizeBytes < this.#syncedBytes + syncStepBytes) return;
     const { sizeBytes } = target;
     await target.file.datasync();
@@ -246,20 +249,20 @@ export class Defragmentation {
   }
 }
 
-/** Handling a key takes as long as copying so many bytes. */
+/** The fixed cost of handling one key, expressed in bytes copied. */
 const BYTES_PER_KEY = 256;
-/** How many times as fast as the writers the copy is to be. */
+/** The copy must be this many times as fast as the writers. */
 const LEAD = 2;
-/** Nobody waits while the copy owes less. */
+/** Writers do not wait while the copy's backlog is below this size. */
 const OWED_BYTES_FREE = 32 << 20;
-/** More is forgiven: one deletion of a million keys is not to slow all writers that follow. */
+/** The backlog is capped, so that one deletion of a million keys does not slow down all later writers. */
 const OWED_BYTES_MAX = 2 * OWED_BYTES_FREE;
-/** After a commit, however slow the copy is. */
+/** The longest time that writers wait after a commit, however slow the copy is. */
 const WAIT_MS_MAX = 200;
 
 /**
- * Whether writers have to wait for a defragmentation. All that they write is to be copied too, so the copy ends only if
- * it is the faster one (ADR 0004). Work is counted in bytes.
+ * Decides whether writers must wait for a defragmentation. Everything that they write has to be copied too, so the copy
+ * finishes only if it is faster than they are (ADR 0004). The copy's backlog (`#owedBytes`) is counted in bytes.
  */
 export class CopyPace {
   #owedBytes = 0;
@@ -274,7 +277,7 @@ export class CopyPace {
     this.#owedBytes = Math.max(0, this.#owedBytes - keys * BYTES_PER_KEY - bytes);
   }
 
-  /** The copy must not rest, or writers will soon have to wait. */
+  /** True if the backlog is so large that the copy must not pause, or writers will soon have to wait. */
   get isOwing(): boolean {
     return this.#owedBytes > OWED_BYTES_FREE / 4;
   }

@@ -1,6 +1,6 @@
 /**
- * Runs the defragmentations of a backend, one at a time: has the copy made (`defragment.ts`), and lets commits go on in
- * the new file.
+ * Runs a backend's defragmentations, one at a time: makes the copy (`defragment.ts`), and then switches commits to the
+ * new file.
  */
 import type { BackendOptions } from "../backend-options.ts";
 import type { BoltFile } from "../bolt-file.ts";
@@ -17,7 +17,7 @@ export class Defragmenter {
   #defragmentation: Defragmentation | undefined;
   #defragmenting: Promise<void> | undefined;
 
-  /** `onReplaced` gets the old file still open: it may have readers. */
+  /** `onReplaced` receives the old file while it is still open, because it may have readers. */
   constructor(writes: GroupCommit, options: BackendOptions, onReplaced: (old: BoltFile) => void) {
     this.#writes = writes;
     this.#options = options;
@@ -31,17 +31,17 @@ export class Defragmenter {
     return this.#defragmentation !== undefined;
   }
 
-  /** Writers are to wait a little. */
+  /** True if writers should pause briefly to let the defragmentation catch up. */
   get isOutpaced(): boolean {
     return this.#defragmentation?.isOutpaced === true;
   }
 
-  /** A commit was made durable. */
+  /** Reports a durable commit to the running defragmentation, if any. */
   note(buffer: WriteBuffer): void {
     this.#defragmentation?.note(buffer);
   }
 
-  /** Begins one, or joins the one under way. */
+  /** Starts a defragmentation, or returns the promise of the running one. */
   run(restRatio?: RestRatio): Promise<void> {
     this.#defragmenting ??= this.#defragment(restRatio).finally(() => {
       this.#defragmenting = undefined;
@@ -49,7 +49,9 @@ export class Defragmenter {
     return this.#defragmenting;
   }
 
-  /** Gives up the one under way, and refuses later ones. Resolves when it has ended, in whichever way. */
+  /**
+   * Cancels the running defragmentation and rejects later ones. Resolves when the running one has finished or failed.
+   */
   stop(): Promise<unknown> {
     this.#stopped = true;
     this.#defragmentation?.cancel();
@@ -80,7 +82,7 @@ export class Defragmenter {
       await defragmentation.copy();
       await this.#switchTo(defragmentation);
     } catch (error) {
-      // The first error matters more. The next start removes a copy that stays.
+      // Only log a cleanup failure, so that the first error is thrown. The next startup removes a leftover copy.
       await defragmentation.abandon().catch((left: unknown) => {
         logger.warn("failed to remove the copy of a defragmentation", { path, error: String(left) });
       });
@@ -109,7 +111,7 @@ export class Defragmenter {
         await defragmentation.publish();
       } catch (error) {
         if (await defragmentation.isUnpublished(error)) throw error;
-        // Either file may have the name now, and writes to the wrong one would be lost.
+        // The path may refer to either file now, and writes to the wrong one would be lost. Stop the backend.
         throw this.#writes.fail(error);
       }
       return fresh;

@@ -1,4 +1,4 @@
-/** Keys that commits changed while a defragmentation copied, packed: 20 bytes for a key of 17. */
+/** Records the keys that commits change during a defragmentation. They are packed: a 17-byte key takes 20 bytes. */
 
 import type { Sequence } from "../../../base/collections/sequence.ts";
 import type { WriteBuffer } from "../commit/write-buffer.ts";
@@ -15,9 +15,12 @@ const PACKED_KEYS_MAX = 200_000;
 
 export class KeyLog {
   readonly #buckets: Map<string, PackedKeys>;
-  /** Of commits with very many keys. Those are mostly made on demand, and would take more space packed. */
+  /**
+   * The key lists of very large commits, kept unpacked. Such keys are mostly generated lazily, so packing would use
+   * more memory.
+   */
   readonly #long: { readonly bucket: string; readonly keys: Sequence<OpKey> }[];
-  /** Keys in it, repeated ones too. */
+  /** The number of recorded keys, including duplicates. */
   count: number;
 
   constructor() {
@@ -43,7 +46,7 @@ export class KeyLog {
     }
   }
 
-  /** Names and keys, mostly in the order they came; the keys are views. */
+  /** Yields each key with its bucket name, mostly in the order recorded. The keys are views, not copies. */
   *entries(): Generator<{ readonly bucket: string; readonly key: Uint8Array }, void, void> {
     for (const { bucket, keys } of this.#long)
       for (let i = 0; i < keys.length; i++) yield { bucket, key: bytesOfKey(keys.at(i)!) };

@@ -1,11 +1,11 @@
 /**
- * Which pages of a file are free, and which will be.
+ * The free list: tracks which pages of a file are free, and which will become free.
  *
- * Pages that a transaction replaced are pending while older ones need them (`pending-pages.ts`). Nothing of this is on
- * disk (NoFreelistSync): opening a file rebuilds it from what the tree reaches.
+ * Pages that a transaction replaced stay pending while older transactions need them (`pending-pages.ts`). The free list
+ * is not stored on disk (NoFreelistSync). Opening a file rebuilds it from the pages that the tree reaches.
  *
- * New pages come from the front of the file. That keeps free pages together at its end, where long runs fit: a file of
- * values of 0.1 to 20 kB is an eighth smaller than when the search goes on behind the last find.
+ * Allocation is first fit, from the front of the file. That keeps free pages together at the end, where multi-page
+ * nodes fit: a file with values of 0.1 to 20 kB is an eighth smaller than with next fit.
  */
 import { assert } from "../../../base/assert.ts";
 import { PageBitmap } from "./page-bitmap.ts";
@@ -16,7 +16,7 @@ export class FreePages {
   readonly #free: PageBitmap;
   #pageCount: number;
   #freeCount: number;
-  /** Behind the pages that were taken last. */
+  /** The page after the most recent allocation. */
   #next: number;
 
   constructor(pageCount: number) {
@@ -27,7 +27,7 @@ export class FreePages {
     this.#next = pageCount;
   }
 
-  /** High-water mark: pages in the file. */
+  /** The high-water mark: the number of pages in the file. */
   get pageCount(): number {
     return this.#pageCount;
   }
@@ -41,7 +41,7 @@ export class FreePages {
     return id < this.#pageCount && this.#free.has(id);
   }
 
-  /** Makes pages free. */
+  /** Marks pages as free. */
   add(first: number, count: number): void {
     assert(first >= 2 && first + count <= this.#pageCount, "free pages are pages of the file");
     this.#free.set(first, count);
@@ -49,8 +49,8 @@ export class FreePages {
   }
 
   /**
-   * Takes `count` adjacent pages: those behind the last ones when they are free, for one write takes them all; else the
-   * first that are free, or the end of the file with as many new ones as it needs.
+   * Allocates `count` adjacent pages and returns the first. It prefers the pages right after the previous allocation,
+   * so that one write covers both. Otherwise it takes the first free range that fits, or else extends the file.
    */
   allocate(count: number): number {
     const end = this.#pageCount;
@@ -61,7 +61,7 @@ export class FreePages {
       this.#pageCount = first + count;
       this.#free.reserve(this.#pageCount);
     }
-    // New pages were never free.
+    // Only pages below the old end were in the free list.
     this.#take(first, Math.min(count, end - first));
     this.#next = first + count;
     return first;
@@ -72,21 +72,23 @@ export class FreePages {
     return true;
   }
 
-  /** Takes these free pages. */
+  /** Removes these pages from the free list. */
   #take(first: number, count: number): void {
     this.#free.clear(first, count);
     this.#freeCount -= count;
   }
 
-  /** Back to the page count before a commit that is given up; its pages were given back with {@link add}. */
+  /**
+   * Restores the page count after a rolled-back commit, whose pages must already have been returned with {@link add}.
+   */
   shrink(pageCount: number): void {
     for (let id = pageCount; id < this.#pageCount; id++) if (this.isFree(id)) this.#take(id, 1);
     this.#pageCount = pageCount;
   }
 
   /**
-   * Frees the pending pages that neither the oldest transaction of a meta page nor a reader needs; `freed` is called
-   * for each run.
+   * Frees the pending pages that no reader and no meta page needs. `oldestTxid` is the oldest transaction that a meta
+   * page points to. `freed` is called for each range of pages.
    */
   release(oldestTxid: number, freed: (first: number, count: number) => void): void {
     this.pending.release(oldestTxid, (first, count) => {

@@ -1,9 +1,9 @@
 /**
- * One bit per page, and the first run of so many set bits in O(log n).
+ * A bitmap with one bit per page, which finds the first run of a given number of set bits in O(log n).
  *
- * A binary tree lies over the words of 32 bits. Each node knows the longest run of set bits in its span, and the runs
- * at its start and end, so that runs over the border of its two halves are found too. Node 1 is the root, those of node
- * i are 2i and 2i + 1, the last half are the words:
+ * A segment tree covers the 32-bit words. Each node stores the longest run of set bits in its range, and the lengths of
+ * the runs at its start and end, so that runs that cross its two halves are found too. Node 1 is the root, the children
+ * of node i are 2i and 2i + 1, and the second half of the nodes are the leaves, one per word:
  *
  *   bits      1100 0111 | 1110 0000         words of 8 here
  *   leaves    start 2, longest 3, end 3 | start 3, longest 3, end 0
@@ -14,21 +14,21 @@ import { assert } from "../../../base/assert.ts";
 const WORD_BITS = 32;
 
 export class PageBitmap {
-  /** A power of two. */
+  /** The number of 32-bit words, always a power of two. */
   #wordCount: number;
   #words: Int32Array;
   #atStart: Int32Array;
   #longest: Int32Array;
   #atEnd: Int32Array;
 
-  /** All bits are clear. */
+  /** All bits start out clear. */
   constructor(bits: number) {
     this.#wordCount = 0;
     this.#words = this.#atStart = this.#longest = this.#atEnd = new Int32Array(0);
     this.reserve(bits);
   }
 
-  /** Makes room for so many bits; the new ones are clear. */
+  /** Grows the bitmap to at least `bits` bits. The new bits are clear. */
   reserve(bits: number): void {
     if (bits <= this.#wordCount * WORD_BITS) return;
     const words = this.#words;
@@ -55,7 +55,7 @@ export class PageBitmap {
     this.#flip(first, count, -1);
   }
 
-  /** The first bit of the first run of `count` set bits; -1 without one. */
+  /** Returns the position of the first run of `count` set bits, or -1 if there is none. */
   firstRun(count: number): number {
     if (this.#longest[1]! < count) return -1;
     let node = 1;
@@ -73,7 +73,7 @@ export class PageBitmap {
     return start + trailingZeros(starts);
   }
 
-  /** All of the bits are as `before` says: 0 or -1. */
+  /** Inverts a run of bits. They must all be clear if `before` is 0, and all set if it is -1. */
   #flip(first: number, count: number, before: number): void {
     if (count === 0) return;
     const last = first + count - 1;
@@ -87,7 +87,7 @@ export class PageBitmap {
     this.#refresh(first >>> 5, last >>> 5);
   }
 
-  /** The nodes above these words. */
+  /** Recomputes the tree nodes that cover these words. */
   #refresh(firstWord: number, lastWord: number): void {
     let from = this.#wordCount + firstWord;
     let to = this.#wordCount + lastWord;
@@ -102,12 +102,12 @@ export class PageBitmap {
       to >>>= 1;
       let changed = false;
       for (let node = from; node <= to; node++) changed = this.#join(node, half) || changed;
-      // Nothing above can be different.
+      // If no node on this level changed, no ancestor can change.
       if (!changed) return;
     }
   }
 
-  /** A node from its two halves. */
+  /** Recomputes a node from its two children. Returns true if it changed. */
   #join(node: number, half: number): boolean {
     const left = node * 2;
     const right = left + 1;
@@ -131,7 +131,7 @@ export class PageBitmap {
   }
 }
 
-/** 32 for 0. */
+/** Returns 32 for a word of 0. */
 function trailingZeros(word: number): number {
   return word === 0 ? 32 : 31 - Math.clz32(word & -word);
 }

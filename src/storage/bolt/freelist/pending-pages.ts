@@ -1,43 +1,46 @@
 /**
- * Pages that transactions have replaced, until nobody needs them.
+ * Holds the pages that transactions have replaced, until no reader or meta page needs them.
  *
- * A page that transaction B wrote and transaction N replaced belongs to the transactions B to N-1. It is needed while a
- * meta page names one below N, or a reader has one of those pinned. So a reader keeps what it sees and nothing else,
- * and a backup that stands still costs one more copy of the database at most.
+ * A page that transaction B wrote and transaction N replaced belongs to transactions B to N-1. It is needed while a
+ * meta page points to a transaction below N, or a reader has pinned one of B to N-1. So a reader retains only the pages
+ * that it can see, and a stalled backup costs at most one extra copy of the database.
  *
- *   transaction   4   5   6   7   8          a reader has 5
+ *   transaction   4   5   6   7   8          a reader has pinned 5
  *   page a        B-------N                  kept for the reader
- *   page b                B-------N          free once no meta page names 7
+ *   page b                B-------N          free once no meta page points to 7
  *
- * DIVERGES: under such a backup etcd's file grows by all that is written, up to the quota
+ * DIVERGES: during a stalled backup, etcd's file grows by everything that is written, up to the quota
  * (docs/reference/compat/failures.md).
  */
 import { assert } from "../../../base/assert.ts";
 
-/** Later transactions count as this one, which keeps their pages for more readers than need them. */
+/**
+ * The highest transaction ID that `#writers` can store. Later ones are clamped to it, which is safe: their pages are
+ * just kept for more readers than necessary.
+ */
 const WRITER_MAX = 2 ** 32 - 1;
 
-/** What a transaction has replaced, or a part of that. */
+/** Some or all of the pages that transaction `txid` replaced. */
 interface Replaced {
   readonly txid: number;
   /** Pairs of first page and page count. */
   readonly runs: number[];
 }
 
-/** A transaction that is pinned. */
+/** A transaction that readers have pinned. */
 interface Pinned {
   readonly txid: number;
   readers: number;
-  /** What waits for nothing but readers, of which these are the oldest. */
+  /** Replaced pages that only readers still need, and for which this is the oldest such reader's transaction. */
   readonly kept: Replaced[];
 }
 
 export class PendingPages {
-  /** For each page the transaction that wrote it; 0 for one that was there when the file was opened. */
+  /** For each page, the ID of the transaction that wrote it, or 0 if the page existed when the file was opened. */
   #writers: Uint32Array;
-  /** What {@link release} has to look at. */
+  /** Replaced pages that are not in any reader's `kept` list. {@link release} examines these. */
   #replaced: Replaced[];
-  /** Oldest first. */
+  /** The pinned transactions, oldest first. */
   readonly #pinned: Pinned[];
   #count: number;
 
@@ -48,12 +51,12 @@ export class PendingPages {
     this.#count = 0;
   }
 
-  /** All pending pages, whoever needs them. */
+  /** The number of pending pages, whether a reader or a meta page needs them. */
   get count(): number {
     return this.#count;
   }
 
-  /** That transaction writes these pages. */
+  /** Records that transaction `txid` writes these pages. */
   written(txid: number, first: number, count: number): void {
     if (first + count > this.#writers.length) {
       const writers = new Uint32Array(2 * (first + count));
@@ -63,19 +66,19 @@ export class PendingPages {
     this.#writers.fill(Math.min(txid, WRITER_MAX), first, first + count);
   }
 
-  /** Notes what a transaction replaced, when its meta page is durable. Keeps `runs`. */
+  /** Records the pages that a transaction replaced. Call once its meta page is durable. Takes ownership of `runs`. */
   add(txid: number, runs: number[]): void {
     if (runs.length > 0) this.#replaced.push({ txid, runs });
     for (let i = 1; i < runs.length; i += 2) this.#count += runs[i]!;
   }
 
-  /** First page and count of each run; for the checker. */
+  /** Yields the first page and the page count of each pending range. */
   *runs(): Generator<readonly [number, number], void, void> {
     for (const { runs } of [...this.#replaced, ...this.#pinned.flatMap(({ kept }) => kept)])
       for (let i = 0; i < runs.length; i += 2) yield [runs[i]!, runs[i + 1]!];
   }
 
-  /** Of the newest transaction. */
+  /** Registers a reader. `txid` must be the newest transaction. */
   addReader(txid: number): void {
     const newest = this.#pinned.at(-1);
     assert(newest === undefined || newest.txid <= txid, "a new reader has the newest transaction");
@@ -96,7 +99,7 @@ export class PendingPages {
     return this.#pinned.reduce((count, { readers }) => count + readers, 0);
   }
 
-  /** Pages that no reader needs: pending only for the sake of an older meta page. */
+  /** The number of pages that no reader needs, and that are pending only because of the older meta page. */
   get spareCount(): number {
     let spare = 0;
     for (const replaced of this.#replaced)
@@ -106,7 +109,10 @@ export class PendingPages {
     return spare;
   }
 
-  /** Calls `free` for each run that neither the oldest transaction of a meta page nor a reader needs. */
+  /**
+   * Calls `free` for each range of pages that no reader and no meta page needs. `oldestTxid` is the oldest transaction
+   * that a meta page points to.
+   */
   release(oldestTxid: number, free: (first: number, count: number) => void): void {
     const due = this.#replaced.filter(({ txid }) => txid <= oldestTxid);
     this.#replaced = this.#replaced.filter(({ txid }) => txid > oldestTxid);
@@ -121,7 +127,7 @@ export class PendingPages {
       });
   }
 
-  /** Cuts the runs where the oldest reader that needs their pages changes. */
+  /** Splits the page ranges by the oldest pinned transaction that needs them (`holder`), and visits each part. */
   #divide({ txid, runs }: Replaced, visit: (first: number, count: number, holder: Pinned | undefined) => void): void {
     const earlier = this.#pinned.filter((pinned) => pinned.txid < txid);
     const holderOf = (id: number): Pinned | undefined => {

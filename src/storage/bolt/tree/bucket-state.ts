@@ -1,4 +1,4 @@
-/** The buckets of one transaction in memory, and the values that stand for them in the root tree. */
+/** The in-memory state of a transaction's buckets, and their encoding as values in bbolt's root bucket. */
 import { assert } from "../../../base/assert.ts";
 import { compareBytes, utf8 } from "../../../base/bytes.ts";
 import { writeBucketHeader } from "../../../codec/bolt/bucket-value.ts";
@@ -14,20 +14,20 @@ import type { TreeRoot } from "./tree-read.ts";
 /** A bucket as of one transaction. */
 export interface BucketState {
   readonly name: string;
-  /** Root page; 0 when inline. */
+  /** The root page's number, or 0 for an inline bucket. */
   readonly root: number;
   readonly sequence: number;
   readonly inline: NodePage | undefined;
 }
 
-/** A transaction: immutable. */
+/** The immutable state of one transaction. */
 export interface TransactionState {
   readonly meta: Meta;
-  /** In byte order of the names. */
+  /** The buckets, in byte order of their names. */
   readonly buckets: ReadonlyMap<string, BucketState>;
 }
 
-/** The tree of a bucket that is not there yet. */
+/** The empty tree that stands in for a bucket that does not exist yet. */
 export const EMPTY_BUCKET: TreeRoot & { readonly inline: NodePage } = { root: 0, inline: emptyInlinePage() };
 
 function emptyInlinePage(): NodePage {
@@ -38,7 +38,7 @@ function emptyInlinePage(): NodePage {
   return page;
 }
 
-/** A small leaf in memory of its own, with room for the bucket header before it. */
+/** Encodes a small leaf for an inline bucket into a new buffer, leaving space for the bucket header before it. */
 export function inlinePage(content: NodeContent, ops: TreeOps): NodePage {
   const words = new Uint32Array((BUCKET_HEADER_BYTES + content.size + 3) >>> 2);
   const bytes = new Uint8Array(words.buffer);
@@ -55,7 +55,7 @@ export function inlinePage(content: NodeContent, ops: TreeOps): NodePage {
   return page;
 }
 
-/** The value of a bucket's element in the root tree. */
+/** Encodes the value of a bucket's entry in the root bucket. */
 export function bucketValue(bucket: BucketState): Uint8Array {
   if (bucket.inline === undefined) {
     const words = new Uint32Array(BUCKET_HEADER_BYTES / 4);
@@ -69,7 +69,7 @@ export function bucketValue(bucket: BucketState): Uint8Array {
   return value;
 }
 
-/** Fills a page with the root tree of a database whose buckets are empty. Returns where its data ends. */
+/** Fills a page with the root bucket of a database whose buckets are all empty. Returns the end offset of its data. */
 export function writeEmptyBuckets(names: readonly string[], page: NodePage): number {
   const keys = names.map(utf8).sort(compareBytes);
   const value = bucketValue({ name: "", root: 0, sequence: 0, inline: EMPTY_BUCKET.inline });

@@ -1,4 +1,4 @@
-/** The entries of a node as bbolt has them on a page: a table of elements, then their keys and values. */
+/** Encodes a node's entries in bbolt's page layout: a table of elements, then their keys and values. */
 import { ELEMENT_BYTES, LOW_WORD, PAGE_HEADER_BYTES } from "../../../codec/bolt/layout.ts";
 import type { NodeContent } from "./node-content.ts";
 import { copyRange, lengthOfKey, lengthOfValue, type TreeOps, writeKey, writeValue } from "./tree-ops.ts";
@@ -7,11 +7,13 @@ interface EntryRange {
   readonly from: number;
   readonly count: number;
   readonly ops: TreeOps;
-  /** Of leaf elements that come from ops. */
+  /** The flags for the leaf elements that come from `ops`. */
   readonly elementFlags: number;
 }
 
-/** Writes element table and data of a page whose header is there. Returns where the data ends. */
+/**
+ * Writes the element table and the data of a page whose header is already written. Returns the end offset of the data.
+ */
 export function encodeEntries(
   page: { readonly bytes: Uint8Array; readonly words: Uint32Array; readonly at: number; readonly isLeaf: boolean },
   content: NodeContent,

@@ -1,19 +1,20 @@
 /**
- * The children of a branch while it is merged, from left to right. The last one that has changed is held back: it is
- * joined with its right neighbour when one of them is too small, or with its left one when it is the last.
+ * Collects the children of a branch during a merge, from left to right. The most recently changed child is held back
+ * unwritten. It is joined with its right neighbour if either is too small, or with its left neighbour if it is too
+ * small and is the last child.
  */
 import type { CachedPage } from "../cache/cached-page.ts";
 import { NodeContent } from "./node-content.ts";
 import type { Merge, NodeWriter } from "./node-writer.ts";
 
 export class MergedChildren {
-  /** The branch with those that are done. */
+  /** The new branch, with the children that are finished so far. */
   readonly parent: NodeContent;
   readonly #writer: NodeWriter;
   readonly #level: number;
   #held: NodeContent | undefined;
 
-  /** Of `branch`, which is to stay in memory: keys are taken from it. */
+  /** Pins `branch`, the old branch page, because separator keys are copied from it later. */
   constructor(writer: NodeWriter, branch: CachedPage, branchLevel: number) {
     this.parent = new NodeContent(branchLevel);
     this.parent.pin(branch);
@@ -22,7 +23,7 @@ export class MergedChildren {
     this.#held = undefined;
   }
 
-  /** No child is held back. */
+  /** True if no child is being held back. */
   get areWritten(): boolean {
     return this.#held === undefined;
   }
@@ -38,13 +39,13 @@ export class MergedChildren {
     } else yield* this.addWhole(content);
   }
 
-  /** One that is not to be joined with those before it. */
+  /** Adds a child without joining it to the preceding one. */
   *addWhole(content: NodeContent): Merge<void> {
     if (this.#held !== undefined) yield* this.#writer.write(this.#held, this.parent);
     this.#held = content;
   }
 
-  /** The child at `index` of the branch as it was. */
+  /** Adds the child at `index` of the old branch, which the commit did not change. */
   *addUnchanged(branch: CachedPage, index: number): Merge<void> {
     const id = branch.child(index);
     if (this.#held !== undefined && this.#isTooSmall(this.#held)) {
@@ -56,7 +57,7 @@ export class MergedChildren {
     this.parent.addChild(branch, index, id);
   }
 
-  /** The merged branch; what is left of it when that is one child or none. */
+  /** Returns the merged branch, which may be empty, or its only child if just one is left. */
   *finish(): Merge<NodeContent> {
     const { parent } = this;
     let held = this.#held;
@@ -69,7 +70,7 @@ export class MergedChildren {
       return parent;
     }
     if (held === undefined && parent.count !== 1) return parent;
-    // Only one child is left: that child, to be grafted by the caller.
+    // Only one child is left. Return that child, which the caller attaches to a neighbouring subtree.
     const only = held ?? this.#writer.load(parent.popChild(), this.#level);
     parent.unpin();
     return only;

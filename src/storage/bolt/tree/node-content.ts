@@ -1,7 +1,7 @@
 /**
- * A node while a commit works on it: a list of where its entries are. Entries that exist already stay in the pages they
- * came from (pinned until the node is written), new ones in the sorted changes; bytes move once, into the page that is
- * written.
+ * A B+ tree node while a commit modifies it, represented as a list of references to its entries. Existing entries stay
+ * in their source pages, which are pinned until the node is written. New entries stay in the commit's sorted changes
+ * (`TreeOps`). Each entry's bytes are thus copied only once, into the final page.
  */
 
 import { ELEMENT_BYTES, KEYS_PER_PAGE_MIN, PAGE_HEADER_BYTES } from "../../../codec/bolt/layout.ts";
@@ -11,21 +11,21 @@ import type { CachedPage } from "../cache/cached-page.ts";
 import { lengthOfKey, lengthOfValue, type TreeOps } from "./tree-ops.ts";
 
 export class NodeContent {
-  /** 0 = leaf; else children are of one level less. */
+  /** The node's height: 0 for a leaf, otherwise one more than its children. */
   readonly level: number;
-  /** Page that holds an entry; undefined: it is in `ops`. */
+  /** For each entry, the page that holds it, or undefined if it is in the commit's changes. */
   readonly source: (NodePage | undefined)[];
-  /** Index in the source page, or in `ops`. */
+  /** For each entry, its index in the source page or in the commit's changes. */
   readonly index: number[];
-  /** Page of each child; empty in leaves. */
+  /** The page number of each child. Empty for a leaf. */
   readonly child: number[];
-  /** Bytes of key and value of each entry. */
+  /** For each entry, the size of its key and value. */
   readonly dataSize: number[];
-  /** Bytes of the whole node with header and elements. */
+  /** The encoded size of the node, including the header and the element table. */
   size: number;
-  /** It lost entries: it may be too small now. */
+  /** True if the node has lost entries, and so may need rebalancing. */
   shrunk: boolean;
-  /** Pages that must stay in memory until this was written. */
+  /** The pages that must stay in memory until this node is written. */
   readonly pinned: CachedPage[];
   #firstKeys: FirstKeys | undefined;
 
@@ -55,7 +55,7 @@ export class NodeContent {
     this.pinned.length = 0;
   }
 
-  /** Takes over entries from..to of a leaf. */
+  /** Appends references to a leaf's entries from index `from` up to `to`. */
   addLeafEntries(page: NodePage, from: number, to: number): void {
     const words = page.words;
     let element = page.element(from);
@@ -76,7 +76,7 @@ export class NodeContent {
     this.size += ELEMENT_BYTES + size;
   }
 
-  /** Adds a child whose first key is the key at `index` of `source`: the old parent or the child itself. */
+  /** Adds a child whose first key is the key at `index` in `source`, which is the old parent or the child itself. */
   addChild(source: NodePage, index: number, child: number): void {
     const size = source.keyLength(index);
     this.source.push(source);
@@ -87,8 +87,9 @@ export class NodeContent {
   }
 
   /**
-   * Adds a page that was just written. A large one is not kept in memory for its key, nor is one of very many: the last
-   * branch of a tree gets all the leaves that a commit appends.
+   * Adds a newly written page as a child. The page is pinned for its first key, unless it is large or many pages are
+   * pinned already; then the key is copied instead. Many is possible because a tree's last branch gets all the leaves
+   * that a commit appends.
    */
   addWritten(page: CachedPage): void {
     const isOneOfMany = this.pinned.length >= PINNED_PAGES_MAX;
@@ -102,7 +103,7 @@ export class NodeContent {
     this.addChild(this.#firstKeys, this.#firstKeys.add(page), page.id);
   }
 
-  /** Takes the last child off and returns its page number. */
+  /** Removes the last child and returns its page number. */
   popChild(): number {
     this.source.pop();
     this.index.pop();
@@ -110,7 +111,7 @@ export class NodeContent {
     return this.child.pop()!;
   }
 
-  /** Takes the first child off and returns its page number. */
+  /** Removes the first child and returns its page number. */
   shiftChild(): number {
     this.source.shift();
     this.index.shift();
@@ -118,7 +119,7 @@ export class NodeContent {
     return this.child.shift()!;
   }
 
-  /** Appends the entries of a right neighbour of the same level, which gives its pins away. */
+  /** Appends the entries of a right neighbour on the same level, and takes over its pins. */
   append(right: NodeContent): void {
     for (let i = 0; i < right.index.length; i++) {
       this.source.push(right.source[i]);
@@ -133,18 +134,18 @@ export class NodeContent {
   }
 }
 
-/** Larger pages leave memory as soon as they are written. */
+/** Pages larger than this are evicted from the cache as soon as they are written. */
 export const KEPT_BYTES_MAX = 65536;
 
-/** A node keeps so many of its new children in memory. */
+/** The most newly written children that a node keeps pinned. */
 const PINNED_PAGES_MAX = 256;
 
-/** Copies of the first keys of pages, laid out as a leaf, to take separators from. */
+/** Copies of the first keys of child pages, for use as separator keys. They are laid out like a leaf page. */
 class FirstKeys extends NodePage {
   readonly #capacity: number;
   #end: number;
 
-  /** Has space for so many keys like that of `page`. */
+  /** Allocates space for `capacity` keys as long as the first key of `page`. */
   constructor(page: NodePage, capacity: number) {
     const tableEnd = PAGE_HEADER_BYTES + capacity * ELEMENT_BYTES;
     const words = new Uint32Array((tableEnd + capacity * page.keyLength(0) + 3) >>> 2);
@@ -157,7 +158,7 @@ class FirstKeys extends NodePage {
     return this.count < this.#capacity && this.#end + page.keyLength(0) <= this.length;
   }
 
-  /** Returns the index of the copy. */
+  /** Copies the first key of `page`, and returns the index of the copy. */
   add(page: NodePage): number {
     const element = this.element(this.count);
     this.words[element + 1] = this.#end - (element << 2);
@@ -169,9 +170,10 @@ class FirstKeys extends NodePage {
 }
 
 /**
- * How many of the entries from `from` on go into the next page: bbolt's split rule (node.go splitTwo, splitIndex). Up
- * to four entries are never split, nor what is smaller than a page; else a page takes at least two entries, fills up to
- * the threshold and leaves at least two. With `hasLinks` the checksums of the children count too.
+ * Returns how many entries, starting at `from`, go into the next page by bbolt's split rule (node.go splitTwo,
+ * splitIndex). A node with up to four entries, or smaller than a page, is never split. Otherwise the page takes at
+ * least two entries, fills up to the threshold, and leaves at least two. With `hasLinks`, the children's checksums
+ * count towards the size.
  */
 export function entriesOfNextPage(
   dataSize: readonly number[],

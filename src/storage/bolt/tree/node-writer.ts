@@ -1,7 +1,7 @@
 /**
- * Builds the nodes of the new tree: loads them from pages of the old one, joins them with a neighbour when they are too
- * small, splits them by bbolt's rule, writes them. A node of a lower level than its place, a *stub* (see
- * `tree-merge.ts`), is grafted onto its neighbour's edge.
+ * Builds the nodes of a commit's new tree: loads them from pages of the old tree, joins undersized ones with a
+ * neighbour, splits them by bbolt's rule, and writes them. A *stub*, which is a subtree that has become shorter than
+ * its siblings (see `tree-merge.ts`), is attached to the nearest edge of its neighbour.
  */
 import { assert } from "../../../base/assert.ts";
 import {
@@ -43,12 +43,12 @@ export class NodeWriter {
     this.#elementFlags = settings.elementFlags;
   }
 
-  /** Up to here a node is filled when there is more. */
+  /** The fill threshold: the size to which a page is filled when a node is split. */
   get fullBytes(): number {
     return this.#pager.pageSize * this.#fillPercent;
   }
 
-  /** A node of the tree as content; its page is not part of the new tree any more. */
+  /** Loads a node for modification, and frees its old page. */
   load(id: number, level: number): NodeContent {
     const page = this.#pager.page(id);
     assert(page.isLeaf === (level === 0), "all leaves are on one level");
@@ -61,8 +61,8 @@ export class NodeWriter {
   }
 
   /**
-   * bbolt's rule (node.go rebalance): only nodes that lost something, below half of the fill or with hardly a key.
-   * Stubs always.
+   * bbolt's rule (node.go rebalance): a node is too small only if it lost entries, and is at most half the fill
+   * threshold or has too few keys. A stub (a node below `level`) is always too small.
    */
   isTooSmall(content: NodeContent, level: number): boolean {
     if (content.level < level) return true;
@@ -71,7 +71,10 @@ export class NodeWriter {
     return content.size <= Math.floor(this.fullBytes) / 2 || content.count <= keysMin;
   }
 
-  /** Puts neighbours together; the lower one becomes part of the higher one's edge. */
+  /**
+   * Joins two neighbouring nodes. If their heights differ, the shorter one is merged into the taller one's adjacent
+   * edge.
+   */
   *join(left: NodeContent, right: NodeContent): Merge<NodeContent> {
     if (left.level === right.level) {
       left.append(right);
@@ -90,7 +93,7 @@ export class NodeWriter {
     return front;
   }
 
-  /** Cuts a node into pages, encodes them and adds them to its parent. Returns the last page. */
+  /** Splits a node into pages, encodes them, and adds them to `parent`. Returns the last page. */
   *write(content: NodeContent, parent: NodeContent): Merge<CachedPage> {
     const hasLinks = content.level > 0 || this.#elementFlags === BUCKET_ELEMENT_FLAG;
     const rule = { pageSize: this.#pager.pageSize, fillPercent: this.#fillPercent, hasLinks };
@@ -130,7 +133,7 @@ export class NodeWriter {
     return page;
   }
 
-  /** Writes a root node, with as many levels above it as it takes. Returns the root page. */
+  /** Writes a root node, adding levels above it for as long as it splits. Returns the root page. */
   *writeRoot(content: NodeContent): Merge<CachedPage> {
     let top = content;
     for (;;) {

@@ -1,7 +1,8 @@
 /**
- * Point look-ups in the trees of one file. One comparison often takes the place of a way down the tree: what was
- * written together is often read together, as the keys of a folder that was filled at once are when it is listed, so
- * after two neighbours the next entry is tried first; else the last one, which may be what all clients ask for.
+ * Point lookups in the trees of one file. The position of the last lookup is cached, so that one comparison often
+ * replaces a descent from the root. Keys that were written together are often read together, as when a prefix that was
+ * filled at once is listed. So after two lookups of adjacent entries, the next entry is tried first. Otherwise the last
+ * entry is tried, since it may be a hot key.
  */
 import { lastAtOrBelow, shareOfChild } from "../../../codec/bolt/interpolation.ts";
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
@@ -11,7 +12,7 @@ import { DEPTH_MAX, type TreeRoot } from "./tree-read.ts";
 
 export class TreeLookup {
   readonly #pager: Pager;
-  /** Where the last look-up ended: pages of this tree, if the cache still has them. */
+  /** The tree, leaf and parent page of the last lookup. The pages may have been evicted since. */
   #tree: TreeRoot | undefined;
   #leaf: CachedPage | undefined;
   #parent: CachedPage | undefined;
@@ -19,7 +20,7 @@ export class TreeLookup {
   #leafIndex: number;
   /** Index of the next entry in the leaf. */
   #next: number;
-  /** The last two look-ups found neighbours. */
+  /** True if the last two lookups found adjacent entries. */
   #inOrder: boolean;
 
   constructor(pager: Pager) {
@@ -32,7 +33,10 @@ export class TreeLookup {
     this.#inOrder = false;
   }
 
-  /** View of the value, valid in this turn, or undefined. Throws BoltDamagedError or FileError. */
+  /**
+   * Returns a view of the value, valid for the current event-loop iteration, or undefined if the key is absent. Throws
+   * BoltDamagedError or FileError.
+   */
   get(tree: TreeRoot, key: Uint8Array): Uint8Array | undefined {
     if (tree === this.#tree) {
       const value = this.#inOrder ? this.#tryNext(key) : this.#tryLast(key);
@@ -79,7 +83,7 @@ export class TreeLookup {
     for (let depth = 0; !page.isLeaf; depth++) {
       if (depth > DEPTH_MAX) throw pager.damaged(page.id, "the tree is too deep");
       parent = page;
-      // Nothing bounds the root, and the processor has it cached.
+      // Use binary search in the root: it has no key bounds to interpolate between, and is in the CPU cache anyway.
       leafIndex = depth === 0 ? page.childIndex(key) : Math.max(0, lastAtOrBelow(page, key, share));
       share = shareOfChild(page, leafIndex, key);
       const child = pager.lookUp(page.child(leafIndex));
@@ -100,14 +104,17 @@ export class TreeLookup {
     return page.value(index);
   }
 
-  /** From a leaf that is only lent, and so no place to go on from. */
+  /**
+   * Copies the value out of a leaf in the cache's bypass buffer. Such a leaf is temporary, so its position is not
+   * cached.
+   */
   #copyFrom(leaf: NodePage, key: Uint8Array, share: number): Uint8Array | undefined {
     const index = indexOf(leaf, key, share);
     return index < 0 ? undefined : this.#pager.cache.bypass.keep(leaf.value(index));
   }
 }
 
-/** -1 when the leaf does not hold the key. `share`: where to begin, from 0 to 1. */
+/** Returns the key's index in the leaf, or -1. `share` is its estimated relative position, from 0 to 1. */
 function indexOf(leaf: NodePage, key: Uint8Array, share: number): number {
   const index = lastAtOrBelow(leaf, key, share);
   return index >= 0 && leaf.compareKey(index, key) === 0 ? index : -1;

@@ -1,20 +1,21 @@
 /**
- * The write half of a tree: merges sorted changes into it copy-on-write and returns the new root. Pages of the old tree
- * stay as they are.
+ * The write path of a B+ tree: merges sorted changes into the tree copy-on-write, and returns the new root. Pages of
+ * the old tree are not modified.
  *
- * One walk from left to right touches only what changes. A node that lost entries and is too small is joined with its
- * right neighbour, or with its left one when it is the last (bbolt's rebalance, without its order by chance); then
- * nodes are cut by bbolt's split rule.
+ * A single left-to-right walk visits only the nodes that change. A node that lost entries and is too small is joined
+ * with its right neighbour, or with its left one if it is the last child (bbolt's rebalance, but in a deterministic
+ * order). Nodes are then split by bbolt's rule.
  *
- * A branch with one child is never written (bbolt panics on it): what would be one is handed up as a node of a lower
- * level, a *stub*, and grafted onto a neighbour there. A stub that reaches the top is the new, lower root.
+ * A branch with one child is never written, because bbolt panics on it. The child is passed up instead, as a *stub* (a
+ * subtree shorter than its siblings), and attached to a neighbour there. A stub that reaches the top becomes the root
+ * of a shorter tree.
  *
  *         [ a | m ]                     delete all under a, and all but x under m
- *         /        \          merge     ->  the right branch hands up leaf [x] as a stub
- *   [ a.. ]        [ m | x ]            ->  nothing to the left or right of it: [x] is the root
+ *         /        \          merge     ->  the right branch passes up leaf [x] as a stub
+ *   [ a.. ]        [ m | x ]            ->  it has no neighbour, so [x] is the root
  *
- * Generators, so that the driver can stop between nodes: `undefined` asks for a pause when the slice is used up, pages
- * that are not in memory are to be read first (`cold-pages.ts`).
+ * The methods are generators, so that the caller can pause between nodes. Yielding `undefined` requests a pause because
+ * the time slice is used up. Yielding `ColdPages` requests that uncached pages be read (`cold-pages.ts`).
  */
 import { ELEMENT_BYTES, KEYS_PER_PAGE_MIN } from "../../../codec/bolt/layout.ts";
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
@@ -28,11 +29,11 @@ import { bytesOfKey, lengthOfValue, lowerBoundOf, type TreeOps } from "./tree-op
 import type { TreeRoot } from "./tree-read.ts";
 
 const UNCHANGED = "unchanged";
-/** Changes to one leaf between two looks at the clock. */
+/** The number of changes that are applied to one leaf between two checks of the time slice. */
 const OPS_AT_ONCE = 500;
 /**
- * Appended changes that are gathered before they are written. Lists of a million held the loop for 100 ms when they
- * grew (bench/stalls.ts).
+ * The most appended changes that are collected before they are written. Growing arrays of a million blocked the event
+ * loop for 100 ms (bench/stalls.ts).
  */
 const APPENDED_OPS_MAX = 10_000;
 
@@ -49,7 +50,7 @@ export class TreeMerge {
     this.#writer = writer;
   }
 
-  /** The merged root node, not written yet; undefined when nothing changed. It may be empty. */
+  /** Returns the merged root node, which is not written yet and may be empty. Returns undefined if nothing changed. */
   *merge(tree: TreeRoot): Merge<NodeContent | undefined> {
     const all = this.#ops.keys.length;
     if (tree.inline !== undefined) {
@@ -68,8 +69,8 @@ export class TreeMerge {
   }
 
   /**
-   * Merges changes from..to into a leaf: a million when they are new keys behind the last one. `owner` is the page to
-   * pin.
+   * Merges the changes with indexes from..to into a leaf. There can be a million of them if they are new keys after its
+   * last key. `owner` is the page to pin.
    */
   *#mergeLeaf(
     page: NonNullable<TreeRoot["inline"]>,
@@ -87,7 +88,7 @@ export class TreeMerge {
       let exists = false;
       if (at < page.count) {
         const key = bytesOfKey(ops.keys.at(op)!);
-        // Appending is the rule: one comparison tells.
+        // Appending is the common case, and one comparison detects it.
         const next = page.compareKey(page.count - 1, key) < 0 ? page.count : Math.max(at, page.lowerBound(key));
         content.addLeafEntries(page, at, next);
         exists = next < page.count && page.compareKey(next, key) === 0;
@@ -109,7 +110,7 @@ export class TreeMerge {
     return content;
   }
 
-  /** Makes new last leaves of those of the changes from..to that are no deletions. False when all are. */
+  /** Appends new leaves with the puts among the changes from..to. Returns false if all of the changes are deletions. */
   *#append(children: MergedChildren, from: number, to: number): Merge<boolean> {
     let changed = false;
     for (let first = from; first < to; first += APPENDED_OPS_MAX) {
@@ -129,7 +130,7 @@ export class TreeMerge {
     return done % OPS_AT_ONCE === OPS_AT_ONCE - 1 && this.#transaction.slices.isOver;
   }
 
-  /** `isLast`: nothing of the tree lies to the right. */
+  /** Merges the changes from..to into a branch. `isLast` is true for the rightmost branch on its level. */
   *#mergeBranch(
     page: CachedPage,
     level: number,
@@ -141,7 +142,7 @@ export class TreeMerge {
     const ends = this.#endsOfChildren(page, from, to);
     const emptied = yield* this.#readColdChildren(page, from, ends);
     let changed = emptied.size > 0;
-    /** Changes from here on lie behind the last leaf, which stays as it is. */
+    /** The changes from this index on sort after the tree's last leaf, and go into new leaves. */
     let appendedFrom = to;
     let op = from;
     for (let i = 0; i < page.count; i++) {
@@ -155,7 +156,7 @@ export class TreeMerge {
       let content: NodeContent | typeof UNCHANGED = UNCHANGED;
       if (end > op) {
         if (this.#transaction.slices.isOver) yield undefined;
-        // What is changed is of no use to anybody afterwards.
+        // Use `peek`: the old version of a changed page is not worth keeping in the cache.
         const child = this.#pager.peek(id);
         const isLastChild = isLast && i === page.count - 1;
         if (!child.isLeaf) content = yield* this.#mergeBranch(child, level - 1, op, end, isLastChild);
@@ -179,7 +180,7 @@ export class TreeMerge {
     return UNCHANGED;
   }
 
-  /** Which changes go to which child: those of child i end at the i-th of these. */
+  /** Partitions the changes among the children. Element i of the result is the end index of child i's changes. */
   #endsOfChildren(page: CachedPage, from: number, to: number): number[] {
     const ends: number[] = [];
     let op = from;
@@ -191,12 +192,12 @@ export class TreeMerge {
   }
 
   /**
-   * Has those children read that are to be changed and are not in memory. Returns the pages of those that lose all they
-   * have: they are gone already.
+   * Requests a read of the uncached children that have changes. Returns the page numbers of the leaves that lose all
+   * their entries; those pages are already freed.
    */
   *#readColdChildren(page: CachedPage, from: number, ends: readonly number[]): Merge<ReadonlySet<number>> {
     const emptied = new Set<number>();
-    /** By their page. */
+    /** The range of changes for each uncached child, by page number. */
     const cold = new Map<number, { readonly from: number; readonly to: number }>();
     let op = from;
     for (let i = 0; i < page.count; i++) {
@@ -217,9 +218,9 @@ export class TreeMerge {
   }
 
   /**
-   * Whether the changes op..to lie behind a leaf that has no room for them, or are very many. It stays as it is. bbolt
-   * copies it, and a large value, of which it puts up to four in a page, is written four times
-   * (`appended-values.test.ts`).
+   * True if the last leaf should be left unchanged and the changes op..to go into new leaves: they all sort after it,
+   * and either it has no space for them or rewriting it would be costly. bbolt rewrites the leaf instead. It puts up to
+   * four large values in a page, so it writes such a value four times (`appended-values.test.ts`).
    */
   #isLeftBehind(leaf: CachedPage, op: number, to: number): boolean {
     const isCostly = leaf.length > KEPT_BYTES_MAX || to - op > APPENDED_OPS_MAX;
@@ -232,7 +233,7 @@ export class TreeMerge {
     return isCostly || size + added > this.#writer.fullBytes;
   }
 
-  /** Whether the changes from..to delete each entry of a leaf, and nothing else. */
+  /** True if the changes from..to delete every entry of the leaf, and do nothing else. */
   #losesAll(leaf: NodePage, from: number, to: number): boolean {
     const { keys, values } = this.#ops;
     if (!leaf.isLeaf || leaf.count !== to - from) return false;
@@ -241,14 +242,14 @@ export class TreeMerge {
     return true;
   }
 
-  /** End of the changes whose keys are not after the last key of a leaf. */
+  /** Returns the end index of the changes whose keys are at most the leaf's last key. */
   #opsUpToLast(leaf: CachedPage, from: number, to: number): number {
     const { keys } = this.#ops;
     const end = lowerBoundOf(keys, leaf.key(leaf.count - 1), from, to);
     return end < to && leaf.compareKey(leaf.count - 1, bytesOfKey(keys.at(end)!)) === 0 ? end + 1 : end;
   }
 
-  /** End of the changes whose keys are below the separator `index`. */
+  /** Returns the end index of the changes whose keys are less than the separator key at `index`. */
   #opsBelow(page: CachedPage, index: number, from: number, to: number): number {
     const keys = this.#ops.keys;
     if (page.compareKey(index, bytesOfKey(keys.at(from)!)) <= 0) return from;

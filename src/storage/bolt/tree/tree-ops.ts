@@ -1,23 +1,25 @@
-/** Changes of one bucket, sorted by key: what a commit merges into the bucket's tree. */
+/** The changes to one bucket, sorted by key, that a commit merges into the bucket's tree. */
 
 import { compareBytes } from "../../../base/bytes.ts";
 import type { Sequence } from "../../../base/collections/sequence.ts";
 import type { LazyEntry } from "../../../core/mvcc/backend.ts";
 
 export type OpKey = Uint8Array | LazyEntry;
-/** Null deletes. */
+/** A new value, or null for a deletion. */
 export type OpValue = Uint8Array | LazyEntry | null;
 
-/** A lazy entry is in both lists, until its value is replaced. */
+/**
+ * Parallel lists of keys and values. A lazy entry supplies both, so it is in both lists until its value is replaced.
+ */
 export interface TreeOps {
   readonly keys: Sequence<OpKey>;
   readonly values: Sequence<OpValue>;
 }
 
-/** Keys shorter than this are copied byte by byte: quicker than a call. */
+/** Fewer bytes than this are copied in a loop, which is faster than a call to `set`. */
 const SHORT_BYTES = 24;
 
-/** Those of a lazy entry are made anew. */
+/** Returns the key's bytes. For a lazy entry they are allocated and encoded on every call. */
 export function bytesOfKey(key: OpKey): Uint8Array {
   if (ArrayBuffer.isView(key)) return key;
   const bytes = new Uint8Array(key.keyBytes);
@@ -37,7 +39,7 @@ export function lengthOfKey(key: OpKey): number {
   return ArrayBuffer.isView(key) ? key.length : key.keyBytes;
 }
 
-/** 0 for a deletion. */
+/** Returns 0 for a deletion. */
 export function lengthOfValue(value: OpValue): number {
   if (value === null) return 0;
   return ArrayBuffer.isView(value) ? value.length : value.valueBytes;
@@ -59,7 +61,7 @@ function copy(into: Uint8Array, at: number, bytes: Uint8Array): void {
   else into.set(bytes, at);
 }
 
-/** Copies `n` bytes; returns where they end. */
+/** Copies `n` bytes, and returns their end offset in `into`. */
 export function copyRange(into: Uint8Array, at: number, source: Uint8Array, start: number, n: number): number {
   if (n < SHORT_BYTES) for (let i = 0; i < n; i++) into[at + i] = source[start + i]!;
   else if (into === source) into.copyWithin(at, start, start + n);
@@ -67,12 +69,14 @@ export function copyRange(into: Uint8Array, at: number, source: Uint8Array, star
   return at + n;
 }
 
-/** Negative, 0 or positive. */
+/** Returns a negative number, 0 or a positive number if `key` is less than, equal to or greater than `other`. */
 export function compareKey(key: OpKey, other: Uint8Array): number {
   return compareBytes(bytesOfKey(key), other);
 }
 
-/** First index in sorted keys with keys[index] >= key, from `low` to `high`. */
+/**
+ * Binary search: returns the first index from `low` up to `high` with keys[index] >= key, or `high` if there is none.
+ */
 export function lowerBoundOf(keys: Sequence<OpKey>, key: Uint8Array, low: number, high: number): number {
   let from = low;
   let to = high;

@@ -1,22 +1,27 @@
-/** Reading one bucket's tree synchronously and in order. The pages do not change under it (copy-on-write). */
+/**
+ * Synchronous, ordered scans of one bucket's tree. The tree is copy-on-write, so its pages do not change during a scan.
+ */
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
 import type { Pager } from "../cache/pager.ts";
 
-/** Deeper than any sound tree (two children a branch, 2^31 pages): a cycle. */
+/**
+ * No valid tree is deeper than this (at least two children per branch, at most 2^31 pages). Exceeding it indicates a
+ * cycle.
+ */
 export const DEPTH_MAX = 32;
 
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean | void;
 
-/** A bucket as one transaction sees it: a root page, or a page inside of the root bucket. */
+/** A bucket's root in one transaction: either a root page, or an inline page stored in the root bucket. */
 export interface TreeRoot {
-  /** 0 when inline. */
+  /** The root page's number, or 0 for an inline bucket. */
   readonly root: number;
   readonly inline: NodePage | undefined;
 }
 
 /**
- * Visits entries with from <= key < to; true when it reached the end of the range. Views are good as long as those of
- * `Pager.page`.
+ * Visits entries with from <= key < to. Returns true if the scan reached the end of the range. Views are valid for the
+ * current event-loop iteration, like those of `Pager.page`.
  */
 export function treeScan(
   pager: Pager,
@@ -26,7 +31,9 @@ export function treeScan(
   visit: Visit,
 ): boolean {
   let isStopped = false;
-  /** `low`: undefined for what lies behind the first leaf. False when there is nothing more to visit. */
+  /**
+   * `low` is the lower bound, or undefined for subtrees after the first leaf. Returns false when the scan is finished.
+   */
   const scanPage = (page: NodePage, low: Uint8Array | undefined, depth: number): boolean => {
     if (page.isLeaf) {
       const start = low === undefined ? 0 : page.lowerBound(low);
@@ -44,7 +51,7 @@ export function treeScan(
   return !isStopped;
 }
 
-/** First index at or after `from` that is not below `to`. */
+/** Returns the first index at or after `from` whose key is >= `to`, or the leaf's entry count. */
 export function leafEnd(leaf: NodePage, from: number, to: Uint8Array | undefined): number {
   if (to === undefined || (leaf.count > from && leaf.compareKey(leaf.count - 1, to) < 0)) return leaf.count;
   const end = leaf.lowerBound(to);

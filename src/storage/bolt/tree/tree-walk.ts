@@ -1,7 +1,7 @@
 /**
- * Walks a tree's leaves in key order without holding the loop: reads ahead (`page-window.ts`) and yields when a slice
- * is used up. For boot, hashes, big lists, defragmentation, checks. The tree must not change meanwhile: the caller has
- * it pinned.
+ * Walks a tree's leaves in key order without blocking the event loop: it reads ahead (`page-window.ts`) and yields
+ * after each time slice. Used for startup, hashes, large range reads, defragmentation and checks. The caller must keep
+ * the tree's transaction pinned.
  */
 
 import type { NodePage } from "../../../codec/bolt/node-page.ts";
@@ -12,21 +12,24 @@ import type { Pager } from "../cache/pager.ts";
 import { DEPTH_MAX, leafEnd, type TreeRoot } from "./tree-read.ts";
 
 export interface WalkVisitor {
-  /** A branch or leaf page with pages of its own, before what is below it. */
+  /** Called for each branch or leaf page, before its children or entries. Not called for an inline bucket. */
   page?(page: NodePage): void;
-  /** Entries from..to of a leaf, at once; the page is good until this returns. False stops the walk. */
+  /**
+   * Called with a leaf and the index range from..to of its entries in range. The page is valid only during the call.
+   * Return false to stop the walk.
+   */
   leaf(page: NodePage, from: number, to: number): boolean | void;
-  /** Asked after each leaf: a promise is waited for. */
+  /** Called after each leaf. If it returns a promise, the walk waits for it. */
   pause?(): Promise<void> | undefined;
 }
 
 export interface WalkRange {
   readonly from?: Uint8Array | undefined;
-  /** Exclusive; undefined: to the end. */
+  /** The exclusive upper bound, or undefined for none. */
   readonly to?: Uint8Array | undefined;
 }
 
-/** Pages that one step reads ahead: fewer when they are long. */
+/** The most pages that one step reads ahead. A step reads fewer if they are large. */
 const AHEAD_PAGES = 128;
 const AHEAD_BYTES = 2 << 20;
 
@@ -42,9 +45,9 @@ export class TreeWalk {
   readonly #slices: Slices;
   readonly #visitor: WalkVisitor;
   readonly #range: WalkRange;
-  /** All of this walk; they are closed at its end. */
+  /** All read buffers that this walk has created. They are closed when it finishes. */
   readonly #windows: PageWindow[];
-  /** Those that no level of the tree uses now. */
+  /** The read buffers that no level of the tree is currently using. */
   readonly #spare: PageWindow[];
   /** Moving average of leaf lengths. */
   #leafBytes: number;
@@ -56,11 +59,11 @@ export class TreeWalk {
     this.#range = range;
     this.#windows = [];
     this.#spare = [];
-    // Few pages at first: they may be long.
+    // Start with a high estimate, so that the first step reads few pages in case they are large.
     this.#leafBytes = AHEAD_BYTES / 8;
   }
 
-  /** Resolves to false when the visitor stopped it. */
+  /** Walks the tree. Resolves to false if the visitor stopped the walk. */
   async run(tree: TreeRoot): Promise<boolean> {
     if (tree.inline !== undefined) return this.#leaf(tree.inline);
     try {
@@ -104,7 +107,7 @@ export class TreeWalk {
       for (; i < end; i++) {
         if (this.#slices.isOver) await this.#slices.next();
         const child = seen.page(children[i]!);
-        // Leaves without a promise: there may be millions.
+        // Handle leaves inline, without creating a promise for each: there may be millions.
         if (child.isLeaf) {
           this.#leafBytes += (child.length - this.#leafBytes) / 16;
           this.#visitor.page?.(child);
@@ -114,7 +117,7 @@ export class TreeWalk {
           continue;
         }
         const current = next ?? this.#start(child);
-        // The leaves below the next branch are read while those below this one are looked at.
+        // Prefetch the next branch's leaves while this branch's leaves are visited.
         const neighbour = i + 1 < end ? seen.page(children[i + 1]!) : undefined;
         next = neighbour === undefined || neighbour.isLeaf ? undefined : this.#start(neighbour);
         if (!(await this.#branch(child, depth + 1, current))) return false;
@@ -124,7 +127,7 @@ export class TreeWalk {
     return true;
   }
 
-  /** Resolves to the first child that was not read. */
+  /** Loads children from index `start` on. Resolves to the index of the first child that was not loaded. */
   #readAhead(window: PageWindow, children: readonly number[], start: number): Promise<number> {
     const pages = Math.min(AHEAD_PAGES, Math.ceil(AHEAD_BYTES / this.#leafBytes));
     const ids = children.slice(start, start + pages);
@@ -132,7 +135,8 @@ export class TreeWalk {
       if (loaded < ids.length) this.#leafBytes = Math.max(this.#leafBytes, AHEAD_BYTES / loaded);
       return start + loaded;
     });
-    // Awaited one step later, or never if the visitor stops or throws first: then its failure concerns nobody.
+    // Avoid an unhandled rejection. The read is awaited one step later, or never if the visitor stops or throws first,
+    // in which case its failure is irrelevant.
     reading.catch(() => undefined);
     return reading;
   }
@@ -154,8 +158,8 @@ export class TreeWalk {
 }
 
 /**
- * Visits entries with from <= key < to as {@link TreeWalk}; the views are good until the visitor returns.
- * `shouldCache` is asked after each leaf, with the number of its entries.
+ * Visits entries with from <= key < to, using a {@link TreeWalk}. The views are valid until the visitor returns.
+ * `shouldCache` is called after each leaf with its entry count; if it returns true, the leaf enters the page cache.
  */
 export function walkEntries(
   pager: Pager,
