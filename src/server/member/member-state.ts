@@ -3,6 +3,7 @@
  * applier over them. Opened at start, and again when a snapshot of the leader replaces the database.
  */
 
+import { assert } from "../../base/assert.ts";
 import { versionText } from "../../base/text/semver.ts";
 import type { Crc32c } from "../../codec/crc32c.ts";
 import { AlarmStore } from "../../core/alarm/alarm-store.ts";
@@ -19,19 +20,21 @@ import type { CompactionJob } from "../../core/mvcc/compaction.ts";
 import type { LeaseHooks } from "../../core/mvcc/lease-hooks.ts";
 import type { Store, StoreParts } from "../../core/mvcc/store.ts";
 import { type RestoredStore, StoreRestore } from "../../core/mvcc/store-restore.ts";
-import type { Admission } from "../../core/space/admission.ts";
+import { Admission } from "../../core/space/admission.ts";
+import { type PrefixLimit, PrefixQuota, parsePrefixLimits } from "../../core/space/prefix-quota.ts";
+import { QuotaGuard } from "../../core/space/quota-guard.ts";
 import { discoverAllRoots } from "../../core/space/root-discovery.ts";
 import { UsageTrend } from "../../core/space/usage-trend.ts";
 import { detectStorageVersion } from "../../core/version/storage-version.ts";
 import { inTurns } from "../../io/clock.ts";
 import { closeAfterFailure } from "../../io/closing.ts";
+import { inflateBounded } from "../../io/node/inflate.ts";
 import type { ClientMemory } from "../../net/transport/socket/client-memory.ts";
 import type { ResponseHeader } from "../../proto/generated/rpc.ts";
 import { BoltBackend } from "../../storage/bolt/backend.ts";
 import type { BackendOptions } from "../../storage/bolt/backend-options.ts";
 import { crc32c } from "../../storage/crc32c.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "../config/member-config.ts";
-import { createAdmission, prefixLimits } from "./admission-setup.ts";
 import { entryCheck } from "./entry-check.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
 import { MemoryGauge } from "./memory-gauge.ts";
@@ -234,4 +237,23 @@ export class MemberState {
   headerOf(revision: number): ResponseHeader {
     return { clusterId: this.clusterId, memberId: this.memberId, revision, raftTerm: this.header.raftTerm };
   }
+}
+
+function prefixLimits({ prefixQuota }: MemberConfig): readonly PrefixLimit[] {
+  const parsed = parsePrefixLimits(prefixQuota);
+  assert(parsed.ok, "--prefix-quota was checked before the start");
+  return parsed.limits;
+}
+
+/** Undefined if no setting could refuse a write. The store must watch the prefixes of {@link prefixLimits}. */
+function createAdmission(config: MemberConfig, store: Store, trend: UsageTrend): Admission | undefined {
+  const { quotaGuard: mode, quotaBackendBytes: quotaBytes } = config;
+  const reserveBytes = Math.floor((quotaBytes * config.quotaReservePercent) / 100);
+  const isGuarded = config.autoMaintenance && mode !== "never" && quotaBytes > 0;
+  const guard = isGuarded ? new QuotaGuard(store, trend, { mode, quotaBytes, reserveBytes }) : undefined;
+  const { watched } = store.usage;
+  const prefixQuotas = prefixLimits(config).map(({ limitBytes }, i) => new PrefixQuota(watched[i]!, limitBytes));
+  if (guard === undefined && prefixQuotas.length === 0) return undefined;
+  const enforcesPrefixQuotas = config.prefixQuotaMode === "enforce";
+  return new Admission({ store, guard, prefixQuotas, enforcesPrefixQuotas, inflate: inflateBounded });
 }

@@ -5,13 +5,13 @@
  *   header:<ID:3632562852862290438 > put:<key:"foo" value_size:3 >
  */
 import { unreachable } from "../../../base/assert.ts";
-import { concatBytes, latin1 } from "../../../base/bytes.ts";
+import { concatBytes, latin1, totalLength } from "../../../base/bytes.ts";
 import { shortened } from "../../../io/logger.ts";
-import { fieldEnd } from "../../../proto/field.ts";
+import { fieldEnd, sizeOfBytesField, writeBytesFieldHeader } from "../../../proto/field.ts";
 import { InternalRaftRequest } from "../../../proto/generated/raft-internal.ts";
 import type { FieldInfo, MessageCodec } from "../../../proto/message-codec.ts";
 import { ProtoError } from "../../../proto/proto-error.ts";
-import { firstFields } from "./first-fields.ts";
+import { Reader } from "../../../proto/reader.ts";
 
 /** Fields that are never printed. */
 const SECRET: ReadonlySet<string> = new Set(["password", "hashedPassword", "simple_token", "token", "hashed_password"]);
@@ -108,4 +108,42 @@ function bytesText(bytes: Uint8Array): string {
     }
   }
   return latin1(out.subarray(0, at));
+}
+
+const DELIMITED = 2;
+
+/**
+ * The beginning of an encoded message, as a message: for summaries, which show little of it. 1.5 MB hold up to 750,000
+ * fields, and to decode them takes some tenths of a second on every member, for each line of the log.
+ */
+function firstFields(fields: readonly FieldInfo[], message: Uint8Array, fieldsMax: number): Uint8Array | undefined {
+  const reader = new Reader(message, 0, message.length);
+  let fieldsLeft = fieldsMax;
+  const cut = (known: readonly FieldInfo[]): Uint8Array[] | undefined => {
+    const start = reader.at;
+    while (reader.at < reader.end) {
+      const fieldStart = reader.at;
+      if (fieldsLeft-- === 0) return [message.subarray(start, fieldStart)];
+      const tag = reader.tag();
+      const inner = known.find(({ number }) => tag === number * 8 + DELIMITED)?.message;
+      if (inner === undefined) {
+        reader.skip(tag);
+        continue;
+      }
+      const outer = reader.enter();
+      const pieces = cut(inner().fields);
+      if (pieces !== undefined)
+        return [message.subarray(start, fieldStart), fieldHeader(tag >>> 3, totalLength(pieces)), ...pieces];
+      reader.leave(outer);
+    }
+    return undefined;
+  };
+  const pieces = cut(fields);
+  return pieces && concatBytes(pieces);
+}
+
+function fieldHeader(fieldNumber: number, length: number): Uint8Array {
+  const header = new Uint8Array(sizeOfBytesField(fieldNumber, length) - length);
+  writeBytesFieldHeader(fieldNumber, length, header, 0);
+  return header;
 }

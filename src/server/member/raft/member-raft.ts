@@ -2,9 +2,12 @@
  * Raft as a member runs it: the driver over its log, who leads, and the two ways in, proposals and linearizable reads.
  * What raft decides goes to {@link RaftDecisions}.
  */
+
+import { idHex } from "../../../base/bytes.ts";
 import { etcdError } from "../../../base/errors/etcd-error.ts";
-import { type Entry, type Message, MessageType, type Snapshot } from "../../../core/raft/types.ts";
+import { type Entry, type Message, MessageType, NONE, type Snapshot } from "../../../core/raft/types.ts";
 import type { Timer } from "../../../io/clock.ts";
+import type { Logger } from "../../../io/logger.ts";
 import { requestTimeoutMs } from "../../config/member-config.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { MemberParts } from "../member-parts.ts";
@@ -18,8 +21,6 @@ import { Proposer } from "./proposer.ts";
 import { RaftDriver } from "./raft-driver.ts";
 import { createRaftNode } from "./raft-node.ts";
 import { RequestIdGenerator } from "./request-id.ts";
-import { SnapshotRetries } from "./snapshot-retries.ts";
-import { SoleVoter } from "./sole-voter.ts";
 import { UnwritableLeader } from "./unwritable-leader.ts";
 import { WalCatchUp } from "./wal-catch-up.ts";
 
@@ -192,5 +193,83 @@ export class MemberRaft {
       this.#catchUp.needed.snapshotFailed(to);
       this.#snapshotRetries.failed(to, this.#member.clock.now());
     }
+  }
+}
+
+/**
+ * The only voter has nobody to wait for: it stands for election as soon as raft lets it. etcd fast-forwards its ticks
+ * instead and still waits a random part of an election timeout (ADR 0003).
+ */
+class SoleVoter {
+  readonly #memberId: bigint;
+  readonly #driver: RaftDriver;
+  readonly #logger: Logger;
+  #campaigned: boolean;
+
+  constructor(options: { memberId: bigint; driver: RaftDriver; logger: Logger }) {
+    this.#memberId = options.memberId;
+    this.#driver = options.driver;
+    this.#logger = options.logger;
+    this.#campaigned = false;
+  }
+
+  /** To be called when the member starts and whenever entries were applied; stands at most once. */
+  campaignIfAlone(): void {
+    const { node } = this.#driver;
+    if (this.#campaigned || node.leader !== NONE) return;
+    const { config, applied, hardState } = node.status();
+    // Raft refuses while a change of the membership waits to be applied, as those of a new cluster do.
+    if (applied < hardState.commit) return;
+    const { voters, votersOutgoing } = config.confState();
+    if (voters.length !== 1 || voters[0] !== this.#memberId || votersOutgoing.length > 0) return;
+    this.#campaigned = true;
+    this.#logger.info("started as single-node; standing for election at once", {
+      "local-member-id": idHex(this.#memberId),
+    });
+    this.#driver.campaign();
+  }
+}
+
+const PAUSE_MS_MIN = 500;
+const PAUSE_MS_MAX = 8000;
+
+/**
+ * When raft hears that a snapshot has failed. It sends the next one right after that.
+ *
+ * DIVERGES: etcd tells it at once. A follower without room for the database would be sent it ten times a second, and
+ * its disk would always be full.
+ */
+export class SnapshotRetries {
+  /** For each follower whose last snapshot failed: the pause after its next failure. */
+  readonly #pausesMs: Map<bigint, number>;
+  /** The clock time at which raft is to be told. */
+  readonly #dueMs: Map<bigint, number>;
+
+  constructor() {
+    this.#pausesMs = new Map();
+    this.#dueMs = new Map();
+  }
+
+  /** Raft sends another one, in a later term say: it no longer waits to hear of the last. */
+  began(to: bigint): void {
+    this.#dueMs.delete(to);
+  }
+
+  delivered(to: bigint): void {
+    this.#pausesMs.delete(to);
+  }
+
+  /** The first failure is due at once; pauses double from then on. */
+  failed(to: bigint, nowMs: number): void {
+    const pauseMs = this.#pausesMs.get(to) ?? 0;
+    this.#dueMs.set(to, nowMs + pauseMs);
+    this.#pausesMs.set(to, Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, 2 * pauseMs)));
+  }
+
+  /** The followers of whose failures raft is to hear now. */
+  takeDue(nowMs: number): bigint[] {
+    const due: bigint[] = [];
+    for (const [to, dueMs] of this.#dueMs) if (dueMs <= nowMs && this.#dueMs.delete(to)) due.push(to);
+    return due;
   }
 }

@@ -12,7 +12,6 @@ import { inOnePiece } from "../../../core/kv/encoded-pieces.ts";
 import type { ConfChange } from "../../../core/raft/types.ts";
 import type { Clock } from "../../../io/clock.ts";
 import type { Span } from "../../../net/tracing/span.ts";
-import { BaseDelay } from "./base-delay.ts";
 import type { AppliedRequest, AskingCall, PendingRequest, PendingRequests } from "./pending-requests.ts";
 import { ProposalWindow, type ProposalWindowOwner, type WindowLimits } from "./proposal-window.ts";
 import type { RaftDriver } from "./raft-driver.ts";
@@ -207,5 +206,34 @@ export class Proposer {
     this.failed += this.#pending.expire(nowMs, errorFor);
     this.#mediumWrites.tick(nowMs);
     this.#largeWrites.tick(nowMs);
+  }
+}
+
+/**
+ * How long a write takes that has no large ones ahead of it: the round trip between members, and their syncs. One write
+ * is timed at a time.
+ */
+class BaseDelay {
+  #ms: number | undefined;
+  #timed: { readonly suffix: number; readonly sinceMs: number; readonly isLarge: boolean } | undefined;
+
+  /** 0 until a write has ended. */
+  get ms(): number {
+    return this.#ms ?? 0;
+  }
+
+  /** A write is proposed while no large one is in flight. */
+  proposed(suffix: number, nowMs: number, isLarge: boolean): void {
+    this.#timed ??= { suffix, sinceMs: nowMs, isLarge };
+  }
+
+  /** Requests may have ended. */
+  advance(nowMs: number, pending: { has(suffix: number): boolean }): void {
+    const timed = this.#timed;
+    if (timed === undefined || pending.has(timed.suffix)) return;
+    this.#timed = undefined;
+    const tookMs = Math.max(1, nowMs - timed.sinceMs);
+    // One stall says little, and a large write may only have been slow because it is large.
+    this.#ms = Math.min(tookMs, (this.#ms ?? tookMs) * (timed.isLarge ? 1 : 2));
   }
 }

@@ -9,7 +9,7 @@ import { CompactionStep } from "../../../core/mvcc/compaction.ts";
 import { Store } from "../../../core/mvcc/store.ts";
 import { WatchHub } from "../../../core/watch/watch-hub.ts";
 import { watchSpec } from "../../../core/watch/watcher.ts";
-import { WatcherGrace } from "./watcher-grace.ts";
+import { WatcherGrace } from "./compaction-runner.ts";
 
 const WRITES = 100;
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Logger } from "../../../io/logger.ts";
 import { startEtcd } from "../../index.ts";
+import { SnapshotRetries } from "./member-raft.ts";
 
 test("a new single member stands for election once, when its bootstrap entries are applied (ADR 0003)", async () => {
   const lines: string[] = [];
@@ -14,4 +15,24 @@ test("a new single member stands for election once, when its bootstrap entries a
   assert.ok(added >= 0 && stands > added, lines.join("\n"));
   assert.equal(lines.filter((line) => line.includes("cannot campaign")).length, 0);
   assert.equal(lines.filter((line) => line.includes("is starting a new election")).length, 1);
+});
+
+test("pauses after failures double up to eight seconds, and begin anew when a snapshot has arrived", () => {
+  const retries = new SnapshotRetries();
+  const pauseMs = (): number => {
+    retries.failed(2n, 0);
+    let nowMs = 0;
+    while (retries.takeDue(nowMs).length === 0) nowMs += 100;
+    return nowMs;
+  };
+  assert.deepEqual(Array.from({ length: 7 }, pauseMs), [0, 500, 1000, 2000, 4000, 8000, 8000]);
+  retries.delivered(2n);
+  assert.equal(pauseMs(), 0);
+});
+
+test("raft is not told of an old failure while the next snapshot is under way: it would send a third", () => {
+  const retries = new SnapshotRetries();
+  for (const to of [2n, 3n]) retries.failed(to, 0);
+  retries.began(2n);
+  assert.deepEqual([retries.takeDue(0), retries.takeDue(0)], [[3n], []]);
 });
