@@ -13,6 +13,20 @@ import { ClusterMemberAttrSetRequest } from "../../proto/generated/membership.ts
 import { requestTimeoutMs } from "../config/member-config.ts";
 import type { MemberHost } from "./member-host.ts";
 
+type PublicationHost = Pick<
+  MemberHost,
+  | "clock"
+  | "clusterId"
+  | "config"
+  | "isStopping"
+  | "logger"
+  | "memberId"
+  | "metrics"
+  | "onApplied"
+  | "proposer"
+  | "state"
+>;
+
 /**
  * Between two attempts. A member that has much of its log yet to apply refuses requests at once, also this one; without
  * a pause the attempts would leave it no turn to apply anything.
@@ -30,7 +44,7 @@ const TOO_LARGE_STEP =
  * configured ones.
  */
 export async function publish(
-  member: MemberHost,
+  member: PublicationHost,
   advertiseClientUrls: readonly string[] = urlTexts(member.config.advertiseClientUrls),
 ): Promise<boolean> {
   const { clock, config, memberId, clusterId, logger, proposer } = member;
@@ -80,7 +94,7 @@ export async function publish(
  * Resolves to false once a snapshot of the leader has taken the place of the state. An entry that the snapshot covers
  * is never applied here: its proposer would wait for the whole timeout.
  */
-function whenStateIsReplaced(member: MemberHost): { readonly promise: Promise<false>; forget(): void } {
+function whenStateIsReplaced(member: PublicationHost): { readonly promise: Promise<false>; forget(): void } {
   const { onApplied, state } = member;
   let listener = (): void => undefined;
   const promise = new Promise<false>((resolve) => {

@@ -20,8 +20,25 @@ import type { RaftDriver } from "../raft/raft-driver.ts";
 import type { SnapshotKeeper } from "../snapshot/snapshot-keeper.ts";
 import type { VersionKeeper } from "../upkeep/version-keeper.ts";
 import type { ApplyEffects } from "./apply-loop.ts";
-import { followMembership } from "./membership-effects.ts";
-import { raiseNoSpace } from "./no-space-alarm.ts";
+import { followMembership, type MembershipHost } from "./membership-effects.ts";
+import { type AlarmHost, raiseNoSpace } from "./no-space-alarm.ts";
+
+export type EffectsHost = AlarmHost &
+  MembershipHost &
+  Pick<
+    MemberHost,
+    | "compactions"
+    | "fail"
+    | "hub"
+    | "isLeader"
+    | "leaseClock"
+    | "metrics"
+    | "node"
+    | "onApplied"
+    | "onAuthChange"
+    | "reads"
+    | "slowRequests"
+  >;
 
 /**
  * Leases that a promotion handles in one turn, for each key that a write handles in one: a lease costs a tenth as much.
@@ -29,7 +46,7 @@ import { raiseNoSpace } from "./no-space-alarm.ts";
 const LEASES_PER_KEY = 10;
 
 export class MemberEffects implements ApplyEffects {
-  readonly #member: MemberHost;
+  readonly #member: EffectsHost;
   readonly #driver: RaftDriver;
   readonly #log: MemberLog;
   readonly #snapshots: SnapshotKeeper;
@@ -40,7 +57,7 @@ export class MemberEffects implements ApplyEffects {
   #clusterVersion: Version | undefined;
 
   constructor(
-    member: MemberHost,
+    member: EffectsHost,
     parts: { driver: RaftDriver; log: MemberLog; snapshots: SnapshotKeeper; versions: VersionKeeper },
   ) {
     this.#member = member;

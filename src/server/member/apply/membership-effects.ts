@@ -7,16 +7,19 @@ import type { MembershipChange } from "../../../core/membership/cluster.ts";
 import { MemberRemovedError } from "../../../net/peer/peer-error.ts";
 import type { MemberHost } from "../member-host.ts";
 
+type ConnectHost = Pick<MemberHost, "memberId" | "peers" | "state">;
+export type MembershipHost = Pick<MemberHost, "clock" | "clusterId" | "end" | "logger" | "memberId" | "peers">;
+
 /** The others must hear that a removal is committed before the connections of the removed member end. */
 const REMOVED_STOP_DELAY_MS = 1000;
 
 /** Connects to the members of the present state, and to nobody else. */
-export function connectMembers({ memberId, peers, state }: MemberHost): void {
+export function connectMembers({ memberId, peers, state }: ConnectHost): void {
   peers.removeAllPeers();
   for (const { id, peerURLs } of state.cluster.members()) if (id !== memberId) peers.addPeer(id, peerURLs);
 }
 
-export function followMembership(member: MemberHost, change: MembershipChange): void {
+export function followMembership(member: MembershipHost, change: MembershipChange): void {
   const { logger, memberId, clusterId, peers } = member;
   const local = { "cluster-id": idHex(clusterId), "local-member-id": idHex(memberId) };
   switch (change.kind) {

@@ -11,8 +11,11 @@ import { AlarmAction, type AlarmMember, AlarmRequest, AlarmType } from "../../..
 import type { MemberHost } from "../member-host.ts";
 import { guardOffReason } from "../upkeep/guard-status.ts";
 
+type SpaceHost = Pick<MemberHost, "memberId" | "outOfSpace" | "state">;
+export type AlarmHost = Pick<MemberHost, "config" | "logger" | "memberId" | "proposer" | "quotaAlarm" | "state">;
+
 /** Whether a write that may add so much would fit, asked before it is proposed. On a full disk nothing fits. */
-export function fits({ outOfSpace, state }: MemberHost, costBytes: number): boolean {
+export function fits({ outOfSpace, state }: SpaceHost, costBytes: number): boolean {
   return costBytes === 0 || (!outOfSpace && state.quota.hasRoom(countedBytes(state.backend), costBytes));
 }
 
@@ -22,12 +25,12 @@ export function fits({ outOfSpace, state }: MemberHost, costBytes: number): bool
  *
  * DIVERGES: etcd proposes the alarm again for each write that it refuses.
  */
-export async function noSpaceRefusal(member: MemberHost): Promise<EtcdError> {
+export async function noSpaceRefusal(member: SpaceHost & AlarmHost): Promise<EtcdError> {
   if (!member.outOfSpace && !hasRaised(member)) await new Promise<void>((resolve) => raiseNoSpace(member, resolve));
   return etcdError("NoSpace");
 }
 
-function hasRaised({ memberId, state }: MemberHost): boolean {
+function hasRaised({ memberId, state }: SpaceHost): boolean {
   return state.alarms.get(AlarmType.NOSPACE).some(({ memberID }) => memberID === memberId);
 }
 
@@ -35,14 +38,14 @@ function hasRaised({ memberId, state }: MemberHost): boolean {
  * The alarms of a type, or all, as this member shows them. While its disk is full that includes a NOSPACE of its own,
  * which is in no log and ends with the shortage.
  */
-export function toldAlarms(member: MemberHost, type: AlarmType): readonly AlarmMember[] {
+export function toldAlarms(member: SpaceHost, type: AlarmType): readonly AlarmMember[] {
   const raised = member.state.alarms.get(type);
   if (!member.outOfSpace || type === AlarmType.CORRUPT || hasRaised(member)) return raised;
   return [...raised, { memberID: member.memberId, alarm: AlarmType.NOSPACE }];
 }
 
 /** Proposes the alarm for this member. Calls back when that has ended, well or not. */
-export function raiseNoSpace(member: MemberHost, then: () => void): void {
+export function raiseNoSpace(member: AlarmHost, then: () => void): void {
   const { alarms, quota, backend } = member.state;
   if (!alarms.isRaised(AlarmType.NOSPACE)) {
     member.logger.warn("message exceeded backend quota; raising alarm", { "quota-size-bytes": quota.bytesMax });

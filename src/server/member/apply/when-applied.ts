@@ -2,13 +2,19 @@
 import { etcdError } from "../../../base/errors/etcd-error.ts";
 import type { MemberHost } from "../member-host.ts";
 
+type ApplyWaitHost = Pick<MemberHost, "appliedIndex" | "clock" | "node" | "onApplied">;
+
 const APPLY_WAIT_MS = 1000;
 
 /**
  * Calls back when everything up to `index` is applied here; `index` is not applied yet. The returned function ends the
  * wait.
  */
-export function whenApplied({ onApplied }: MemberHost, index: number, callback: () => void): () => void {
+export function whenApplied(
+  { onApplied }: Pick<MemberHost, "onApplied">,
+  index: number,
+  callback: () => void,
+): () => void {
   const forget = (): void => void onApplied.delete(listener);
   const listener = (applied: number): void => {
     if (applied < index) return;
@@ -23,7 +29,7 @@ export function whenApplied({ onApplied }: MemberHost, index: number, callback: 
  * Until everything committed now is applied; rejects with TimeoutWaitAppliedIndex. Raft itself is asked what that is:
  * the others' disks may have committed, and they applied, what this one still writes.
  */
-export function committedApplied(member: MemberHost): Promise<void> {
+export function committedApplied(member: ApplyWaitHost): Promise<void> {
   const target = member.node.basicStatus().hardState.commit;
   if (member.appliedIndex >= target) return Promise.resolve();
   return new Promise((resolve, reject) => {

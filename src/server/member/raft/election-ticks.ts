@@ -9,6 +9,8 @@ import type { Logger } from "../../../io/logger.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 
+export type ElectionTicksHost = Pick<MemberHost, "clock" | "config" | "logger" | "memberId" | "peers" | "state">;
+
 const LOOK_INTERVAL_MS = 50;
 /** etcd's time-out of a connection between peers. */
 const LOOKING_MS = 5000;
@@ -76,7 +78,7 @@ export class ElectionTickAdvance {
   }
 }
 
-export function electionTicksOf(member: MemberHost, driver: RaftDriver): ElectionTickAdvance {
+export function electionTicksOf(member: ElectionTicksHost, driver: RaftDriver): ElectionTickAdvance {
   const { clock, config, logger, memberId } = member;
   return new ElectionTickAdvance({
     clock,

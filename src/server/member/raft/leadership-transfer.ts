@@ -9,9 +9,15 @@ import { sleep } from "../../../io/clock.ts";
 import { requestTimeoutMs } from "../../config/member-config.ts";
 import type { MemberHost } from "../member-host.ts";
 
+export type SuccessorHost = Pick<MemberHost, "memberId" | "node" | "peers" | "state">;
+type TransferLogHost = Pick<MemberHost, "clock" | "leader" | "logger" | "memberId">;
+type TransferHost = SuccessorHost &
+  TransferLogHost &
+  Pick<MemberHost, "config" | "isLeader" | "isStopping" | "transferLeader">;
+
 const POLL_MS = 10;
 
-export async function handOverLeadership(member: MemberHost): Promise<void> {
+export async function handOverLeadership(member: TransferHost): Promise<void> {
   const { clock, config } = member;
   const endMs = clock.now() + requestTimeoutMs(config);
   const tried = new Set<bigint>();
@@ -27,7 +33,7 @@ export async function handOverLeadership(member: MemberHost): Promise<void> {
  * The leader may be another member. Ends when it leads no more, when raft gave up, or when the transferee is gone: it
  * may be stopping as well.
  */
-export async function transferTo(member: MemberHost, transferee: bigint, endMs: number): Promise<void> {
+export async function transferTo(member: TransferHost, transferee: bigint, endMs: number): Promise<void> {
   const { clock, leader } = member;
   const logEnd = logTransfer(member, transferee);
   const startMs = clock.now();
@@ -45,7 +51,7 @@ export async function transferTo(member: MemberHost, transferee: bigint, endMs: 
 }
 
 /** Says that a transfer begins; what it returns says how it ended. */
-export function logTransfer(member: MemberHost, transferee: bigint): () => void {
+export function logTransfer(member: TransferLogHost, transferee: bigint): () => void {
   const { clock, leader } = member;
   const logger = member.logger.with({ "local-member-id": idHex(member.memberId) });
   logger.info("leadership transfer starting", {
@@ -68,7 +74,7 @@ export function logTransfer(member: MemberHost, transferee: bigint): () => void 
  * connected longest; or NONE.
  * DIVERGES: etcd goes by the connection alone, though no write is taken until the transferee has caught up (ADR 0032).
  */
-export function successorOf(member: MemberHost, leftOut: ReadonlySet<bigint>): bigint {
+export function successorOf(member: SuccessorHost, leftOut: ReadonlySet<bigint>): bigint {
   const { commit } = member.node.basicStatus().hardState;
   const lacking = new Map<bigint, number>();
   member.node.withProgress(({ id, match }) => lacking.set(id, Math.max(0, commit - match)));

@@ -14,8 +14,25 @@ import type { LogFields } from "../../../io/logger.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 
+export type LeadershipHost = Pick<
+  MemberHost,
+  | "clock"
+  | "config"
+  | "isLeader"
+  | "linearizableRead"
+  | "logger"
+  | "memberId"
+  | "metrics"
+  | "node"
+  | "onLeaderChange"
+  | "peers"
+  | "reads"
+  | "slowness"
+  | "state"
+>;
+
 export class Leadership {
-  readonly #member: MemberHost;
+  readonly #member: LeadershipHost;
   readonly #driver: RaftDriver;
   #leader: bigint;
   /** When this member last became leader. */
@@ -30,7 +47,7 @@ export class Leadership {
   /** When they had last answered. */
   #answeredMs: number;
 
-  constructor(member: MemberHost, driver: RaftDriver) {
+  constructor(member: LeadershipHost, driver: RaftDriver) {
     this.#member = member;
     this.#driver = driver;
     this.#leader = NONE;

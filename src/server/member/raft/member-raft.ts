@@ -12,8 +12,8 @@ import { requestTimeoutMs } from "../../config/member-config.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { MemberParts } from "../member-parts.ts";
 import { SnapshotFiles } from "../snapshot/snapshot-files.ts";
-import { type ElectionTickAdvance, electionTicksOf } from "./election-ticks.ts";
-import { Leadership } from "./leadership.ts";
+import { type ElectionTickAdvance, type ElectionTicksHost, electionTicksOf } from "./election-ticks.ts";
+import { Leadership, type LeadershipHost } from "./leadership.ts";
 import { LinearizableReads } from "./linearizable-reads.ts";
 import { MemberLog } from "./member-log.ts";
 import { PendingRequests } from "./pending-requests.ts";
@@ -21,8 +21,16 @@ import { Proposer } from "./proposer.ts";
 import { RaftDriver } from "./raft-driver.ts";
 import { createRaftNode } from "./raft-node.ts";
 import { RequestIdGenerator } from "./request-id.ts";
-import { UnwritableLeader } from "./unwritable-leader.ts";
+import { UnwritableLeader, type UnwritableLeaderHost } from "./unwritable-leader.ts";
 import { WalCatchUp } from "./wal-catch-up.ts";
+
+type RaftHost = ElectionTicksHost &
+  LeadershipHost &
+  UnwritableLeaderHost &
+  Pick<
+    MemberHost,
+    "appliedIndex" | "clock" | "config" | "fail" | "follower" | "metrics" | "misplacement" | "node" | "peers" | "state"
+  >;
 
 export interface RaftDecisions {
   /** Applies in order; calls `done` when everything is applied. */
@@ -43,7 +51,7 @@ export class MemberRaft {
   readonly reads: LinearizableReads;
   readonly pending: PendingRequests;
   readonly proposer: Proposer;
-  readonly #member: MemberHost;
+  readonly #member: RaftHost;
   readonly #catchUp: WalCatchUp;
   readonly #decisions: RaftDecisions;
   readonly #soleVoter: SoleVoter;
@@ -52,7 +60,7 @@ export class MemberRaft {
   readonly #snapshotRetries: SnapshotRetries;
   #heartbeat: Timer | undefined;
 
-  constructor(member: MemberHost, parts: MemberParts, decisions: RaftDecisions) {
+  constructor(member: RaftHost, parts: MemberParts, decisions: RaftDecisions) {
     const { clock, config, logger, metrics, raft } = parts;
     const { memberId, hardState, wal, storage } = raft;
     const timeoutMs = requestTimeoutMs(config);

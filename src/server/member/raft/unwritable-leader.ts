@@ -24,13 +24,19 @@ import { ProgressState } from "../../../core/raft/tracker/progress.ts";
 import { NONE } from "../../../core/raft/types.ts";
 import { requestTimeoutMs } from "../../config/member-config.ts";
 import type { MemberHost } from "../member-host.ts";
-import { successorOf } from "./leadership-transfer.ts";
+import { type SuccessorHost, successorOf } from "./leadership-transfer.ts";
+
+export type UnwritableLeaderHost = SuccessorHost &
+  Pick<
+    MemberHost,
+    "config" | "damage" | "isLeader" | "logger" | "misplacement" | "outOfSpace" | "transferLeader" | "voterDisks"
+  >;
 
 /** After so long as a follower, or with a database that keeps up, a member asks all voters anew. */
 const FORGET_TRIED_MS = 60_000;
 
 export class UnwritableLeader {
-  readonly #member: MemberHost;
+  readonly #member: UnwritableLeaderHost;
   readonly #tried: Set<bigint>;
   /** While a write stands still: what each member had written at the last tick. */
   #written: Map<bigint, number>;
@@ -41,7 +47,7 @@ export class UnwritableLeader {
   /** Since its database last held up proposals, likewise. */
   #keptUpMs: number;
 
-  constructor(member: MemberHost) {
+  constructor(member: UnwritableLeaderHost) {
     this.#member = member;
     this.#tried = new Set();
     this.#written = new Map();

@@ -5,11 +5,13 @@ import { AlarmType } from "../../../proto/generated/rpc.ts";
 import { entryCheck } from "../entry-check.ts";
 import type { MemberHost } from "../member-host.ts";
 
+type DatabaseCopyHost = Pick<MemberHost, "damage" | "isStopping" | "memberId" | "state">;
+
 /** Hashed and sent in one turn. */
 const CHUNK_BYTES = 128 * 1024;
 
 /** Rejects, as do the chunks before their checksum, once the member knows that its database is damaged or outvoted. */
-export async function openDatabaseCopy(member: MemberHost): Promise<DatabaseCopy> {
+export async function openDatabaseCopy(member: DatabaseCopyHost): Promise<DatabaseCopy> {
   const requireIntact = (): void => {
     if (member.damage.database !== undefined) throw member.damage.database;
     if (member.state.alarms.get(AlarmType.CORRUPT).some(({ memberID }) => memberID === member.memberId))

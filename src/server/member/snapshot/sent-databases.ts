@@ -15,19 +15,22 @@ import { type BoltSnapshot, SNAPSHOT_PIECE_BYTES } from "../../../storage/bolt/s
 import { entryCheck } from "../entry-check.ts";
 import type { MemberHost } from "../member-host.ts";
 import { CountedTransfer } from "../metrics/catch-up-metrics.ts";
-import { successorOf } from "../raft/leadership-transfer.ts";
+import { type SuccessorHost, successorOf } from "../raft/leadership-transfer.ts";
 import { isReadFailure } from "../reading-turns.ts";
+
+export type SentDatabasesHost = SuccessorHost &
+  Pick<MemberHost, "clock" | "isLeader" | "isStopping" | "logger" | "metrics" | "transferLeader">;
 
 /** Members with the same damage would pass the leadership around for ever, and each change prolongs all leases. */
 const HANDOVERS_MAX = 3;
 
 export class SentDatabases {
-  readonly #member: MemberHost;
+  readonly #member: SentDatabasesHost;
   readonly #storage: MemoryStorage;
   /** Who was asked to take over since a database was last delivered. */
   #asked: bigint[];
 
-  constructor(member: MemberHost, storage: MemoryStorage) {
+  constructor(member: SentDatabasesHost, storage: MemoryStorage) {
     this.#member = member;
     this.#storage = storage;
     this.#asked = [];

@@ -20,6 +20,21 @@ import type { MemberLog } from "../raft/member-log.ts";
 import { warnOfV2Keys } from "../v2-check.ts";
 import type { SnapshotKeeper } from "./snapshot-keeper.ts";
 
+export type InstallerHost = Pick<
+  MemberHost,
+  | "appliedIndex"
+  | "compactions"
+  | "fail"
+  | "header"
+  | "hub"
+  | "logger"
+  | "memberId"
+  | "metrics"
+  | "peers"
+  | "snapshotFiles"
+  | "state"
+>;
+
 interface InstallerParts {
   readonly log: MemberLog;
   readonly loop: ApplyLoop;
@@ -31,14 +46,14 @@ interface InstallerParts {
 }
 
 export class SnapshotInstaller {
-  readonly #member: MemberHost;
+  readonly #member: InstallerHost;
   readonly #parts: InstallerParts;
   /** The newest installation, and all before. */
   #installed: Promise<void>;
   /** The newest snapshot, until its installation begins. */
   #waiting: Snapshot | undefined;
 
-  constructor(member: MemberHost, parts: InstallerParts) {
+  constructor(member: InstallerHost, parts: InstallerParts) {
     this.#member = member;
     this.#parts = parts;
     this.#installed = Promise.resolve();
@@ -84,7 +99,7 @@ export class SnapshotInstaller {
   }
 }
 
-async function installSnapshot(member: MemberHost, snapshot: Snapshot, parts: InstallerParts): Promise<void> {
+async function installSnapshot(member: InstallerHost, snapshot: Snapshot, parts: InstallerParts): Promise<void> {
   const { logger, metrics, state: before } = member;
   const { index, term, confState } = snapshot.metadata!;
   metrics.snapshotApplyInProgress++;

@@ -12,7 +12,10 @@ import { RaftError } from "../../../core/raft/raft-error.ts";
 import { type Entry, type Message, NO_LIMIT, type Snapshot, snapshotIndex } from "../../../core/raft/types.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../../config/memory-budget.ts";
 import type { MemberHost } from "../member-host.ts";
-import { SentDatabases } from "./sent-databases.ts";
+import { SentDatabases, type SentDatabasesHost } from "./sent-databases.ts";
+
+export type SnapshotKeeperHost = SentDatabasesHost &
+  Pick<MemberHost, "appliedIndex" | "config" | "confState" | "snapshotFiles">;
 
 /** Applied entries between compactions of raft's log in memory. */
 const MEMORY_COMPACTION_ENTRIES = 100;
@@ -20,7 +23,7 @@ const MEMORY_COMPACTION_ENTRIES = 100;
 const KEPT_BYTES = 4 << 20;
 
 export class SnapshotKeeper {
-  readonly #member: MemberHost;
+  readonly #member: SnapshotKeeperHost;
   readonly #storage: MemoryStorage;
   readonly #databases: SentDatabases;
   #diskIndex: number;
@@ -42,7 +45,7 @@ export class SnapshotKeeper {
    */
   readonly #unsaved: Snapshot[];
 
-  constructor(member: MemberHost, storage: MemoryStorage) {
+  constructor(member: SnapshotKeeperHost, storage: MemoryStorage) {
     this.#member = member;
     this.#storage = storage;
     this.#databases = new SentDatabases(member, storage);

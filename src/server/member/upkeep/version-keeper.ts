@@ -24,13 +24,18 @@ import type { MemberHost } from "../member-host.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 import type { SnapshotKeeper } from "../snapshot/snapshot-keeper.ts";
 
+export type VersionHost = Pick<
+  MemberHost,
+  "clusterId" | "follower" | "isLeader" | "isReplaying" | "isStopping" | "logger" | "memberId" | "proposer" | "state"
+>;
+
 export class VersionKeeper {
-  readonly #member: MemberHost;
+  readonly #member: VersionHost;
   readonly #requests: Pick<PeerRequests, "versions">;
   readonly #snapshots: Pick<SnapshotKeeper, "entriesSinceSnapshot">;
 
   constructor(
-    member: MemberHost,
+    member: VersionHost,
     requests: Pick<PeerRequests, "versions">,
     snapshots: Pick<SnapshotKeeper, "entriesSinceSnapshot">,
   ) {
