@@ -1,6 +1,6 @@
 /**
- * The member as its own parts see it: who it is, what it holds, and the ways to raft and to the others. {@link Member}
- * puts them together.
+ * Everything that `Member` (`member.ts`) offers to its own parts. A part does not take the whole interface: it declares
+ * the few members that it uses, as a `Pick<MemberHost, ...>`.
  */
 
 import type { TransientSet } from "../../base/collections/transient-set.ts";
@@ -28,52 +28,108 @@ import type { SnapshotFiles } from "./snapshot/snapshot-files.ts";
 import type { CompactionRunner } from "./upkeep/compaction-runner.ts";
 
 export interface MemberHost {
+  // --- Identity and environment ---
+
+  /** The parsed and validated settings. */
   readonly config: MemberConfig;
   readonly memberId: bigint;
   readonly clusterId: bigint;
+  /** The source of time and timers. Tests pass a simulated clock. */
   readonly clock: Clock;
-  /** Converts a time of `clock` for the lessor. */
+  /** Converts a time of `clock` to the time that the lessor uses for lease expiry. */
   readonly leaseClock: LeaseClock;
+
+  // --- Logging, metrics and tracing ---
+
   readonly logger: Logger;
+  /** The counters and histograms that `/metrics` reports. */
   readonly metrics: MemberMetrics;
+  /** The tracer, or undefined if distributed tracing is off. */
   readonly tracer: Tracer | undefined;
+  /** Logs rate-limited warnings about slow operations, with their measured cause. */
   readonly slowness: SlownessLog;
+  /** Logs etcd's warnings about slow and failed requests. */
   readonly slowRequests: SlowRequests;
-  readonly header: ResponseHeaderEncoder;
-  readonly hub: WatchHub;
-  readonly clientMemory: ClientMemory;
-  readonly snapshotFiles: SnapshotFiles;
-  readonly reads: LinearizableReads;
-  readonly proposer: Proposer;
-  /** Resolves to whether this member still leads, asked of the others when it may have been replaced. */
-  readonly leadership: { confirm(): Promise<boolean> };
-  readonly compactions: CompactionRunner;
-  readonly peers: PeerTransport;
-  readonly onLeaderChange: TransientSet<() => void>;
-  readonly onApplied: Set<(index: number) => void>;
-  /** Somebody may have lost a right. Changes that only give rights are not told. */
-  readonly onAuthChange: Set<() => void>;
+
+  // --- Replicated state ---
+
+  /** The store, leases, auth, alarms and membership. Installing a snapshot replaces this object, so do not keep it. */
   readonly state: MemberState;
-  readonly damage: MemberDamage;
-  readonly voterDisks: { readonly hasAlternative: boolean; unfitSuccessors(): bigint[] };
+  /** The index of the last applied entry. */
+  readonly appliedIndex: number;
+  /**
+   * True until the member has applied the entries that its WAL held at the start. Until then the state may be stale,
+   * and nothing may be proposed on the basis of it.
+   */
+  readonly isReplaying: boolean;
+  /** Raft's configuration as of `appliedIndex`. */
+  readonly confState: ConfState;
+  /** Runs the MVCC compactions of the store in the background. */
+  readonly compactions: CompactionRunner;
+
+  // --- Serving clients ---
+
+  /** Encodes response headers, and holds the Raft term that they report. */
+  readonly header: ResponseHeaderEncoder;
+  /** Delivers events to watchers. */
+  readonly hub: WatchHub;
+  /** Tracks and limits the memory that is held for clients. */
+  readonly clientMemory: ClientMemory;
+  /** With --follow, the replication from the source cluster. Undefined otherwise, and after a promotion. */
+  readonly follower: Following | undefined;
+
+  // --- Raft ---
+
+  /** The Raft node, for reading its status. */
+  readonly node: RawNode;
+  /** The ID of the leader, or NONE if no leader is known. */
   readonly leader: bigint;
   readonly isLeader: boolean;
-  readonly appliedIndex: number;
-  /** It has not applied all that its WAL held at the start: nothing is to be proposed from that state. */
-  readonly isReplaying: boolean;
-  readonly confState: ConfState;
-  readonly node: RawNode;
-  readonly isStopping: boolean;
-  readonly outOfSpace: boolean;
-  /** With --auto-maintenance: told before this member proposes NOSPACE. */
-  readonly quotaAlarm: { claim(): Promise<void> } | undefined;
-  /** Why it takes no writes, while its files are not in their place. */
-  readonly misplacement: EtcdError | undefined;
-  /** With --follow, until it is promoted. */
-  readonly follower: Following | undefined;
+  /** `confirm()` resolves to whether this member still leads. It asks a quorum if the member may have been replaced. */
+  readonly leadership: { confirm(): Promise<boolean> };
+  /** Proposes requests to Raft, and reports their results. */
+  readonly proposer: Proposer;
+  /** Queues linearizable reads, with callbacks. */
+  readonly reads: LinearizableReads;
+  /** The snapshot files on disk, and the databases that were received with snapshots. */
+  readonly snapshotFiles: SnapshotFiles;
+  /** The connections to the other members. */
+  readonly peers: PeerTransport;
+  /** Resolves once this member has applied everything that was committed before the call. */
   linearizableRead(): Promise<void>;
+  /** Asks Raft to make `target` the leader. Does not wait for the outcome. */
   transferLeader(target: bigint): void;
+  /** Reports to Raft that messages to member `id` do not arrive. */
   reportUnreachable(id: bigint): void;
+
+  // --- Listeners ---
+
+  /** Called whenever the leader changes. */
+  readonly onLeaderChange: TransientSet<() => void>;
+  /** Called with the applied index whenever some entries, or a snapshot, have been applied. */
+  readonly onApplied: Set<(index: number) => void>;
+  /** Called when a user may have lost a permission. Not called for changes that only grant permissions. */
+  readonly onAuthChange: Set<() => void>;
+
+  // --- Disk health ---
+
+  /** Known damage of this member's database or WAL. */
+  readonly damage: MemberDamage;
+  /** What this member, while it is damaged, knows about the disks of the other voters. */
+  readonly voterDisks: { readonly hasAlternative: boolean; unfitSuccessors(): bigint[] };
+  /** True while the disk is too full for the WAL or the database. */
+  readonly outOfSpace: boolean;
+  /** Set with --auto-maintenance. The member awaits `claim()` before it proposes a NOSPACE alarm. */
+  readonly quotaAlarm: { claim(): Promise<void> } | undefined;
+  /** The error for writes while the member's files are removed, moved or replaced. Undefined otherwise. */
+  readonly misplacement: EtcdError | undefined;
+
+  // --- Lifecycle ---
+
+  /** True once the member has started to shut down. */
+  readonly isStopping: boolean;
+  /** Reports a fatal error: logs it, stops Raft and the apply loop, and calls `end()`. */
   fail(error: unknown): void;
+  /** Asks the member's owner to stop the member. */
   end(reason: Error): void;
 }

@@ -7,22 +7,16 @@
  * raft's output goes.
  */
 
-import { idHex } from "../../base/bytes.ts";
 import { TransientSet } from "../../base/collections/transient-set.ts";
 import { type EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
 import { type Settlement, settlement } from "../../base/settlement.ts";
-import { minorVersionText } from "../../base/text/semver.ts";
-import { databaseFileName } from "../../codec/snap/snapshot-file.ts";
-import type { AuthStore } from "../../core/auth/auth-store.ts";
 import { ResponseHeaderEncoder } from "../../core/kv/response-header.ts";
 import { LeaseClock } from "../../core/lease/lease-clock.ts";
 import type { RawNode } from "../../core/raft/raw-node.ts";
-import { type ConfState, type Entry, NONE, type Snapshot } from "../../core/raft/types.ts";
-import { outlineOf } from "../../core/start/log-outline.ts";
-import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
+import type { ConfState, Entry } from "../../core/raft/types.ts";
 import { WatchHub } from "../../core/watch/watch-hub.ts";
 import type { Clock } from "../../io/clock.ts";
-import { allTried, closeAfterFailure } from "../../io/closing.ts";
+import { allTried } from "../../io/closing.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { Random } from "../../io/random.ts";
 import { MemberRemovedError } from "../../net/peer/peer-error.ts";
@@ -30,19 +24,15 @@ import type { Tracer } from "../../net/tracing/tracer.ts";
 import { ClientMemory, UNLIMITED } from "../../net/transport/socket/client-memory.ts";
 import { BackendOutOfSpaceError } from "../../storage/bolt/errors.ts";
 import type { MemberConfig } from "../config/member-config.ts";
-import { MemberEffects } from "./apply/apply-effects.ts";
-import { ApplyLoop } from "./apply/apply-loop.ts";
-import { ClaimedEntries } from "./apply/claimed-entries.ts";
+import { type ApplyPipeline, createApplyPipeline } from "./apply/apply-pipeline.ts";
 import { StoreEvents } from "./apply/store-events.ts";
 import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
-import { correctMembers } from "./bootstrap/correct-members.ts";
-import { installReceivedDatabase } from "./bootstrap/open-data-dir.ts";
 import { MemberDamage } from "./damage/member-damage.ts";
 import { VoterDisks } from "./damage/voter-disks.ts";
 import type { Following } from "./following.ts";
 import type { MemberHost } from "./member-host.ts";
 import type { MemberParts } from "./member-parts.ts";
-import { MemberState, type OpenDatabase, openDatabase } from "./member-state.ts";
+import { MemberState, type OpenDatabase } from "./member-state.ts";
 import type { MemberMetrics } from "./metrics/member-metrics.ts";
 import { SlowRequests } from "./metrics/slow-requests.ts";
 import { SlownessLog } from "./metrics/slowness-log.ts";
@@ -55,13 +45,11 @@ import type { AskingCall } from "./raft/pending-requests.ts";
 import type { Proposer } from "./raft/proposer.ts";
 import { saveIndex } from "./saved-index/save-index.ts";
 import type { SnapshotFiles } from "./snapshot/snapshot-files.ts";
-import { SnapshotInstaller } from "./snapshot/snapshot-installation.ts";
-import { SnapshotKeeper } from "./snapshot/snapshot-keeper.ts";
 import { SnapshotRestart } from "./snapshot/snapshot-restart.ts";
 import { CompactionRunner } from "./upkeep/compaction-runner.ts";
 import { Defragmentation } from "./upkeep/defragmentation.ts";
 import { Upkeep } from "./upkeep/upkeep.ts";
-import { VersionKeeper } from "./upkeep/version-keeper.ts";
+import type { VersionKeeper } from "./upkeep/version-keeper.ts";
 
 export class Member implements MemberHost {
   readonly config: MemberConfig;
@@ -108,10 +96,7 @@ export class Member implements MemberHost {
   readonly #ready: Settlement<void>;
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;
-  readonly #snapshots: SnapshotKeeper;
-  readonly #effects: MemberEffects;
-  readonly #loop: ApplyLoop;
-  readonly #installer: SnapshotInstaller;
+  readonly #apply: ApplyPipeline;
   #state: MemberState;
   #published: boolean;
   #stopping: boolean;
@@ -121,7 +106,7 @@ export class Member implements MemberHost {
   /** `database` is not among the parts, which are kept: its key index must go when a snapshot replaces it. */
   constructor(parts: MemberParts, database: OpenDatabase) {
     const { config, clock, random, logger, raft, network } = parts;
-    const { memberId, clusterId, storage } = raft;
+    const { memberId, clusterId } = raft;
     this.#parts = parts;
     this.config = config;
     this.memberId = memberId;
@@ -168,10 +153,9 @@ export class Member implements MemberHost {
 
     this.raft = new MemberRaft(this, parts, {
       applyEntries: (entries, done) => this.#applyEntries(entries, done),
-      applySnapshot: (snapshot, done) => this.#installer.install(snapshot, done),
-      sendSnapshot: (message) => this.#snapshots.send(message),
+      applySnapshot: (snapshot, done) => this.#apply.installer.install(snapshot, done),
+      sendSnapshot: (message) => this.#apply.snapshots.send(message),
     });
-    const { driver, log, pending } = this.raft;
     this.snapshotFiles = this.raft.snapshotFiles;
     this.leadership = this.raft.leadership;
     this.reads = this.raft.reads;
@@ -183,42 +167,15 @@ export class Member implements MemberHost {
       watchers: this.hub,
       makeRoom: () => this.snapshotFiles.makeRoom(),
     });
-    const snapshots = new SnapshotKeeper(this, storage);
-    // It shortens the next start, and passes entries that etcd may not read and that this start has left on disk.
-    if (raft.hasSkippedEntries) snapshots.force();
-    const versions = new VersionKeeper(this, network.requests, snapshots);
-    const effects = new MemberEffects(this, { driver, log, snapshots, versions });
-    const { index, term } = storage.snapshot().metadata!;
-    const loop = new ApplyLoop({
-      writeStepsMs: this.config.writeStepsMs,
-      clock,
-      leaseClock: this.leaseClock,
-      logger,
-      effects,
-      pending,
-      state: this.#state,
-      applied: { index, term, confState: storage.initialState().confState },
-      consistentIndex: database.consistent.index,
-      ownLogEnd: { index: storage.lastIndex(), term: Number(storage.term(storage.lastIndex())) },
-      claimed: new ClaimedEntries({
-        databasePath: parts.dirs.db,
-        consistent: database.consistent,
-        clusterVersion: this.#state.cluster.version,
-        lastLogIndex: storage.lastIndex(),
-      }),
-    });
-    this.versions = versions;
-    this.#snapshots = snapshots;
-    this.#effects = effects;
-    this.#loop = loop;
-    this.#installer = new SnapshotInstaller(this, {
-      log,
-      loop,
-      effects,
-      snapshots,
+    this.#apply = createApplyPipeline(this, parts, {
       events: this.#events,
-      reopen: (snapshot) => this.#reopen(snapshot),
+      consistent: database.consistent,
+      mayRestart: () => this.mayRestart,
+      replaceState: (received) => {
+        this.#state = this.#openState(received, undefined, this.#state.auth);
+      },
     });
+    this.versions = this.#apply.versions;
 
     this.defragmentation = new Defragmentation(this);
     this.upkeep = new Upkeep(logger);
@@ -226,10 +183,9 @@ export class Member implements MemberHost {
   }
 
   /** `seed`: see {@link BootstrappedRaft}. `auth`: of the state before. */
-  #openState(database: OpenDatabase, seed: BootstrappedRaft["seed"], auth?: AuthStore): MemberState {
-    const { config, memberId, clusterId, header } = this;
+  #openState(database: OpenDatabase, seed: BootstrappedRaft["seed"], auth?: MemberState["auth"]): MemberState {
+    const { config, memberId, clusterId, header, clientMemory } = this;
     const { tokens } = this.#parts;
-    const { clientMemory } = this;
     return new MemberState(database, { config, memberId, clusterId, tokens, seed, header, auth, clientMemory });
   }
 
@@ -253,21 +209,21 @@ export class Member implements MemberHost {
   }
 
   get appliedIndex(): number {
-    return this.#loop.appliedIndex;
+    return this.#apply.loop.appliedIndex;
   }
 
   get isReplaying(): boolean {
-    return this.#loop.isReplaying;
+    return this.#apply.loop.isReplaying;
   }
 
   /** The last entry that the database has. After a start it may be ahead of the applied index. */
   get consistentIndex(): number {
-    return this.#loop.consistentIndex;
+    return this.#apply.loop.consistentIndex;
   }
 
   /** As of the applied index. */
   get confState(): ConfState {
-    return this.#loop.confState;
+    return this.#apply.loop.confState;
   }
 
   /** The raft node, for its status. */
@@ -282,7 +238,7 @@ export class Member implements MemberHost {
 
   /** Saves a snapshot after the next applied entry. */
   forceSnapshot(): void {
-    this.#snapshots.force();
+    this.#apply.snapshots.force();
   }
 
   get isStopping(): boolean {
@@ -330,55 +286,20 @@ export class Member implements MemberHost {
   // --- What raft decides ---------------------------------------------------------------------------------------------
 
   #applyEntries(entries: readonly Entry[], done: () => void): void {
-    this.#loop.apply(entries, () => {
+    this.#apply.loop.apply(entries, () => {
       this.onEntriesApplied?.(entries);
       done();
-      this.#snapshots.snapshotIfNeeded(entries);
+      this.#apply.snapshots.snapshotIfNeeded(entries);
     });
-  }
-
-  /** The received database, in place of the present one. */
-  async #reopen(snapshot: Snapshot): Promise<MemberState> {
-    const { dirs, fileSystem } = this.#parts;
-    const metadata = snapshot.metadata!;
-    const path = `${dirs.snap}/${databaseFileName(metadata.index)}`;
-    const { memory } = this.#state;
-    if (this.mayRestart && !memory.hasSpaceBeside(Number.POSITIVE_INFINITY)) {
-      const received = await fileSystem.stat(path);
-      if (!memory.hasSpaceBeside(received?.size ?? 0)) throw new SnapshotRestart();
-    }
-    await installReceivedDatabase(fileSystem, dirs, path);
-    const database = await openDatabase(this.#parts, false);
-    try {
-      correctMembers(
-        database,
-        { snapshot: metadata, log: outlineOf(metadata.index, []), commit: metadata.index },
-        NONE,
-      );
-      this.#state = this.#openState(database, undefined, this.#state.auth);
-    } catch (error) {
-      await closeAfterFailure(database.backend);
-      throw error;
-    }
-    return this.#state;
   }
 
   // --- Life ----------------------------------------------------------------------------------------------------------
 
   /** Starts ticking. */
   start(): void {
-    const { logger } = this;
-    const version = this.#state.cluster.version;
-    if (version !== undefined)
-      logger.info("set cluster version from store", { "cluster-version": minorVersionText(version) });
-    logger.info("starting etcd server", {
-      "local-member-id": idHex(this.memberId),
-      "local-server-version": SERVER_VERSION_TEXT,
-      ...(version === undefined ? {} : { "cluster-id": idHex(this.clusterId) }),
-      "cluster-version": version === undefined ? "to_be_decided" : minorVersionText(version),
-    });
+    this.versions.logStart();
     const { resumedCompaction } = this.#state;
-    if (resumedCompaction !== undefined) this.#effects.compactionAccepted(resumedCompaction);
+    if (resumedCompaction !== undefined) this.#apply.effects.compactionAccepted(resumedCompaction);
     this.upkeep.start();
     this.raft.start();
     // Clients, the backup and maintenance all wait for the publication, and must not see a follower without its copy.
@@ -391,7 +312,7 @@ export class Member implements MemberHost {
   /** A follower takes writes from now on, and its leases get their whole time. */
   endFollowing(): void {
     this.follower = undefined;
-    if (this.isLeader) this.#effects.promoteLessor();
+    if (this.isLeader) this.#apply.effects.promoteLessor();
   }
 
   /** Stops: nothing is acknowledged any more; what was is durable. */
@@ -400,17 +321,17 @@ export class Member implements MemberHost {
     this.#stopping = true;
     const jobsStopped = this.upkeep.stop();
     this.raft.stop();
-    this.#loop.stop();
+    this.#apply.loop.stop();
     this.raft.refuseRequests();
     // What is waited for below may itself wait for the log.
     this.#parts.raft.wal.endWaits();
     // It opens a database, connects to the members in it, and authentication may be on there.
-    await this.#installer.idle;
+    await this.#apply.installer.idle;
     // Their sweep of old tokens would keep the process alive.
     this.#parts.tokens.disable();
     this.peers.stop();
     await this.compactions.stop();
-    await this.#snapshots.idle;
+    await this.#apply.snapshots.idle;
     await jobsStopped;
     await allTried([() => this.raft.close(), () => this.#closeDatabase()]);
   }
@@ -439,7 +360,7 @@ export class Member implements MemberHost {
       });
     this.raft.driver.stop();
     // What is left to apply, or half applied, finds a database that takes no more writes.
-    this.#loop.stop();
+    this.#apply.loop.stop();
     this.end(error as Error);
   }
 

@@ -8,17 +8,24 @@
  */
 
 import { assert } from "../../../base/assert.ts";
+import { databaseFileName } from "../../../codec/snap/snapshot-file.ts";
 import { confStateOf } from "../../../core/membership/conf-state-json.ts";
 import { countV2Keys } from "../../../core/membership/v2-keys.ts";
-import type { Snapshot } from "../../../core/raft/types.ts";
+import { NONE, type Snapshot } from "../../../core/raft/types.ts";
+import { outlineOf } from "../../../core/start/log-outline.ts";
+import { closeAfterFailure } from "../../../io/closing.ts";
 import type { ApplyEffects, ApplyLoop } from "../apply/apply-loop.ts";
 import { connectMembers } from "../apply/membership-effects.ts";
 import type { StoreEvents } from "../apply/store-events.ts";
+import { correctMembers } from "../bootstrap/correct-members.ts";
+import { installReceivedDatabase } from "../bootstrap/open-data-dir.ts";
+import type { MemberEnvironment } from "../member-environment.ts";
 import type { MemberHost } from "../member-host.ts";
-import type { MemberState } from "../member-state.ts";
+import { type MemberState, type OpenDatabase, openDatabase } from "../member-state.ts";
 import type { MemberLog } from "../raft/member-log.ts";
 import { warnOfV2Keys } from "../v2-check.ts";
 import type { SnapshotKeeper } from "./snapshot-keeper.ts";
+import { SnapshotRestart } from "./snapshot-restart.ts";
 
 export type InstallerHost = Pick<
   MemberHost,
@@ -35,14 +42,17 @@ export type InstallerHost = Pick<
   | "state"
 >;
 
-interface InstallerParts {
+export interface InstallerParts {
   readonly log: MemberLog;
   readonly loop: ApplyLoop;
   readonly effects: ApplyEffects;
   readonly snapshots: SnapshotKeeper;
   readonly events: StoreEvents;
-  /** Opens the received database; the member has the new state when this resolves. */
-  reopen(snapshot: Snapshot): Promise<MemberState>;
+  readonly environment: MemberEnvironment;
+  /** Whether the member's owner starts the member again after a {@link SnapshotRestart}. */
+  mayRestart(): boolean;
+  /** Builds a new state on the received database, and makes it the member's `state`. */
+  replaceState(received: OpenDatabase): void;
 }
 
 export class SnapshotInstaller {
@@ -110,7 +120,7 @@ async function installSnapshot(member: InstallerHost, snapshot: Snapshot, parts:
   assert(index > member.appliedIndex, "a snapshot is newer than what is applied");
   warnOfV2Keys(logger, countV2Keys(snapshot.data, []));
   await before.backend.retire();
-  const state = await parts.reopen(snapshot);
+  const state = await reopen(member, snapshot, parts);
   member.header.raftTerm = term;
   parts.events.replace(state.store);
   member.hub.restore();
@@ -127,4 +137,26 @@ async function installSnapshot(member: InstallerHost, snapshot: Snapshot, parts:
   parts.effects.advanced(index);
   metrics.snapshotApplyInProgress--;
   logger.info("applied snapshot", { "incoming-leader-snapshot-index": index });
+}
+
+/** Moves the received database over the member's own and opens it. Resolves to the member's new state. */
+async function reopen(member: InstallerHost, snapshot: Snapshot, parts: InstallerParts): Promise<MemberState> {
+  const { dirs, fileSystem } = parts.environment;
+  const metadata = snapshot.metadata!;
+  const path = `${dirs.snap}/${databaseFileName(metadata.index)}`;
+  const { memory } = member.state;
+  if (parts.mayRestart() && !memory.hasSpaceBeside(Number.POSITIVE_INFINITY)) {
+    const received = await fileSystem.stat(path);
+    if (!memory.hasSpaceBeside(received?.size ?? 0)) throw new SnapshotRestart();
+  }
+  await installReceivedDatabase(fileSystem, dirs, path);
+  const database = await openDatabase(parts.environment, false);
+  try {
+    correctMembers(database, { snapshot: metadata, log: outlineOf(metadata.index, []), commit: metadata.index }, NONE);
+    parts.replaceState(database);
+  } catch (error) {
+    await closeAfterFailure(database.backend);
+    throw error;
+  }
+  return member.state;
 }

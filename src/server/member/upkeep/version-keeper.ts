@@ -44,6 +44,20 @@ export class VersionKeeper {
     this.#snapshots = snapshots;
   }
 
+  /** Logs the server version and the cluster version with which the member starts. */
+  logStart(): void {
+    const { clusterId, logger, memberId, state } = this.#member;
+    const version = state.cluster.version;
+    if (version !== undefined)
+      logger.info("set cluster version from store", { "cluster-version": minorVersionText(version) });
+    logger.info("starting etcd server", {
+      "local-member-id": idHex(memberId),
+      "local-server-version": SERVER_VERSION_TEXT,
+      ...(version === undefined ? {} : { "cluster-id": idHex(clusterId) }),
+      "cluster-version": version === undefined ? "to_be_decided" : minorVersionText(version),
+    });
+  }
+
   /** Every few seconds, and when a leader begins its term. */
   monitor(): void {
     const { isStopping, logger } = this.#member;
