@@ -7,7 +7,7 @@ import { latin1Slice, nativeCompare } from "./platform.ts";
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
-// The Encoding Standard's classes, typed here because the pure layers are checked without platform types.
+// TextEncoder and TextDecoder, declared here because the pure layers are compiled without Node's types.
 const platform = globalThis as unknown as {
   TextEncoder: new () => { encode(text: string): Uint8Array };
   TextDecoder: new (
@@ -16,21 +16,21 @@ const platform = globalThis as unknown as {
   ) => { decode(bytes: Uint8Array): string };
 };
 const encoder = new platform.TextEncoder();
-// `ignoreBOM` keeps a byte order mark: it belongs to the text, as in Go.
+// `ignoreBOM: true` keeps a leading byte order mark in the decoded text, as Go does.
 const decoder = new platform.TextDecoder("utf-8", { ignoreBOM: true });
 const strictDecoder = new platform.TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** UTF-8 bytes of a text. */
+/** Encodes text as UTF-8. */
 export function utf8(text: string): Uint8Array {
   return encoder.encode(text);
 }
 
-/** Text of UTF-8 bytes; invalid sequences become U+FFFD. */
+/** Decodes UTF-8. Invalid sequences become U+FFFD. */
 export function utf8Text(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
-/** Text of UTF-8 bytes, or undefined when they are not valid UTF-8. */
+/** Decodes UTF-8, or returns undefined if the bytes are not valid UTF-8. */
 export function utf8TextStrict(bytes: Uint8Array): string | undefined {
   try {
     return strictDecoder.decode(bytes);
@@ -39,7 +39,7 @@ export function utf8TextStrict(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** From this length on, a call into Node is quicker than a loop over equal bytes. */
+/** From this length on, Node's native comparison is faster than a JavaScript loop over equal bytes. */
 const NATIVE_COMPARE_BYTES = 256;
 
 /** Lexicographic order of unsigned bytes, as Go's bytes.Compare: negative, 0 or positive. */
@@ -53,11 +53,11 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-/** How many bytes at their beginnings are the same. */
+/** Returns the length of the common prefix of two byte arrays. */
 export function sharedPrefixLength(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   let at = 0;
-  // Blocks double until one differs, and are halved from then on.
+  // Compare in blocks. The block size doubles until a block differs, and then halves.
   for (let block = NATIVE_COMPARE_BYTES, factor = 2; block >= NATIVE_COMPARE_BYTES; block *= factor) {
     const end = at + block;
     if (end <= length && compareBytes(a.subarray(at, end), b.subarray(at, end)) === 0) at = end;
@@ -73,7 +73,7 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** A fresh array with the parts in order. */
+/** Concatenates the parts into a new array. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   const out = new Uint8Array(totalLength(parts));
   let at = 0;
@@ -84,17 +84,20 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return out;
 }
 
-/** As {@link concatBytes}, but a single part is returned itself. */
+/** Like {@link concatBytes}, but returns a single part without copying it. */
 export function contiguous(parts: readonly Uint8Array[]): Uint8Array {
   return parts.length === 1 ? parts[0]! : concatBytes(parts);
 }
 
-/** For bytes that are kept: a view of a much larger buffer, which it would keep too, is copied out of it. */
+/**
+ * Copies the bytes if they are a view of a much larger buffer. Use it for long-lived bytes, which would otherwise keep
+ * that whole buffer alive.
+ */
 export function ownBytes(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 2 * bytes.length + 256 ? new Uint8Array(bytes) : bytes;
 }
 
-/** Bytes of all parts. */
+/** Returns the sum of the parts' lengths. */
 export function totalLength(parts: readonly Uint8Array[]): number {
   let length = 0;
   for (const part of parts) length += part.length;
@@ -102,12 +105,13 @@ export function totalLength(parts: readonly Uint8Array[]): number {
 }
 
 /**
- * One character per byte (code units 0..255): the in-memory form of keys. Its order under `<` is the byte order,
- * it is compact in V8 (one-byte strings) and works as a Map key.
+ * Converts bytes to a string with one character per byte (code units 0..255), the in-memory form of keys. Such strings
+ * compare in byte order with `<`, are compact in V8 (one-byte strings), and work as Map keys.
  */
 export function latin1(bytes: Uint8Array): string {
   const n = bytes.length;
-  // A third of the time for keys of 40 bytes; short ones cost more to hand over than to read.
+  // The native function takes a third of the time for 40-byte keys. For very short keys its call overhead outweighs
+  // that.
   if (n >= 8 && latin1Slice !== undefined) return latin1Slice.call(bytes, 0, n);
   if (n <= 4096) return String.fromCharCode.apply(null, bytes as unknown as number[]);
   let out = "";
@@ -117,8 +121,8 @@ export function latin1(bytes: Uint8Array): string {
 }
 
 /**
- * {@link latin1} of a part of the bytes, without the cost of a view. The part must lie within them: Node throws a
- * RangeError.
+ * Like {@link latin1} for the bytes in [start, end), without allocating a view. The range must be within bounds, or
+ * Node throws a RangeError.
  */
 export function latin1Between(bytes: Uint8Array, start: number, end: number): string {
   return latin1Slice?.call(bytes, start, end) ?? latin1(bytes.subarray(start, end));
@@ -136,19 +140,19 @@ export function idHex(id: bigint): string {
   return id.toString(16);
 }
 
-/** The smallest key behind this one: a fresh array. */
+/** Returns the smallest key greater than `key`, as a new array. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   const after = new Uint8Array(key.length + 1);
   after.set(key);
   return after;
 }
 
-/** Behind every key in its {@link latin1} form. */
+/** A string that sorts after every key in {@link latin1} form. */
 export const END_OF_KEYS = "\uffff";
 
 /**
- * The end (exclusive) of a range as requests name it, as a string to compare keys with: {@link END_OF_KEYS} for `\0`,
- * undefined for a single key.
+ * Converts a request's `range_end` to an exclusive upper bound for keys in {@link latin1} form. Returns
+ * {@link END_OF_KEYS} for `\0`, and undefined if the request is for a single key.
  */
 export function endOfRange(rangeEnd: Uint8Array): string | undefined {
   if (rangeEnd.length === 0) return undefined;
@@ -156,13 +160,13 @@ export function endOfRange(rangeEnd: Uint8Array): string | undefined {
 }
 
 /**
- * The key after every key with this prefix (clientv3 GetPrefixRangeEnd); `\0` when there is none (prefix of 0xff or
- * empty).
+ * Returns the smallest key after all keys with this prefix (clientv3 GetPrefixRangeEnd). Returns `\0` if there is none,
+ * because the prefix is empty or all 0xff.
  */
 export function prefixRangeEnd(prefix: Uint8Array): Uint8Array {
   for (let i = prefix.length - 1; i >= 0; i--) {
     if (prefix[i]! < 0xff) {
-      // Not slice(): that of a Buffer makes no copy.
+      // Do not use slice(): on a Buffer it returns a view and not a copy.
       const end = new Uint8Array(prefix.subarray(0, i + 1));
       end[i]!++;
       return end;

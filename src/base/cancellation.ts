@@ -1,18 +1,18 @@
 /**
- * For waits that end when nobody wants their outcome any more. An AbortSignal for each call would cost more than most
- * calls do.
+ * Lightweight cancellation, for aborting a wait when its caller has gone away. Creating an AbortSignal per call would
+ * cost more than most calls do.
  */
 
-/** A call, for example. */
+/** An operation that can be cancelled, such as a gRPC call. */
 export interface Cancellable {
   readonly cancelled: boolean;
   /** Called once, when `cancelled` becomes true. */
   onCancel: (() => void) | undefined;
 }
 
-/** One that waits in a queue which clients share. */
+/** A cancellable caller that waits in a queue shared by all clients. */
 export interface Asker extends Cancellable {
-  /** Where it comes from, as `host:port`. */
+  /** The caller's connection. `remoteAddress` has the form `host:port`. */
   readonly connection?: { readonly remoteAddress: string } | undefined;
 }
 
@@ -22,8 +22,8 @@ interface Announcer {
 }
 
 /**
- * Adds a listener behind the `onCancel` that is set; to set another removes all. The returned function removes this
- * one.
+ * Adds a cancellation listener that runs after the existing `onCancel` callback. Assigning `onCancel` later removes all
+ * listeners. Returns a function that removes this listener.
  */
 export function whenCancelled(asker: Cancellable, listener: () => void): () => void {
   const listeners = listenersOf(asker);
@@ -43,8 +43,8 @@ function listenersOf(asker: Cancellable): Set<() => void> {
 }
 
 /**
- * For a queue that cannot take anything out: `step` is done once, early if its asker goes away, and what it holds is
- * free from then on.
+ * Wraps `step` for a queue that cannot remove items. `step` runs exactly once: when the returned function is called, or
+ * earlier if the caller cancels. The wrapper then drops `step`, so that the memory it references can be collected.
  */
 export function earlyIfCancelled(asker: Cancellable, step: () => void): () => void {
   let due: (() => void) | undefined = step;

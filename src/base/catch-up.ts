@@ -1,12 +1,17 @@
-/** A member that is catching up, as the log, the metrics and doctor describe it. */
+/**
+ * The progress of a lagging member that is catching up, as shown in log messages, in metrics and by `etcdctl doctor`.
+ */
 import { goDurationTextMs } from "./go/go-duration.ts";
 import { humanBytes, progressText } from "./text/human-bytes.ts";
 
-/** The member receives the leader's database, checks and opens it, and then takes the entries that follow it. */
+/**
+ * The phases in order: the member receives the leader's database, verifies and opens it, and then receives the entries
+ * that follow it.
+ */
 export const CATCH_UP_PHASES = ["database", "installing", "entries"] as const;
 export type CatchUpPhase = (typeof CATCH_UP_PHASES)[number];
 
-/** Why a member is not gaining, each with the likely cause and its remedy. */
+/** The reasons why a member may fail to catch up, each with advice on the likely cause and its remedy. */
 export const CATCH_UP_PROBLEMS = {
   stalled: "It makes no progress: check its free disk space, whether its disk hangs, and its link to the leader.",
   slow: "Writes arrive faster than it takes them: give it more bandwidth, CPU or a faster disk, or write less until it has caught up.",
@@ -15,25 +20,25 @@ export const CATCH_UP_PROBLEMS = {
 } as const;
 export type CatchUpProblem = keyof typeof CATCH_UP_PROBLEMS;
 
-/** A figure is undefined while it is unknown. */
+/** The progress of a catch-up. Each number is undefined while it is unknown. */
 export interface CatchUp {
   readonly phase: CatchUpPhase;
   readonly entriesBehind?: number | undefined;
   readonly entriesPerSecond?: number | undefined;
   readonly receivedBytes?: number | undefined;
-  /** A stock leader does not announce it. */
+  /** The size of the database being transferred. Unknown if the leader is stock etcd, which does not announce it. */
   readonly totalBytes?: number | undefined;
   readonly bytesPerSecond?: number | undefined;
-  /** Until the end of this phase. */
+  /** The estimated time until the current phase is complete. */
   readonly secondsLeft?: number | undefined;
   readonly problem?: CatchUpProblem | undefined;
 }
 
 export interface LogPosition {
   readonly atMs: number;
-  /** The member's last entry. */
+  /** The index of the member's last entry. */
   readonly index: number;
-  /** The cluster's. */
+  /** The cluster's commit index. */
   readonly commitIndex: number;
 }
 
@@ -41,7 +46,10 @@ export function entriesBehind({ index, commitIndex }: LogPosition): number {
   return Math.max(0, commitIndex - index);
 }
 
-/** The time left follows from how fast the gap shrinks, since the cluster goes on writing. */
+/**
+ * Estimates the progress from two samples. The time left is based on how fast the gap shrinks, because the cluster
+ * keeps writing.
+ */
 export function estimateEntries({ from, to }: Record<"from" | "to", LogPosition>): CatchUp {
   const seconds = (to.atMs - from.atMs) / 1000;
   const gained = entriesBehind(from) - entriesBehind(to);
@@ -53,7 +61,7 @@ export function estimateEntries({ from, to }: Record<"from" | "to", LogPosition>
   };
 }
 
-/** "receiving the database, 200 MB of 800 MB (25%), 20 MB/s, about 30s left". */
+/** Formats the progress, for example "receiving the database, 200 MB of 800 MB (25%), 20 MB/s, about 30s left". */
 export function catchUpText(catchUp: CatchUp): string {
   const { phase, entriesPerSecond, receivedBytes, totalBytes, bytesPerSecond, secondsLeft } = catchUp;
   if (phase === "installing") return "installing the database";

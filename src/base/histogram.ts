@@ -1,5 +1,6 @@
 /**
- * Counters that hot paths bump: plain numbers in typed arrays, read at scrape time. No locks, no labels, no allocation.
+ * Histograms for hot paths: plain numbers in typed arrays, read when metrics are scraped. They have no labels and do
+ * not allocate.
  */
 
 /** Cumulative histogram in Prometheus' sense. Units are the caller's (seconds by convention). */
@@ -22,7 +23,7 @@ export class Histogram {
     this.observeTimes(value, 1);
   }
 
-  /** The same value several times at once. */
+  /** Records the same value `times` times. */
   observeTimes(value: number, times: number): void {
     let low = 0;
     let high = this.bounds.length;

@@ -1,35 +1,41 @@
 /**
  * What a member is doing while it starts or repairs itself, as `GET /etcd-ts/activity` reports it in JSON
- * (docs/internals/self-repair.md). The texts are for people, and may change.
+ * (docs/internals/self-repair.md). The texts are for humans, and may change.
  */
 
 export const ACTIVITY_PATH = "/etcd-ts/activity";
-/** Offered in the TLS handshake of that request, so that a port which does not serve yet can recognize it. */
+/**
+ * The ALPN protocol that a client offers when it requests the activity, so that a TLS port that is not serving yet can
+ * recognize the request.
+ */
 export const ACTIVITY_ALPN = "etcd-ts-activity";
 
 export const ACTIVITY_KINDS = ["starting", "waiting", "joining", "repairing", "restoring"] as const;
 export type ActivityKind = (typeof ACTIVITY_KINDS)[number];
 
-/** `stored`: it runs on data from an earlier run. `unusable`: it must set its data aside, and rejoin. */
+/**
+ * The state of a member's data. `stored`: the member runs on data from an earlier run. `unusable`: the member must move
+ * its data aside and rejoin.
+ */
 export const DATA_STATES = ["none", "restored", "stored", "damaged-database", "unusable"] as const;
 export type DataState = (typeof DATA_STATES)[number];
 
 export interface Activity {
   readonly kind: ActivityKind;
-  /** A clause that begins with "it". */
+  /** The current step, as a clause that starts with the word "it", meaning the member. */
   readonly step: string;
   readonly stepSeconds: number;
-  /** Why the step cannot go on at the moment. */
+  /** The reason why the step is blocked, if it is. */
   readonly obstacle?: string | undefined;
-  /** Since when it has had one obstacle or another. */
+  /** How long the member has been blocked, even if the obstacle has changed in the meantime. */
   readonly blockedSeconds?: number | undefined;
-  /** What the member's log advises against the obstacle. */
+  /** The advice that the member has logged for resolving the obstacle. */
   readonly nextStep?: string | undefined;
-  /** What it has found in its data directory. */
+  /** The state of the data in the member's data directory. */
   readonly data?: DataState | undefined;
-  /** Only once it runs on its data. */
+  /** The cluster ID. Set only once the member runs on its data. */
   readonly clusterId?: string | undefined;
-  /** By its member list, or else by --initial-cluster. */
+  /** The number of voters in the member list or, without one, in --initial-cluster. */
   readonly voters?: number | undefined;
 }
 
@@ -44,23 +50,26 @@ export interface ActivityReport {
   readonly release: string;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
-  /** Absent for a member that only serves. */
+  /** Absent if the member is serving normally. */
   readonly activity?: Activity | undefined;
-  /** It runs on data from an earlier run or a restore, whose peer URLs may be out of date. */
+  /** True if the member runs on data from an earlier run or a restore, in which the peer URLs may be out of date. */
   readonly isRestarted?: boolean | undefined;
-  /** It has --initial-cluster-state=auto. */
+  /** True if the member has --initial-cluster-state=auto. */
   readonly isAuto?: boolean | undefined;
-  /** It has --backup-url. */
+  /** True if the member has --backup-url. */
   readonly hasBackupUrl?: boolean | undefined;
-  /** Of --join-cert, which no port presents. */
+  /** The certificate of --join-cert. It is reported here because no port presents it in a handshake. */
   readonly joinCertificate?: JoinCertificate | undefined;
-  /** Absent until its client port serves. */
+  /** How long the member has been serving clients. Absent until its client port serves. */
   readonly servingSeconds?: number | undefined;
 }
 
 const TEXT_LENGTH_MAX = 1000;
 
-/** The first report is the responder's own, and the others are of its peers. Empty if the page is something else. */
+/**
+ * Parses the response of `GET /etcd-ts/activity`. The first report is the responder's own, and the rest are its peers'.
+ * Returns an empty list for any other text.
+ */
 export function parseActivityPage(text: string): ActivityReport[] {
   let members: unknown;
   try {
@@ -94,7 +103,7 @@ function parseActivity(json: unknown): Activity | undefined {
   const step = textOf(fields.step);
   if (step === undefined) return undefined;
   return {
-    // A later release may have more kinds.
+    // Fall back to "starting" for an unknown kind, which a later release may report.
     kind: ACTIVITY_KINDS.find((kind) => kind === fields.kind) ?? "starting",
     step,
     stepSeconds: numberOf(fields.stepSeconds) ?? 0,

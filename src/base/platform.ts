@@ -1,6 +1,6 @@
 /**
- * Native functions of Node, typed here because the pure layers are checked without platform types. Undefined elsewhere:
- * callers then have a slower way.
+ * Node's native functions, declared here because the pure layers are compiled without Node's types. They are undefined
+ * on other platforms, where callers use a slower fallback.
  */
 const platform = globalThis as unknown as {
   readonly btoa: (text: string) => string;
@@ -19,35 +19,35 @@ const platform = globalThis as unknown as {
 
 type BytesOrder = (a: Uint8Array, b: Uint8Array) => number;
 
-/** A text of the bytes of `this` from `start` to `end`. */
+/** A Buffer method that converts the bytes of `this` in [start, end) to a string. */
 type TextOfBytes = (this: Uint8Array, start: number, end: number) => string;
 
 type TextWrite = (this: Uint8Array, text: string, at: number, length: number) => number;
 
 /**
- * An array buffer with whatever the memory held before: the caller writes every byte of it that it gives on. To fill a
- * megabyte with zeros first takes a tenth of the time in which a list of that size is answered.
+ * Allocates an uninitialized ArrayBuffer. The caller must overwrite every byte that it exposes. Zeroing a megabyte
+ * would take a tenth of the time needed to serve a range response of that size.
  */
 export function unfilledBuffer(size: number): ArrayBuffer {
   return platform.Buffer?.allocUnsafeSlow(size).buffer ?? new ArrayBuffer(size);
 }
 
-/** memcmp, and then the lengths. */
+/** Buffer.compare: compares the bytes with memcmp, and then the lengths. */
 export const nativeCompare: BytesOrder | undefined = platform.Buffer?.compare;
 
-/** With one character per byte. */
+/** Converts bytes to a string with one character per byte. */
 export const latin1Slice: TextOfBytes | undefined = platform.Buffer?.prototype.latin1Slice;
 
 /** The inverse of {@link latin1Slice}. */
 export const latin1Write: TextWrite | undefined = platform.Buffer?.prototype.latin1Write;
 
-/** The standard alphabet, with padding. */
+/** Encodes bytes as base64, with the standard alphabet and padding. */
 export const base64Slice: TextOfBytes | undefined = platform.Buffer?.prototype.base64Slice;
 
-/** The same of a text with one character per byte, a good deal slower. */
+/** Encodes a string with one character per byte as base64. Much slower than {@link base64Slice}. */
 export const btoa: (text: string) => string = platform.btoa;
 
-/** The bytes of a text in base64. It checks nothing: what does not belong there is passed over. */
+/** Decodes base64 without validation: invalid characters are skipped. Returns undefined outside Node. */
 export function lenientBase64Bytes(text: string): Uint8Array | undefined {
   const bytes = platform.Buffer?.from(text, "base64");
   return bytes && new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);

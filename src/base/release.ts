@@ -1,5 +1,7 @@
-/** The release of etcd-ts, as in package.json, which a bundled server cannot read. `npm run release` sets both. */
+/**
+ * The version of etcd-ts. It duplicates package.json, which a bundled server cannot read. `npm run release` sets both.
+ */
 export const RELEASE: string = "0.4.0";
 
-/** Follows etcd's own lines in the output of `version`. */
+/** The line that the `version` commands print after etcd's own lines. */
 export const RELEASE_LINE: string = `etcd-ts: ${RELEASE}\n`;

@@ -1,7 +1,7 @@
 /**
- * Sets the callbacks of something short-lived. Not `call.onCancel = () => ...`: V8 takes a function that is assigned to
- * a property for a method, and makes it in its old generation. From there it keeps the call, with all its buffers,
- * until the whole heap is collected.
+ * Sets the callbacks of a short-lived object. Use this instead of `call.onCancel = () => ...`. V8 treats a function
+ * literal assigned to a property as a method, and allocates it in the old generation. It then keeps the call and all
+ * its buffers alive until the next full collection.
  */
 export function setCallbacks<Target extends object>(
   target: Target,

@@ -1,6 +1,6 @@
 /**
- * SHA-1 (FIPS 180-4, section 6.1) for naming things: member and cluster IDs are its first eight bytes.
- * Inputs are short and rare, so this favours size over speed. Not for security.
+ * SHA-1 (FIPS 180-4, section 6.1), used to derive member and cluster IDs from the first eight bytes of a digest. Inputs
+ * are short and rare, so this favours small code over speed. Not for security.
  */
 
 /** The 20-byte digest. */
@@ -50,7 +50,7 @@ export function sha1(message: Uint8Array): Uint8Array {
   return digest;
 }
 
-/** The first eight bytes of the digest as a big-endian number: etcd's ID of a text. */
+/** Returns the first eight bytes of the digest as a big-endian number, which is how etcd derives IDs. */
 export function sha1Id(message: Uint8Array): bigint {
   const digest = sha1(message);
   return new DataView(digest.buffer).getBigUint64(0);

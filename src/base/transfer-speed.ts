@@ -1,24 +1,24 @@
-/** What a download that has missed its deadline shows about the time that the next attempt needs. */
+/** Estimates the timeout for the next attempt of a download that has missed its deadline. */
 
-/** A download so far. */
+/** The measurements of a download so far. */
 export interface Transfer {
   readonly totalBytes: number;
   readonly receivedBytes: number;
   readonly elapsedMs: number;
-  /** The time in which this process ran, and had nothing to do but wait for data. */
+  /** The time that this process spent idle, waiting for data from the network. */
   readonly linkMs: number;
-  /** The longest time without progress, which says nothing about the speed. */
+  /** The longest time without progress. It is excluded from the speed estimate. */
   readonly pauseMsMax: number;
-  /** The longest time in which this process did not run. */
+  /** The longest time for which this process was frozen (not running). */
   readonly freezeMsMax: number;
 }
 
 export const TIMEOUT_MARGIN = 1.5;
-/** A slow disk or CPU counts once it has made so many attempts in a row late. */
+/** A slow local disk or CPU extends the timeout only after this many consecutive late attempts. */
 const STEADY_ATTEMPTS = 3;
 const STEADY_MARGIN = 1.25;
 
-/** The time for the whole download, if `spentMs` were needed for what has arrived. */
+/** Extrapolates the duration of the whole download, given that the bytes received so far took `spentMs`. */
 export function projectedMs(transfer: Transfer, spentMs: number = transfer.elapsedMs): number {
   const { totalBytes, receivedBytes, pauseMsMax } = transfer;
   if (receivedBytes === 0) return spentMs;
@@ -26,23 +26,24 @@ export function projectedMs(transfer: Transfer, spentMs: number = transfer.elaps
 }
 
 /**
- * The source may be blocked until a deadline, so only a lasting cause lengthens one: a slow link at once, a slow disk
- * or CPU when it persists, and a freeze never.
+ * Adapts a download's timeout after late attempts. The download can block the server until the deadline, so only a
+ * lasting cause extends the timeout: a slow network immediately, a slow local disk or CPU if it persists, and a frozen
+ * process never.
  */
 export class LateAttempts {
-  /** What the last attempts needed, if this side was too slow in each. */
+  /** The estimated durations of the latest consecutive attempts that were late because this side was too slow. */
   #ownNeedsMs: number[] = [];
 
-  /** After an attempt that has succeeded, or that shows no speed. */
+  /** Forgets the late attempts. Call it after an attempt that succeeded, or that allows no speed estimate. */
   reset(): void {
     this.#ownNeedsMs = [];
   }
 
-  /** The timeout for the attempt after a late one. */
+  /** Returns the timeout for the next attempt, given a late attempt and the timeout that it missed. */
   nextTimeoutMs(late: Transfer, timeoutMs: number): number {
     const { elapsedMs, linkMs, pauseMsMax, freezeMsMax } = late;
     const isMost = (ms: number): boolean => 2 * ms > elapsedMs;
-    // One that mostly stood still is too small a sample.
+    // If the attempt was mostly stalled, its speed estimate is unreliable, so cap the increase.
     const limitMs = isMost(pauseMsMax) ? TIMEOUT_MARGIN * timeoutMs : Infinity;
     const forLinkMs = isMost(linkMs) ? Math.min(limitMs, TIMEOUT_MARGIN * projectedMs(late, linkMs)) : 0;
     if (forLinkMs > timeoutMs || isMost(freezeMsMax)) this.reset();

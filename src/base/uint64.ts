@@ -1,6 +1,5 @@
 /**
- * Big-endian unsigned 64-bit numbers, as etcd writes them in its database, in the contexts of read indexes and between
- * peers.
+ * Big-endian unsigned 64-bit integers, as etcd encodes them in its database, in ReadIndex contexts and between peers.
  */
 
 /** Writes a safe integer and returns the offset after it. */
@@ -18,14 +17,14 @@ export function putUint64(bytes: Uint8Array, at: number, value: number): number 
   return at + 8;
 }
 
-/** The eight bytes of a safe integer. */
+/** Encodes a safe integer as eight bytes. */
 export function uint64Bytes(value: number): Uint8Array {
   const bytes = new Uint8Array(8);
   putUint64(bytes, 0, value);
   return bytes;
 }
 
-/** The number in the eight bytes from `at` on; exact up to 2^53. */
+/** Reads the integer at offset `at`. The result is exact up to 2^53. */
 export function uint64At(bytes: Uint8Array, at: number): number {
   return uint32At(bytes, at) * 4294967296 + uint32At(bytes, at + 4);
 }

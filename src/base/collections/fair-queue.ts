@@ -1,11 +1,11 @@
 /**
- * A queue in which parties take turns, each with its own items in order (fair queueing, RFC 970). An item is in it once
- * at most.
+ * A round-robin queue (fair queueing, RFC 970). Each party, such as a client, has its own FIFO of items, and the
+ * parties take turns. An item must not be added twice.
  */
 import { TransientMap } from "./transient-map.ts";
 
 export class FairQueue<T> {
-  /** In the order of their turns. None is empty. */
+  /** Each party's items, with the parties in round-robin order. A party without items is removed. */
   readonly #parties: TransientMap<string, TransientMap<T, true>> = new TransientMap();
   #size = 0;
 
@@ -20,7 +20,7 @@ export class FairQueue<T> {
     this.#size++;
   }
 
-  /** Nothing happens when it is not in the queue. */
+  /** Removes an item. Does nothing if it is not in the queue. */
   delete(party: string, item: T): void {
     const items = this.#parties.get(party);
     if (items?.take(item) === undefined) return;
@@ -38,8 +38,8 @@ export class FairQueue<T> {
   }
 
   /**
-   * Makes room for an item of `party`: takes the oldest one of whoever has most, unless that would leave it with fewer
-   * than `party`.
+   * Evicts an item so that `party` can add one: removes and returns the oldest item of the party with the most items.
+   * Returns undefined if that party would then have fewer items than `party`.
    */
   displaceFor(party: string): T | undefined {
     let most = (this.#parties.get(party)?.size ?? 0) + 1;
@@ -50,7 +50,7 @@ export class FairQueue<T> {
       most = items.size;
       greediest = items;
     }
-    // It has two or more, and so keeps its turn.
+    // The evicted party has at least two items, so it stays in the rotation.
     return greediest && this.#takeOldest(greediest);
   }
 

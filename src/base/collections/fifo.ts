@@ -1,10 +1,10 @@
 /**
- * First in, first out. `Array.shift` moves all other elements of a long array, and an index into one keeps what was
- * taken.
+ * A FIFO queue built from two stacks. A plain array is worse: `Array.shift` moves all remaining elements of a long
+ * array, and a head index keeps the removed items alive.
  */
 export class Fifo<Item> {
   #newer: Item[];
-  /** The last one is next. */
+  /** The oldest items in reverse order, so that the last element is the next to be removed. */
   #older: Item[];
 
   constructor() {
@@ -16,7 +16,7 @@ export class Fifo<Item> {
     return this.#newer.length + this.#older.length;
   }
 
-  /** The item that `shift` would take. */
+  /** Returns the oldest item without removing it. */
   peek(): Item | undefined {
     return this.#older.length > 0 ? this.#older.at(-1) : this.#newer[0];
   }
@@ -25,7 +25,7 @@ export class Fifo<Item> {
     this.#newer.push(item);
   }
 
-  /** Takes the item that has waited longest; undefined when there is none. */
+  /** Removes and returns the oldest item, or undefined if the queue is empty. */
   shift(): Item | undefined {
     if (this.#older.length === 0) {
       this.#older = this.#newer.reverse();

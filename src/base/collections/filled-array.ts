@@ -1,6 +1,6 @@
 /**
- * An array of equal items, for rings and tables. Filled by `push`: V8 then knows it as one without holes, and it takes
- * a tenth of the time of `Array.from`.
+ * Creates an array filled with one value, for ring buffers and tables. It uses `push`, so that V8 treats the array as
+ * packed (without holes). This takes a tenth of the time of `Array.from`.
  */
 export function filledArray<Item>(length: number, item: Item): Item[] {
   const items: Item[] = [];

@@ -1,12 +1,12 @@
 /**
- * A hash table of items by their integer `id`, for ids that count upwards: the streams of a connection, the proposals
- * that wait to be applied. A Map would do, but it allocates a new table again and again while items come and go, and a
- * table that it gave up still points to the next: once one of them is in the old generation, young collections keep
- * everything that was ever in the later ones.
+ * A hash table of items keyed by an increasing integer `id`, such as the streams of a connection or the proposals that
+ * wait to be applied. It avoids a garbage collection problem of Map. As items are added and deleted, V8 keeps
+ * reallocating a Map's table, and each discarded table points to the next. Once one of them is in the old generation,
+ * minor collections retain every item that was ever in the later tables.
  *
- * Open addressing with linear probing, at most half full. Consecutive ids leave a slot free between them, so that a
- * search ends there instead of scanning a thousand in a row. A stranger who chooses the ids could make them collide:
- * then each run of 65536 ids begins at a slot that depends on a secret.
+ * The table uses open addressing with linear probing, and is at most half full. Consecutive ids leave a free slot
+ * between them, so that a probe stops there instead of scanning a long run. An attacker who chooses the ids could cause
+ * collisions, so each block of 65536 ids can be offset by a secret.
  */
 
 import { filledArray } from "./filled-array.ts";
@@ -16,10 +16,10 @@ const PLACES_MIN = 16;
 export class IdTable<Item extends { readonly id: number }> {
   #places: (Item | undefined)[];
   readonly #secret: number;
-  /** Items in the table. */
+  /** The number of items in the table. */
   size: number;
 
-  /** `secret`: an odd random number where strangers choose the ids. */
+  /** Pass an odd random number as `secret` if untrusted clients choose the ids. */
   constructor(secret = 0) {
     this.#places = filledArray(PLACES_MIN, undefined);
     this.#secret = secret;
@@ -35,14 +35,14 @@ export class IdTable<Item extends { readonly id: number }> {
     }
   }
 
-  /** The item's id must not be in the table. */
+  /** Adds an item. Its id must not be in the table yet. */
   add(item: Item): void {
     if (2 * (this.size + 1) > this.#places.length) this.#grow();
     this.#put(this.#places, item);
     this.size++;
   }
 
-  /** Takes an item out and returns it. */
+  /** Removes and returns the item with this id, if there is one. */
   delete(id: number): Item | undefined {
     const places = this.#places;
     const mask = places.length - 1;
@@ -55,7 +55,8 @@ export class IdTable<Item extends { readonly id: number }> {
     if (found === undefined) return undefined;
     places[gap] = undefined;
     this.size--;
-    // What follows moves up, unless the gap lies before its home: a search ends at the first free place.
+    // Backward-shift deletion. A probe stops at the first free slot, so move each following item into the gap, unless
+    // the gap is before that item's home slot.
     for (let at = (gap + 1) & mask; ; at = (at + 1) & mask) {
       const item = places[at];
       if (item === undefined) return found;
@@ -71,7 +72,7 @@ export class IdTable<Item extends { readonly id: number }> {
     this.size = 0;
   }
 
-  /** The items as they are now, in no order: the list stays when the table changes. */
+  /** Returns a new array of all items, in no particular order. */
   all(): Item[] {
     return this.#places.filter((item) => item !== undefined);
   }

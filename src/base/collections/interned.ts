@@ -1,9 +1,10 @@
 /**
- * One object in place of many equal ones. What each of a hundred connections holds for itself has left the processor's
- * cache by its next request; what they share is still there (docs/internals/tuning.md).
+ * An interning cache, which lets connections share one object instead of each holding an equal copy. With a hundred
+ * connections, a per-connection copy has left the CPU cache by the next request, while a shared object is still in it
+ * (docs/internals/tuning.md).
  */
 const ITEMS_MAX = 1024;
-/** Longer ones are not shared: strangers may choose them. */
+/** Items with longer keys are not cached, because untrusted clients may choose the keys. */
 const KEY_LENGTH_MAX = 2048;
 
 export class Interned<Item> {
@@ -13,12 +14,15 @@ export class Interned<Item> {
     this.#items = new Map();
   }
 
-  /** The item of a key that says all there is in it. */
+  /**
+   * Returns the shared item for `key`, and creates it with `make` if needed. The key must fully determine the item's
+   * contents.
+   */
   get(key: string, make: () => Item): Item {
     if (key.length > KEY_LENGTH_MAX) return make();
     let item = this.#items.get(key);
     if (item === undefined) {
-      // They differ after all.
+      // Too many distinct keys: clear the cache to bound its memory.
       if (this.#items.size === ITEMS_MAX) this.#items.clear();
       item = make();
       this.#items.set(key, item);

@@ -1,6 +1,6 @@
 /**
- * A growing table of safe integers outside V8's heap. A cell takes four bytes until the table is given a number that
- * needs more, and eight from then on.
+ * A growable table of safe integers, stored outside V8's heap. Cells take four bytes each until a value needs more, and
+ * eight bytes from then on.
  */
 export class NumberRows {
   readonly #columns: number;
@@ -8,7 +8,10 @@ export class NumberRows {
   #cells: Int32Array | Float64Array;
   #length: number;
 
-  /** `capacity`: rows to allocate now. `rowsMax`: growth reserves no spare rows beyond it. */
+  /**
+   * `capacity` is the number of rows to allocate now. When the table grows, it allocates no spare rows beyond
+   * `rowsMax`.
+   */
   constructor(shape: { readonly columns: number; readonly capacity: number; readonly rowsMax?: number }) {
     this.#columns = shape.columns;
     this.#rowsMax = shape.rowsMax ?? shape.capacity;
@@ -24,12 +27,12 @@ export class NumberRows {
     return this.#cells.byteLength;
   }
 
-  /** Rows that can be added without an allocation. */
+  /** The number of rows that can be added without an allocation. */
   get spareRows(): number {
     return this.#cells.length / this.#columns - this.#length;
   }
 
-  /** Adds rows of zeros, and returns the first. */
+  /** Appends rows of zeros, and returns the index of the first one. */
   extend(rows: number): number {
     const first = this.#length;
     this.#length += rows;
@@ -51,7 +54,7 @@ export class NumberRows {
     this.#cells[row * this.#columns + column] = value;
   }
 
-  /** Overwrites a row. The source may have further columns. */
+  /** Overwrites a row with a row of `source`. Extra columns in `source` are ignored. */
   copyRow(row: number, source: NumberRows, sourceRow: number): void {
     const columns = this.#columns;
     const from = source.#cells;

@@ -1,5 +1,6 @@
 /**
- * A read-only list that may make its items on demand, so that millions of them need no object each. An array is one.
+ * A read-only list that may create its items on demand, so that millions of items need no object each. Arrays satisfy
+ * this interface.
  */
 export interface Sequence<Item> {
   readonly length: number;
@@ -7,14 +8,17 @@ export interface Sequence<Item> {
   at(index: number): Item | undefined;
 }
 
-/** The items from `from` up to `to`. */
+/** Returns the items in [from, to) as an array. */
 export function itemsOf<Item>(sequence: Sequence<Item>, from: number = 0, to: number = sequence.length): Item[] {
   const items: Item[] = [];
   for (let i = from; i < to; i++) items.push(sequence.at(i) as Item);
   return items;
 }
 
-/** The index of the last of the ascending `starts` that is at most `index`; -1 if none is. */
+/**
+ * Binary search: returns the position of the last element of the ascending `starts` that is at most `index`, or -1 if
+ * there is none.
+ */
 export function lastAtOrBelow(starts: readonly number[], index: number): number {
   let low = 0;
   let high = starts.length;

@@ -1,24 +1,24 @@
 /**
- * A stable merge sort in slices: positions 0..n-1 are brought into an order without holding the event loop. Bottom-up:
- * runs of 64 are sorted one by one, then merged pair by pair.
+ * An incremental stable merge sort. It sorts the indexes 0..n-1 in short steps, so that it does not block the event
+ * loop. It works bottom-up: runs of 64 are sorted one by one, then merged in pairs.
  */
 const RUN = 64;
-/** Comparisons for each position of a run; a merge makes one. */
+/** The cost of sorting an initial run, in comparisons per element. A merge costs one comparison per element. */
 const RUN_COMPARISONS = 6;
 
 export class SlicedSort {
   readonly #compare: (a: number, b: number) => number;
   #from: Uint32Array;
   #to: Uint32Array;
-  /** Length of the sorted runs; 0 while the first runs are made. */
+  /** The length of the sorted runs. 0 while the initial runs are being sorted. */
   #width = 0;
   /** Next position of the current pass. */
   #at = 0;
-  /** Where the current merge stands in its left and right run. */
+  /** The next positions in the left and right run of the current merge. */
   #left = 0;
   #right = 0;
 
-  /** `compare` gets positions. */
+  /** `compare` receives two indexes in 0..n-1. */
   constructor(n: number, compare: (a: number, b: number) => number) {
     this.#compare = compare;
     this.#from = new Uint32Array(n);
@@ -29,7 +29,7 @@ export class SlicedSort {
     return this.#from.byteLength + this.#to.byteLength;
   }
 
-  /** Makes about so many comparisons, with a move each; true when sorted. */
+  /** Does about `moves` comparisons and element moves. Returns true once the sort is complete. */
   step(moves: number): boolean {
     const n = this.#from.length;
     let left = moves;
@@ -62,7 +62,7 @@ export class SlicedSort {
     this.#right = Math.min(width, this.#from.length);
   }
 
-  /** Goes on with the merge at hand, up to `moves`; returns how many were made. */
+  /** Continues the current merge for at most `moves` elements, and returns how many it moved. */
   #merge(moves: number): number {
     const from = this.#from;
     const to = this.#to;
@@ -87,7 +87,7 @@ export class SlicedSort {
     return made;
   }
 
-  /** The positions in order; only after {@link step} returned true. */
+  /** The indexes in sorted order. Valid only after {@link step} has returned true. */
   get order(): Uint32Array {
     return this.#from;
   }

@@ -1,6 +1,6 @@
 /** Binary search among strings in ascending order, and their common prefixes. */
 
-/** How many are below `key`: its place, or where it would go. */
+/** Returns the number of strings less than `key`, which is its index or its insertion point. */
 export function countBelow(sorted: readonly string[], key: string): number {
   let low = 0;
   let high = sorted.length;

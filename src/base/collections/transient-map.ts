@@ -1,18 +1,19 @@
 /**
- * A map for keys that come and go all the time, such as calls. V8 gives a Map a new table again and again, and each
- * table that it gave up keeps its entries and points to the next. Once one is in the old generation, young collections
- * keep every entry that ever comes later, until the whole heap is collected. So the Map is replaced now and then, which
- * ends that chain. `IdTable` is quicker where items have ids.
+ * A Map for short-lived entries, such as calls in progress. As entries are added and deleted, V8 keeps reallocating a
+ * Map's table, and each discarded table keeps its entries and points to the next. Once one of them is in the old
+ * generation, minor collections retain all later entries until the next full collection. So this class periodically
+ * replaces its Map, which breaks that chain. `IdTable` is faster for items with integer ids.
  */
 
-/** Deletions between two replacements, beyond the size: that pays for the copy. */
+/** The Map is replaced after this many deletions plus its size, which amortizes the cost of the copy. */
 const DELETIONS_MIN = 64;
 
 export class TransientMap<Key, Value> {
   #entries: Map<Key, Value> = new Map();
   #deletions = 0;
   /**
-   * Where the last shift ended. A new iterator would step over all that was deleted: 4 s for shifting 100,000 entries.
+   * The iterator that `shift` reuses. A new iterator would have to skip all deleted entries, which takes 4 s when
+   * shifting 100,000 entries.
    */
   #front: Iterator<[Key, Value]> | undefined;
 
@@ -36,7 +37,7 @@ export class TransientMap<Key, Value> {
       this.#deletions = 0;
       this.#front = undefined;
     }
-    // It would keep the table in which it stands, with the entries that were there.
+    // Drop the iterator, because it would keep its table and that table's old entries alive.
     if (this.#entries.size === 0) this.#front = undefined;
     return value;
   }
@@ -55,7 +56,10 @@ export class TransientMap<Key, Value> {
     this.#front = undefined;
   }
 
-  /** Oldest first. Keys that are deleted meanwhile are left out; those that are added meanwhile may be. */
+  /**
+   * Iterates over the keys, oldest first. Keys deleted during the iteration are skipped. Keys added during it may be
+   * skipped too.
+   */
   *keys(): IterableIterator<Key> {
     for (const key of this.#entries.keys()) if (this.#entries.has(key)) yield key;
   }

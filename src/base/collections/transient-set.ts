@@ -1,4 +1,7 @@
-/** A set for items that come and go all the time, such as calls: see `transient-map.ts`. */
+/**
+ * A Set for short-lived items, such as calls in progress. It avoids the garbage collection problem described in
+ * `transient-map.ts`.
+ */
 import { TransientMap } from "./transient-map.ts";
 
 export class TransientSet<Item> implements Iterable<Item> {
@@ -16,14 +19,17 @@ export class TransientSet<Item> implements Iterable<Item> {
     this.#items.take(item);
   }
 
-  /** Empties the set. Returns what it held, oldest first. */
+  /** Empties the set and returns its items, oldest first. */
   takeAll(): Item[] {
     const all = [...this];
     this.#items.clear();
     return all;
   }
 
-  /** Oldest first. Items that are deleted meanwhile are left out; those that are added meanwhile may be. */
+  /**
+   * Iterates over the items, oldest first. Items deleted during the iteration are skipped. Items added during it may be
+   * skipped too.
+   */
   [Symbol.iterator](): IterableIterator<Item> {
     return this.#items.keys();
   }

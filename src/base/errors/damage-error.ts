@@ -1,4 +1,7 @@
-/** A file holds other bytes than were written to it. The storage layer throws subclasses; callers decide by field. */
+/**
+ * The error for a corrupt file, whose contents differ from what was written. The storage layer throws subclasses of it,
+ * and callers inspect its fields.
+ */
 
 export type DamagedPart = "database" | "wal";
 
@@ -10,10 +13,10 @@ export interface ByteRange {
 export interface DamagePlace {
   readonly part: DamagedPart;
   readonly path: string;
-  /** Byte offset in the file. Negative if the damage has no single place. */
+  /** The byte offset in the file. Negative if the damage has no single location. */
   readonly offset: number;
   readonly reason: string;
-  /** Set if no byte is known to be wrong, but the disk could not read these. That may pass. */
+  /** Set if the disk failed to read this range, but no byte is known to be wrong. Such a failure may be transient. */
   readonly failedRead?: ByteRange | undefined;
 }
 
@@ -35,7 +38,7 @@ export class DamageError extends Error implements DamagePlace {
   }
 }
 
-/** The damage that an error goes back to, through its causes. */
+/** Returns the DamageError in an error's chain of causes, if there is one. */
 export function damageOf(error: unknown): DamageError | undefined {
   if (error instanceof DamageError) return error;
   return error instanceof Error ? damageOf(error.cause) : undefined;

@@ -1,6 +1,6 @@
 /**
- * Texts of errno values as Go prints them: what etcd's users look for in answers and logs. A code that is not here
- * stands for itself.
+ * The messages for errno codes as Go prints them, which etcd's users search for in responses and logs. A code that is
+ * not listed is printed as it is.
  */
 export const ERRNO_TEXTS: Readonly<Record<string, string>> = {
   E2BIG: "argument list too long",

@@ -1,7 +1,7 @@
 /**
- * Expected refusals: etcd's own texts and gRPC codes. Clients map errors by their text (clientv3 rpctypes), so both are
- * contract. Two texts reach the wire with code Unknown although clients know them under another code (see
- * compatibility.md, "error codes").
+ * The expected API errors, with etcd's own messages and gRPC codes. Clients identify errors by their message (clientv3
+ * rpctypes), so both are part of the API contract. As in etcd, two messages are sent with code Unknown although client
+ * libraries know them under another code (docs/reference/compatibility.md, "Error codes").
  */
 import { GrpcCode } from "./grpc-code.ts";
 
@@ -83,7 +83,7 @@ interface ErrorRow {
 
 const row = (code: GrpcCode, message: string): ErrorRow => ({ code, message });
 
-/** Every error that etcd 3.7 names; the key is the name in etcd's vocabulary. */
+/** Every named error of etcd 3.7, keyed by etcd's name for it. */
 export const ETCD_ERRORS: Readonly<Record<EtcdErrorName, ErrorRow>> = {
   EmptyKey: row(GrpcCode.InvalidArgument, "etcdserver: key is not provided"),
   KeyNotFound: row(GrpcCode.InvalidArgument, "etcdserver: key not found"),
@@ -172,12 +172,15 @@ export const ETCD_ERRORS: Readonly<Record<EtcdErrorName, ErrorRow>> = {
 };
 
 /**
- * An expected refusal with a gRPC code and etcd's exact message. Compare by `name`d kind, never by text: `error.kind
- * === "Compacted"`.
+ * An expected API error, with a gRPC code and etcd's exact message. Compare by `kind`, never by text: `error.kind ===
+ * "Compacted"`.
  */
 export class EtcdError extends Error {
   override readonly name = "EtcdError";
-  /** Which row of {@link ETCD_ERRORS}; undefined for free texts that etcd passes on as they are. */
+  /**
+   * The error's key in {@link ETCD_ERRORS}. Undefined for an error with a free-form message, which etcd passes through
+   * unchanged.
+   */
   readonly kind: EtcdErrorName | undefined;
   readonly code: GrpcCode;
 
@@ -188,25 +191,28 @@ export class EtcdError extends Error {
   }
 }
 
-/** The error of that name, ready to throw or to return. Refusals are ordinary, so no stack is captured. */
+/** Creates the named error. These errors are routine, so no stack trace is captured. */
 export function etcdError(kind: EtcdErrorName): EtcdError {
   const { code, message } = ETCD_ERRORS[kind];
   const limit = V8Error.stackTraceLimit;
-  // With --frozen-intrinsics an assignment would throw.
+  // Use Reflect.set, because with --frozen-intrinsics an assignment would throw.
   Reflect.set(V8Error, "stackTraceLimit", 0);
   const error = new EtcdError(kind, code, message);
   Reflect.set(V8Error, "stackTraceLimit", limit);
   return error;
 }
 
-/** Throws what a check refuses. */
+/** Throws the named error that a check has returned. Does nothing for undefined. */
 export function throwRefusal(refusal: EtcdErrorName | undefined): void {
   if (refusal !== undefined) throw etcdError(refusal);
 }
 
 const V8Error = Error as unknown as { stackTraceLimit: number };
 
-/** An error with a free text, as etcd passes unmapped errors on (usually code Unknown). */
+/**
+ * Creates an error with a free-form message, like the unmapped errors that etcd passes through (usually with code
+ * Unknown).
+ */
 export function textError(code: GrpcCode, message: string): EtcdError {
   return new EtcdError(undefined, code, message);
 }

@@ -3,7 +3,7 @@ export const ExitCode = {
   Success: 0,
   Error: 1,
   BadConnection: 2,
-  /** Where the original panics. */
+  /** The exit code of a Go panic, used where etcd's tools would panic. */
   Crash: 2,
   InvalidInput: 3,
   BadFeature: 4,

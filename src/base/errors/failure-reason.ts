@@ -1,4 +1,4 @@
-/** What went wrong, in the words of whatever was thrown. */
+/** Returns the message of any thrown value. */
 export function reasonOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -23,7 +23,7 @@ export type GrpcCode = (typeof GrpcCode)[keyof typeof GrpcCode];
 /** Names as grpc-go prints them (`codes.Code.String`). */
 export const GRPC_CODE_NAMES: readonly string[] = Object.keys(GrpcCode);
 
-/** Names as the specification has them, for traces. */
+/** The names in the gRPC specification, used in traces. */
 export const GRPC_STATUS_NAMES: readonly string[] = [
   "OK",
   "CANCELLED",

@@ -1,4 +1,7 @@
-/** The status of a stream, a watch or a wait for which there is no memory now. Clients try again after Unavailable. */
+/**
+ * The gRPC status for a stream, watch or waiting call that is rejected for lack of memory. Clients retry after
+ * Unavailable.
+ */
 import { GrpcCode } from "./grpc-code.ts";
 
 export const NO_MEMORY: { readonly code: GrpcCode; readonly message: string } = {

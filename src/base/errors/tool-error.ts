@@ -1,11 +1,11 @@
 /** The error by which a command fails with a message, an exit status and a hint. */
 import { ExitCode } from "./exit-code.ts";
 
-/** Ends the program with `Error: <message>` and a status. */
+/** Makes the program print `Error: <message>` and exit with `status`. */
 export class ToolError extends Error {
   override readonly name = "ToolError";
   readonly status: ExitCode;
-  /** The next step, printed after the message. */
+  /** Advice on what to do next, printed after the message. */
   hint: string | undefined;
 
   constructor(message: string, status: ExitCode = ExitCode.Error, cause?: unknown) {

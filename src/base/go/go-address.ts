@@ -1,18 +1,18 @@
-/** Addresses as Go's net and net/netip read them, with their error texts: `host:port` and IP literals. */
+/** Parses `host:port` and IP literals as Go's net and net/netip do, with the same error texts. */
 import { goQuote } from "./go-quote.ts";
 
 export type HostPort =
   | { readonly ok: true; readonly host: string; readonly port: string }
   | { readonly ok: false; readonly reason: string };
 
-/** Go binds and dials localhost by IPv4; Node may choose ::1. */
+/** Maps "localhost" to 127.0.0.1. Go binds and dials localhost over IPv4, while Node may choose ::1. */
 export function ipv4Localhost(host: string): string {
   return host === "localhost" ? "127.0.0.1" : host;
 }
 
 /**
- * What a client names a server by in a TLS handshake: nothing for an address, and no dot behind a full name, which Go's
- * servers refuse.
+ * Returns the TLS server name (SNI) for a host. It is empty for an IP address. A trailing dot is removed, because Go's
+ * servers reject it.
  */
 export function tlsServerName(host: string): string {
   return /^[\d.]+$|:/.test(host) ? "" : host.replace(/\.+$/, "");
@@ -43,12 +43,15 @@ export function splitHostPort(text: string): HostPort {
   return { ok: true, host, port: text.slice(lastColon + 1) };
 }
 
-/** Go's net.JoinHostPort: an IPv6 address stands in brackets. */
+/** Go's net.JoinHostPort: an IPv6 address is enclosed in brackets. */
 export function joinHostPort(host: string, port: string | number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Why Go's netip.ParseAddr refuses the text, or undefined when it is an IP address (IPv6 with an optional zone). */
+/**
+ * Returns the error of Go's netip.ParseAddr for the text, or undefined if it is an IP address (IPv6 with an optional
+ * zone).
+ */
 export function ipRefusal(text: string): string | undefined {
   const why = /^[^.:%]*\./.test(text)
     ? ipv4Refusal(text)
@@ -60,7 +63,7 @@ export function ipRefusal(text: string): string | undefined {
   return why === undefined ? undefined : `ParseAddr(${goQuote(text)}): ${why}`;
 }
 
-/** An address that Go's net.ParseIP takes: no zone. */
+/** True if Go's net.ParseIP accepts the text: an IP address without a zone. */
 export function isIp(text: string): boolean {
   return !text.includes("%") && ipRefusal(text) === undefined;
 }

@@ -1,7 +1,6 @@
 /**
  * Durations in Go's text form: `1h2m3.5s`, `300ms`, `10µs`. Source of behaviour: Go's time.ParseDuration and
- * Duration.String. Inside of the server durations are milliseconds in a double; here they are whole nanoseconds in a
- * bigint.
+ * Duration.String. The rest of the server uses milliseconds as a number. This file uses whole nanoseconds as a bigint.
  */
 import { utf8 } from "../bytes.ts";
 
@@ -46,15 +45,18 @@ export function parseGoDuration(text: string): DurationResult {
   return { ok: true, ns: negative ? -total : total };
 }
 
-/** Go takes this product in doubles, so hours with many decimals come out as they do there. */
+/**
+ * Converts the fractional digits to nanoseconds. Like Go, it multiplies in floating point, so that hours with many
+ * decimals round the same way.
+ */
 function fractionNs(digits: string, unit: bigint): bigint {
-  // As many digits as fit in 63 bits.
+  // Use only as many digits as fit in 63 bits.
   let used = digits.slice(0, 19);
   if (BigInt(used) > NS_MAX) used = digits.slice(0, 18);
   return BigInt(Math.trunc(Number(used) * (Number(unit) / 10 ** used.length)));
 }
 
-/** Package time quotes byte by byte, other than strconv. */
+/** Quotes text as Go's time package does in its errors: byte by byte, unlike strconv.Quote. */
 function durationQuote(text: string): string {
   let out = '"';
   for (const byte of utf8(text)) {
@@ -65,7 +67,7 @@ function durationQuote(text: string): string {
   return `${out}"`;
 }
 
-/** Go's text of a duration: the largest unit is the hour, and below one second ms, µs or ns. */
+/** Formats a duration as Go does. The largest unit is the hour. Durations below one second use ms, µs or ns. */
 export function goDurationText(ns: bigint): string {
   if (ns < 0n) return `-${goDurationText(-ns)}`;
   if (ns === 0n) return "0s";
@@ -78,18 +80,18 @@ export function goDurationText(ns: bigint): string {
   return minutes < 60n ? `${minutes}m${seconds}` : `${minutes / 60n}h${minutes % 60n}m${seconds}`;
 }
 
-/** Go's text of a duration in milliseconds, exact to the nanosecond. */
+/** Like {@link goDurationText}, for a duration in milliseconds. It is rounded to the nanosecond. */
 export function goDurationTextMs(ms: number): string {
   const whole = Math.trunc(ms);
   return goDurationText(BigInt(whole) * 1_000_000n + BigInt(Math.round((ms - whole) * 1_000_000)));
 }
 
-/** Nanoseconds as milliseconds in a double. */
+/** Converts nanoseconds to fractional milliseconds. */
 export function nsToMs(ns: bigint): number {
   return Number(ns / 1_000_000n) + Number(ns % 1_000_000n) / 1_000_000;
 }
 
-/** value / 10^digits without trailing zeros. */
+/** Formats value / 10^digits as a decimal without trailing zeros. */
 function fraction(value: bigint, digits: number): string {
   const scale = 10n ** BigInt(digits);
   const tail = (value % scale).toString().padStart(digits, "0").replace(/0+$/, "");

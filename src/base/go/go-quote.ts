@@ -1,20 +1,20 @@
-/** Text in double quotes as Go's strconv.Quote writes it: etcd's messages show values so (`%q`). */
+/** Quotes text as Go's strconv.Quote does. etcd's messages show values in this form (`%q`). */
 import { latin1, latin1Bytes, utf8, utf8Text } from "../bytes.ts";
 import { sizeOfCharacter } from "../text/raw-text.ts";
 
 const BELL = 7;
-/** Of the escapes for the characters from the bell on. */
+/** The escape letters for the character codes from 7 (`\a`) to 13 (`\r`). */
 const CONTROL_LETTERS = "abtnvfr";
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const LOWER_X = 0x78;
 const HEX_DIGITS = "0123456789abcdef";
-/** `\u0080`. */
+/** The length of the longest escape of a one-byte character, such as `\u0080`. */
 const LATIN1_FORM_BYTES_MAX = 6;
 
-/** Quotes the text; control characters and what has no glyph become escapes. */
+/** Quotes the text, and escapes control characters and unprintable characters. */
 export function goQuote(text: string): string {
-  // A name of a megabyte put together character by character takes a tenth of a second.
+  // Fast paths. Building the result character by character takes a tenth of a second for a name of one megabyte.
   if (/^[ !#-[\]-~]*$/.test(text)) return `"${text}"`;
   if (!/[\u0100-\uffff]/.test(text)) return `"${escapedLatin1(text)}"`;
   let out = '"';
@@ -22,7 +22,10 @@ export function goQuote(text: string): string {
   return `${out}"`;
 }
 
-/** Headers come as one character per byte, a megabyte from anybody: the form of each is worked out once, and copied. */
+/**
+ * Escapes text with one character per byte, such as a header, of which any client can send a megabyte. The escape of
+ * each byte value is computed once and cached.
+ */
 function escapedLatin1(text: string): string {
   const forms: Uint8Array[] = [];
   const out = new Uint8Array(LATIN1_FORM_BYTES_MAX * text.length);
@@ -41,20 +44,21 @@ function escaped(character: string): string {
   if (point === QUOTE || point === BACKSLASH) return `\\${character}`;
   if (hasLetter(point)) return `\\${CONTROL_LETTERS[point - BELL]}`;
   if (point < 0x20 || point === 0x7f) return `\\x${hex(point, 2)}`;
-  // A byte that was not UTF-8, as raw-text.ts has it.
+  // A lone surrogate in this range represents a byte that was not valid UTF-8 (see raw-text.ts).
   if (point >= 0xdc80 && point <= 0xdcff) return `\\x${hex(point - 0xdc00, 2)}`;
   if (point < 0x7f || /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u.test(character)) return character;
   return point < 0x10000 ? `\\u${hex(point, 4)}` : `\\U${hex(point, 8)}`;
 }
 
-/** %q of one character. */
+/** Quotes one character as Go's `%q` quotes a rune. */
 export function goQuoteRune(character: string): string {
   return character === "'" ? "'\\''" : character === '"' ? `'"'` : `'${goQuote(character).slice(1, -1)}'`;
 }
 
-/** %q of bytes, those that are not UTF-8 as \xNN. */
+/** Quotes bytes as Go's `%q` does. Bytes that are not valid UTF-8 become \xNN. */
 export function goQuoteBytes(bytes: Uint8Array): string {
-  // No escape is longer than four times its bytes. Whole values are printed so: no string is made for each byte.
+  // An escape is at most four times as long as its input. Whole values are quoted here, so write to a buffer instead of
+  // creating a string per byte.
   const out = new Uint8Array(4 * bytes.length);
   let end = 0;
   for (let at = 0; at < bytes.length; ) {
@@ -66,7 +70,7 @@ export function goQuoteBytes(bytes: Uint8Array): string {
   return `"${utf8Text(out.subarray(0, end))}"`;
 }
 
-/** Of a byte that is a character, or part of none. Returns where its form ends. */
+/** Writes the quoted form of an ASCII byte, or of a byte that is not valid UTF-8. Returns the offset after it. */
 function writeByte(out: Uint8Array, start: number, byte: number): number {
   let end = start;
   const isPrintable = byte >= 0x20 && byte < 0x7f;

@@ -1,19 +1,21 @@
 /**
- * Sorting with the ties of Go's sort.Sort: a pattern-defeating quicksort, which leaves equal elements in an order of
- * its own. Wherever etcd keeps or shows what it sorted that way, members of one cluster agree only if they leave ties
- * alike. The order is a function of length and comparisons alone. (Source of behaviour: Go's package sort since 1.19;
+ * A sort that orders equal elements exactly as Go's unstable sort.Sort does (pattern-defeating quicksort). Where etcd
+ * stores or returns a list sorted that way, the members of a mixed cluster agree only if they order ties identically.
+ * The order depends only on the length and the comparison results. (Source of behaviour: Go's package sort since 1.19;
  * the algorithm is in https://arxiv.org/abs/2106.05123.)
  *
- * Up to twelve elements it is insertion sort, which is stable.
+ * Up to twelve elements, it uses insertion sort, which is stable.
  */
 
 const INSERTION_MAX = 12;
-/** From here on pivots are medians of medians, and nearly sorted input is mended by shifting. */
+/**
+ * From this length on, the pivot is a median of medians, and nearly sorted input is fixed by a partial insertion sort.
+ */
 const LONG = 50;
 const MEDIAN_SWAPS_MAX = 12;
 const SHIFTS_MAX = 5;
 
-/** Sorts in place. `less` is a strict order; it sees elements, never positions. */
+/** Sorts in place. `less` must be a strict ordering. It receives elements, not indexes as in Go. */
 export function goSort<T>(items: T[], less: (a: T, b: T) => boolean): void {
   const limit = items.length === 0 ? 0 : 32 - Math.clz32(items.length);
   new GoSort(items, less).range(0, items.length, limit);
@@ -22,7 +24,10 @@ export function goSort<T>(items: T[], less: (a: T, b: T) => boolean): void {
 class GoSort<T> {
   readonly #items: T[];
   readonly #less: (a: T, b: T) => boolean;
-  /** Exchanges that the last choice of a pivot had to make in its head. */
+  /**
+   * How many out-of-order pairs the last pivot selection saw. None suggests sorted input, and the maximum suggests
+   * reversed input.
+   */
   #medianSwaps: number;
 
   constructor(items: T[], less: (a: T, b: T) => boolean) {
@@ -31,7 +36,7 @@ class GoSort<T> {
     this.#medianSwaps = 0;
   }
 
-  /** Sorts [from, to); after `limit` bad pivots by heap. */
+  /** Sorts [from, to). Falls back to heapsort after `limit` bad pivots. */
   range(from: number, to: number, limit: number): void {
     let wasBalanced = true;
     let wasPartitioned = true;
@@ -55,7 +60,8 @@ class GoSort<T> {
       }
       if (wasBalanced && wasPartitioned && looksSorted && this.#mend(from, to)) return;
       if (from > 0 && !this.#isLess(from - 1, pivot)) {
-        // The pivot equals what stands before the range, so all its equals go first and are done.
+        // The pivot equals the element before the range, so it is the minimum. Move all equal elements to the front and
+        // skip them.
         from = this.#partitionEqual(from, to, pivot);
         continue;
       }
@@ -85,7 +91,7 @@ class GoSort<T> {
     this.#items[j] = item;
   }
 
-  /** Moves the element down until its left neighbour is not greater, never below `floor`. */
+  /** Moves an element left until its left neighbour is not greater, but not past index `floor`. */
   #sink(at: number, floor: number): void {
     for (let i = at; i > floor && this.#isLess(i, i - 1); i--) this.#swap(i, i - 1);
   }
@@ -114,7 +120,9 @@ class GoSort<T> {
     return [b, a];
   }
 
-  /** Puts a few neighbours that stand the wrong way into place; true when the range is sorted then. */
+  /**
+   * Partial insertion sort: fixes a few adjacent pairs that are out of order. Returns true if the range is then sorted.
+   */
   #mend(from: number, to: number): boolean {
     let at = from + 1;
     for (let shifts = 0; shifts < SHIFTS_MAX; shifts++) {
@@ -122,14 +130,18 @@ class GoSort<T> {
       if (at === to) return true;
       if (to - from < LONG) return false;
       this.#swap(at, at - 1);
-      // Go sinks the smaller one without regard to the range's start: what stands before is not greater.
+      // Like Go, move the smaller element left without checking the start of the range. The elements before the range
+      // are not greater.
       if (at - from >= 2) this.#sink(at - 1, 0);
       for (let i = at + 1; i < to && this.#isLess(i, i - 1); i++) this.#swap(i, i - 1);
     }
     return false;
   }
 
-  /** Smaller ones before the pivot, the rest behind it. `untouched` when they stood so already. */
+  /**
+   * Moves smaller elements before the pivot and the rest after it. `untouched` is true if the range was already
+   * partitioned.
+   */
   #partition(from: number, to: number, pivot: number): { readonly middle: number; readonly untouched: boolean } {
     this.#swap(from, pivot);
     let i = from + 1;
@@ -145,7 +157,7 @@ class GoSort<T> {
     }
   }
 
-  /** Those equal to the pivot first; gives where the greater ones begin. */
+  /** Moves the elements equal to the pivot to the front. Returns the index of the first greater element. */
   #partitionEqual(from: number, to: number, pivot: number): number {
     this.#swap(from, pivot);
     let i = from + 1;
@@ -158,7 +170,10 @@ class GoSort<T> {
     }
   }
 
-  /** Three exchanges around the middle, by a random sequence that the length seeds. */
+  /**
+   * Breaks up patterns: swaps three elements near the middle with pseudo-random ones. The generator is seeded with the
+   * length.
+   */
   #scatter(from: number, to: number): void {
     const length = to - from;
     const mask = (1n << BigInt(length.toString(2).length)) - 1n;

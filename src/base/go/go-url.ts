@@ -1,26 +1,26 @@
 /**
- * URLs as Go's net/url reads and prints them, and etcd's rules for lists of them (client/pkg/types/urls.go), with their
- * error texts. The platform's URL class differs in what it takes and in how it prints (it adds slashes, drops default
- * ports), so it is not used.
+ * Parses and formats URLs as Go's net/url does, and applies etcd's rules for URL lists (client/pkg/types/urls.go), with
+ * the same error texts. JavaScript's URL class is not used, because it accepts different input and formats differently
+ * (it adds slashes and drops default ports).
  */
 import { utf8, utf8Text } from "../bytes.ts";
 import { ipRefusal, isIpv4, splitHostPort } from "./go-address.ts";
 import { goQuote } from "./go-quote.ts";
 import { withBracketHint } from "./url-brackets.ts";
 
-/** A URL as Go reads it, in its parts and as it was written. */
+/** A URL parsed as Go parses it: its components and its full text. */
 export interface GoUrl {
-  /** Lowercase: http, https, unix, unixs for URLs that passed `parseUrlList`. */
+  /** The scheme in lowercase. It is http, https, unix or unixs for URLs from `parseUrlList`. */
   readonly scheme: string;
-  /** Host with port and brackets, as `host:port` is given to listeners; empty for `unix:/path`. */
+  /** The host with its port and any brackets, as passed to listeners. Empty for `unix:/path`. */
   readonly host: string;
   /** Host without port and brackets. */
   readonly hostname: string;
-  /** Digits, or empty. */
+  /** The port as digits, or empty if there is none. */
   readonly port: string;
   /** Decoded path, with its leading slash. */
   readonly path: string;
-  /** The whole URL as Go's String prints it: what etcd compares, sorts and stores. */
+  /** The whole URL as Go's URL.String formats it. etcd compares, sorts and stores this form. */
   readonly text: string;
 }
 
@@ -75,17 +75,17 @@ export function parseUrlList(texts: readonly string[]): UrlListResult {
   return { ok: true, urls: urls.sort((a, b) => (a.text < b.text ? -1 : a.text > b.text ? 1 : 0)) };
 }
 
-/** As etcd stores and logs them. */
+/** Returns the URLs in the text form that etcd stores and logs. */
 export function urlTexts(urls: readonly GoUrl[]): string[] {
   return urls.map((url) => url.text);
 }
 
-/** Whether it is spoken over TLS. */
+/** Whether the URL's scheme uses TLS. */
 export function isSecure({ scheme }: Pick<GoUrl, "scheme">): boolean {
   return scheme === "https" || scheme === "unixs";
 }
 
-/** A URL of that scheme and host, without more: `https://10.0.0.1:2380`. */
+/** Builds a URL from only a scheme and a host, such as `https://10.0.0.1:2380`. */
 export function hostUrl(scheme: string, host: string): GoUrl {
   return { ...split(host), scheme, path: "", text: `${scheme}://${percentEncode(host, "host")}` };
 }
@@ -218,7 +218,7 @@ function print(parts: Parts, fragment: string, rawFragment: string): string {
 
 type Mode = "host" | "zone" | "user" | "path" | "fragment";
 
-/** Characters besides letters, digits and `-_.~` that stand unescaped. */
+/** The characters that need no escaping in each URL component, besides letters, digits and `-_.~`. */
 const PLAIN: Readonly<Record<Mode, string>> = {
   host: "!$&'()*+,;=:[]<>\"",
   zone: "!$&'()*+,;=:[]<>\"",
@@ -231,7 +231,7 @@ function isPlain(character: string, mode: Mode): boolean {
   return /[A-Za-z0-9\-_.~]/.test(character) || PLAIN[mode].includes(character);
 }
 
-/** The text as it was written when that is a valid spelling of the value, else the value escaped. */
+/** Returns the original text `raw` if it is a valid encoding, and otherwise `value` percent-encoded. */
 function keepOrEscape(value: string, raw: string, mode: "path" | "fragment"): string {
   if (value === "*" && mode === "path") return "*";
   for (const c of raw)
@@ -239,7 +239,10 @@ function keepOrEscape(value: string, raw: string, mode: "path" | "fragment"): st
   return raw;
 }
 
-/** What most texts are made of stands for itself, a colon in all but the name of a user. */
+/**
+ * The fast path: matches text that needs no encoding or decoding. The exception is a colon, which must be escaped in a
+ * user name.
+ */
 const ORDINARY = /^[-\w.~:]*$/;
 
 function percentEncode(text: string, mode: Mode): string {
@@ -262,7 +265,7 @@ function percentDecode(text: string, mode: Mode): string {
       const sequence = utf8Text(raw.subarray(i, i + 3));
       const value = /^%[0-9a-fA-F]{2}$/.test(sequence) ? Number.parseInt(sequence.slice(1), 16) : -1;
       if (value < 0) throw new Refusal(`invalid URL escape ${goQuote(sequence)}`);
-      // In hosts only bytes that are not ASCII may be escaped, and "%" of an IPv6 zone.
+      // In a host, only non-ASCII bytes and the "%" of an IPv6 zone may be escaped.
       if (mode === "host" && value < 128 && sequence !== "%25")
         throw new Refusal(`invalid URL escape ${goQuote(sequence)}`);
       if (

@@ -1,7 +1,9 @@
-/** The usual mistakes with square brackets in a URL or an endpoint. Go's errors for them name something else. */
+/**
+ * Hints for common mistakes with square brackets in a URL or an endpoint, for which Go's error messages are misleading.
+ */
 import { ipRefusal, isIpv4 } from "./go-address.ts";
 
-/** What to write instead of an address that was refused. Undefined if its brackets are not the cause. */
+/** Suggests a correction for a rejected address. Returns undefined if its brackets are not the cause. */
 export function bracketHint(text: string): string | undefined {
   if (/^\[["' ]*\w+:\/\//.test(text) || /^[^[]*\]$/.test(text) || /\]:\d+["' ]*\]$/.test(text))
     return "write a list of URLs without brackets or quotes, separated by commas";

@@ -1,13 +1,14 @@
 /**
- * Many short byte arrays cut from shared slabs. A fresh ArrayBuffer costs several hundred nanoseconds and the collector
- * counts it as external memory; a view of a slab costs about a fifth (bench/mvcc.ts). A slab lives as long as any view
- * of it: only for bytes that die together soon, such as the write buffer of the backend.
+ * A slab allocator for short byte arrays. A new ArrayBuffer costs several hundred nanoseconds and counts as external
+ * memory for the garbage collector. A view of a shared slab costs about a fifth of that (bench/mvcc.ts). A slab stays
+ * alive as long as any view of it, so use this only for bytes that are released together and soon, such as the
+ * backend's write buffer.
  */
 import { assert } from "../assert.ts";
 import { unfilledBuffer } from "../platform.ts";
 
 const SLAB_BYTES = 64 * 1024;
-/** Longer ones have memory of their own. */
+/** Arrays longer than this get their own buffer instead of a part of a slab. */
 export const SHARED_BYTES_MAX: number = 8 * 1024;
 
 interface SlabSizes {
@@ -28,9 +29,9 @@ export class ByteSlab {
     this.#used = 0;
   }
 
-  /** Bytes that the caller owns, and writes in full. */
+  /** Allocates uninitialized bytes. The caller owns them and must overwrite all of them. */
   take(bytes: number): Uint8Array {
-    // A size of NaN (a length of undefined) would make every later piece the same bytes.
+    // Reject NaN (from an undefined length), which would make all later allocations overlap.
     assert(bytes >= 0, "a size is a number");
     if (bytes > this.#sharedBytesMax) return new Uint8Array(unfilledBuffer(bytes));
     if (this.#used + bytes > this.#slab.byteLength) {
@@ -42,7 +43,7 @@ export class ByteSlab {
     return view;
   }
 
-  /** A copy that the caller owns. */
+  /** Copies the bytes into a slab. The caller owns the copy. */
   copy(bytes: Uint8Array): Uint8Array {
     const copy = this.take(bytes.length);
     copy.set(bytes);

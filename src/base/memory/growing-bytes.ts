@@ -1,31 +1,34 @@
 /**
- * Bytes that arrive in pieces and are read as one array, in linear time however small the pieces are. Views of them
- * stay valid.
+ * A growable buffer that collects chunks into one contiguous array, in linear time however small the chunks are.
+ * Existing views of it stay valid.
  */
 import { EMPTY_BYTES } from "../bytes.ts";
 
-/** Towards an announced length: a megabyte is moved once, and who only announces one gets no memory for it. */
+/**
+ * The growth factor while the total length is known in advance. A megabyte is then copied only once, yet a peer that
+ * announces a large length without sending it causes no large allocation.
+ */
 const ANNOUNCED_GROWTH = 8;
 
 export class GrowingBytes {
   #bytes: Uint8Array = EMPTY_BYTES;
-  /** Free bytes of our own behind them. */
+  /** The spare capacity after `#bytes` in the buffer that this object allocated. */
   #room = 0;
-  /** Those before them, which stay for as long as they do. */
+  /** The number of dropped bytes before `#bytes`. They stay in memory as long as the same buffer is in use. */
   #dropped = 0;
 
   get bytes(): Uint8Array {
     return this.#bytes;
   }
 
-  /** With the room for more, and what was dropped from the same memory. */
+  /** The memory in use, including spare capacity and the dropped bytes in the same buffer. */
   get heldBytes(): number {
     return this.#dropped + this.#bytes.length + this.#room;
   }
 
   /**
-   * The piece must not change afterwards: a first one is not copied. `announcedBytes`: how many there will be in the
-   * end, as far as is known.
+   * Appends a chunk. The caller must not modify it afterwards, because the first chunk is not copied. `announcedBytes`
+   * is the expected total length, if known.
    */
   append(piece: Uint8Array, announcedBytes: number = 0): void {
     const { length } = this.#bytes;
@@ -47,7 +50,7 @@ export class GrowingBytes {
     this.#room -= piece.length;
   }
 
-  /** Forgets the first `count` bytes, or all. */
+  /** Discards the first `count` bytes, or all bytes by default. */
   drop(count: number = this.#bytes.length): void {
     if (count < this.#bytes.length) {
       this.#bytes = this.#bytes.subarray(count);

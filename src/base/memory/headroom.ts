@@ -1,22 +1,22 @@
 /**
- * Memory for a large message that will become a field of another one: with headroom and tailroom, so that the outer
- * message is made without a copy.
+ * Allocates a large message with spare bytes before it (headroom) and after it (tailroom), so that it can become a
+ * field of an outer message without being copied.
  *
  *     | isWrapped: 1 byte | 7 | message | 128 |
  *
- * The message itself is never changed. The room around it belongs to the first caller that wraps it.
+ * The message itself is never changed. The spare bytes belong to the first caller that wraps it.
  */
 import { unfilledBuffer } from "../platform.ts";
 
 /**
- * That byte, a tag and the longest length. Less than the head of an HTTP/2 frame, which is how `isGathered`
- * (codec/grpc) tells such memory from lent one.
+ * Space for the isWrapped byte, a protobuf tag and the longest length. It is less than an HTTP/2 frame header, which is
+ * how `isGathered` (codec/grpc) distinguishes this memory from a borrowed view of a socket buffer.
  */
 const HEADROOM_BYTES = 8;
-/** Fields that follow it, with a name or two. */
+/** Space for the outer message's fields that follow the inner one, including one or two names. */
 const TAILROOM_BYTES = 128;
 
-/** An array of that many bytes; the caller writes it in full. */
+/** Allocates `size` uninitialized bytes with headroom and tailroom. The caller must overwrite all of them. */
 export function allocateWithHeadroom(size: number): Uint8Array {
   const memory = new Uint8Array(unfilledBuffer(HEADROOM_BYTES + size + TAILROOM_BYTES));
   memory[0] = 0;
@@ -24,8 +24,8 @@ export function allocateWithHeadroom(size: number): Uint8Array {
 }
 
 /**
- * The message with so many bytes before and behind it, which the caller writes; undefined when there is no such room,
- * or it is taken.
+ * Returns a view of the message extended by the given numbers of bytes before and after it, for the caller to fill in.
+ * Returns undefined if the message lacks that space, or has already been wrapped.
  */
 export function wrapInPlace(message: Uint8Array, beforeBytes: number, behindBytes: number): Uint8Array | undefined {
   const { byteOffset, length } = message;

@@ -1,6 +1,6 @@
 /**
- * One buffer for a sequence of short-lived messages. While it is in use, and for a message that does not fit, callers
- * get fresh memory. So a release that is late or never comes costs allocations, but overwrites nothing.
+ * One reusable buffer for a sequence of short-lived messages. Callers get newly allocated memory while the buffer is in
+ * use, or if a message does not fit. So a late or missing release costs allocations, but never overwrites data.
  */
 import { unfilledBuffer } from "../platform.ts";
 
@@ -13,7 +13,7 @@ export class ReusedBuffer {
     this.#bytesMax = bytesMax;
   }
 
-  /** The caller must write every byte. */
+  /** Returns `length` bytes with arbitrary contents. The caller must overwrite all of them. */
   take(length: number): Uint8Array {
     if (this.#inUse !== undefined || length > this.#bytesMax) return new Uint8Array(length);
     this.#buffer ??= unfilledBuffer(this.#bytesMax);
@@ -21,7 +21,7 @@ export class ReusedBuffer {
     return this.#inUse;
   }
 
-  /** Takes a result of {@link take} that nobody reads any more. A repeated release does nothing. */
+  /** Releases a result of {@link take} that is no longer in use. A repeated release does nothing. */
   release(bytes: Uint8Array): void {
     if (bytes === this.#inUse) this.#inUse = undefined;
   }

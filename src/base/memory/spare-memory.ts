@@ -1,6 +1,6 @@
 /**
- * Memory that long work is done with, for the next such work. V8 collects the whole heap after every 64 MB of fresh
- * memory outside of it. The memory is held weakly: when nobody needs it any more, the next collection takes it.
+ * A pool of large buffers for long-running work. Reuse matters because V8 runs a full collection after every 64 MB of
+ * new off-heap memory. The pool is held by a WeakRef, so the next collection frees the buffers that are not in use.
  */
 export class SpareMemory {
   readonly #make: (length: number) => Uint8Array;
@@ -11,17 +11,17 @@ export class SpareMemory {
     this.#spare = undefined;
   }
 
-  /** At least so many bytes; contents undefined. */
+  /** Returns a buffer of at least `length` bytes, with arbitrary contents. */
   take(length: number): Uint8Array {
     const spare = this.#spare?.deref() ?? [];
     const at = spare.findLastIndex((bytes) => bytes.length >= length);
     if (at >= 0) return spare.splice(at, 1)[0]!;
-    // One that is too short makes room, so that there are never more than were in use at once.
+    // Discard one buffer that is too short, so that the pool never has more buffers than were in use at once.
     spare.pop();
     return this.#make(length);
   }
 
-  /** Nobody reads into it or looks at it any more. */
+  /** Returns a buffer to the pool. There must be no pending I/O on it, and no further use of it. */
   giveBack(bytes: Uint8Array): void {
     const spare = this.#spare?.deref();
     if (spare === undefined) this.#spare = new WeakRef([bytes]);
@@ -30,8 +30,9 @@ export class SpareMemory {
 }
 
 /**
- * Memory that V8 does not count towards its next collection, since it could be shared. Only for work that gives all of
- * it back: what is dropped stays until something else causes a collection.
+ * Allocates a SharedArrayBuffer, which V8 does not count towards triggering a garbage collection. Use it only for work
+ * that returns all its buffers to a pool, because a dropped buffer stays in memory until something else triggers a
+ * collection.
  */
 export function uncountedMemory(length: number): Uint8Array {
   return new Uint8Array(new SharedArrayBuffer(length));

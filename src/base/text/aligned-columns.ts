@@ -1,4 +1,4 @@
-/** The plain columns of our own reports. etcd's boxed tables are in `cli/print/table.ts`. */
+/** Borderless column layout for the reports that etcd-ts adds. etcd's boxed tables are in `cli/print/table.ts`. */
 
 /** One line for each row, with two spaces between columns. The last column is not padded. */
 export function alignedColumns(rows: readonly (readonly string[])[], side: "left" | "right"): string[] {

@@ -1,13 +1,13 @@
 /**
  * JSON with 64-bit integers, as Go's encoding/json reads and writes it.
  *
- * Member IDs exceed 2^53 and stand as plain numbers in etcd's JSON (bucket `members`, `/members`, ConfChange.context,
+ * Member IDs exceed 2^53 and appear as plain numbers in etcd's JSON (bucket `members`, `/members`, ConfChange.context,
  * confState), where JSON.parse would round them. Here an integer outside the safe range becomes a bigint, and a bigint
  * prints as a plain number.
  *
- * Writing keeps Go's form: no spaces, `<`, `>`, `&`, U+2028 and U+2029 escaped, fields in the order the caller gave;
- * fields that are undefined are left out (Go's omitempty is the caller's choice). Use a Map where keys may look like
- * array indexes: JavaScript objects move those to the front.
+ * The output matches Go's: no spaces; `<`, `>`, `&`, U+2028 and U+2029 escaped; fields in the caller's order. Undefined
+ * fields are omitted, which lets the caller implement Go's omitempty. Use a Map where keys may look like array indexes,
+ * because JavaScript objects move those to the front.
  */
 
 export type JsonValue = null | boolean | number | bigint | string | JsonStructure;
@@ -17,7 +17,9 @@ export interface JsonObject {
 }
 export type JsonMap = ReadonlyMap<string, JsonValue | undefined>;
 
-/** A list whose items are made one by one while it is written: all of a long one would not fit into the heap. */
+/**
+ * A list whose items are created one at a time during serialization, because a long list would not fit into the heap.
+ */
 export class LazyJsonList {
   readonly length: number;
   readonly at: (index: number) => JsonValue;
@@ -32,7 +34,10 @@ export class LazyJsonList {
   }
 }
 
-/** What {@link parseBigJson} gives: never a Map. Objects have no prototype, so `__proto__` is a plain key. */
+/**
+ * A value returned by {@link parseBigJson}. It never contains a Map. Objects have no prototype, so `__proto__` is a
+ * plain key.
+ */
 export type ParsedJson = null | boolean | number | bigint | string | readonly ParsedJson[] | ParsedJsonObject;
 export interface ParsedJsonObject {
   readonly [key: string]: ParsedJson;
@@ -42,7 +47,7 @@ export type JsonResult =
   | { readonly ok: true; readonly value: ParsedJson }
   | { readonly ok: false; readonly reason: string; readonly offset: number };
 
-/** Deepest nesting that is read. */
+/** The maximum nesting depth that the parser accepts. */
 export const JSON_DEPTH_MAX = 500;
 
 /** Parses one JSON document; integers beyond 2^53 are bigint. The last of several equal keys wins, as in Go. */
@@ -56,7 +61,7 @@ export function parseBigJson(text: string): JsonResult {
   }
 }
 
-/** The compact text. A number that is not finite is a bug of the caller. */
+/** Serializes a value without whitespace. Throws RangeError for a number that is not finite. */
 export function stringifyBigJson(value: JsonValue): string {
   switch (typeof value) {
     case "string":
@@ -72,7 +77,10 @@ export function stringifyBigJson(value: JsonValue): string {
   }
 }
 
-/** The text of {@link stringifyBigJson} and then `end`, for results that may be too long for one string. */
+/**
+ * Yields the output of {@link stringifyBigJson} in chunks, followed by `end`. For results that may be too long for one
+ * string.
+ */
 export function* bigJsonPieces(value: JsonValue, end: string): Generator<string> {
   let separator = "";
   if (isList(value)) {
@@ -166,7 +174,7 @@ class JsonSyntaxError extends Error {
 }
 
 const NUMBER = /-?(?:0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?/y;
-// Everything but quotation mark, backslash and control characters.
+// Matches a run of string characters other than quotation marks, backslashes and control characters.
 const PLAIN = /[ !#-[\]-\uffff]*/y;
 
 class JsonReader {
@@ -247,7 +255,7 @@ class JsonReader {
     return items;
   }
 
-  /** After an item: true at the closing bracket, false after a comma. */
+  /** Consumes the delimiter after an item. Returns true for the closing bracket, and false for a comma. */
   #closes(bracket: "}" | "]"): boolean {
     this.#space();
     const next = this.#text[this.#at];

@@ -1,7 +1,10 @@
 /** Splits file paths for the layers without `node:path`. A backslash is a separator only on Windows. */
 import { isWindows } from "../platform.ts";
 
-/** `\\?\UNC\host\share\`, `\\host\share\`, `\\?\C:\`, `C:\`, `C:` or `\`, after backslashes became slashes. */
+/**
+ * Matches the root of a Windows path whose backslashes were replaced by slashes: `\\?\UNC\host\share\`,
+ * `\\host\share\`, `\\?\C:\`, `C:\`, `C:` or `\`.
+ */
 const WINDOWS_ROOT = /^(?:\/\/(?:\?\/UNC\/)?[^/]+\/[^/]+|[a-z]:)?\/?/i;
 
 function split(path: string): { parent: string; name: string } {

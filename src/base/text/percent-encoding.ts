@@ -1,6 +1,6 @@
 /**
- * `%NN` in paths and in gRPC's status messages. Strangers may send a megabyte of them: no string is made and no
- * function called for each.
+ * Percent-encoding (`%NN`) for paths and gRPC status messages. An untrusted client can send a megabyte of escapes, so
+ * the loops work on byte arrays and create no string per escape.
  */
 import { latin1, latin1Bytes, utf8, utf8Text } from "../bytes.ts";
 import { hexValue } from "./hex-value.ts";
@@ -8,7 +8,9 @@ import { hexValue } from "./hex-value.ts";
 const PERCENT = 0x25;
 const HEX_DIGITS = "0123456789ABCDEF";
 
-/** A function that writes a text as UTF-8 with escapes, but for the ASCII characters that `plain` matches. */
+/**
+ * Returns a function that percent-encodes a text's UTF-8 bytes, except for the ASCII characters that `plain` matches.
+ */
 export function percentEncoder(plain: RegExp): (text: string) => string {
   let isPlain: readonly boolean[] | undefined;
   return (text) => {
@@ -29,7 +31,7 @@ export function percentEncoder(plain: RegExp): (text: string) => string {
   };
 }
 
-/** The text that a header's value (one character per byte) stands for; malformed escapes stay as they are. */
+/** Decodes a percent-encoded header value (one character per byte) to text. Malformed escapes are left unchanged. */
 export function percentDecoded(value: string): string {
   const bytes = latin1Bytes(value);
   let end = 0;

@@ -1,20 +1,20 @@
 /**
- * Every command that we print for users to paste is built here, and marked as reading or changing.
+ * Builds the shell commands that are printed for users to paste. Each is tagged as `reading` (read-only) or `changing`.
  *
  *     reading`etcdutl backup list ${url}`
  *     changing`${etcdctl(endpoint)} member update ${id} --peer-urls=PEER_URL`
  *
- * White space in the template separates words. An inserted string stays inside its word whatever it contains, and an
- * inserted array gives one word for each element. Words in capitals are placeholders. A changing command deletes or
- * overwrites no more than the text beside it names, also when its placeholders are left as they are.
+ * Whitespace in the template separates words. An interpolated string stays inside its word whatever it contains, and an
+ * interpolated array adds one word per element. Words in capitals are placeholders. A changing command must not delete
+ * or overwrite more than the accompanying text says, even if it is run with its placeholders unchanged.
  */
 import { assert } from "../assert.ts";
 import { shellCommand } from "./shell-quote.ts";
 
-/** `changing`: it writes to a cluster, a backup or a file, or starts a member. */
+/** `changing` means that the command writes to a cluster, a backup or a file, or starts a member. */
 export type CommandEffect = "reading" | "changing";
 
-/** Unquoted words. Print them with `shellCommand()`, `wrappedCommand()` or `inlineCommand()`. */
+/** The unquoted words of a command. Print them with `shellCommand()`, `wrappedCommand()` or `inlineCommand()`. */
 export type PrintedCommand = readonly string[] & { readonly effect: CommandEffect };
 
 type Inserted = string | number | bigint | readonly string[];
@@ -27,7 +27,7 @@ export function changing(template: TemplateStringsArray, ...values: readonly Ins
   return build("changing", template, values);
 }
 
-/** In backquotes, for use in a sentence. */
+/** Formats a command in backquotes, for use in a sentence. */
 export function inlineCommand(command: PrintedCommand): string {
   return `\`${shellCommand(command)}\``;
 }

@@ -1,4 +1,4 @@
-/** Sizes and long durations as operators write them. */
+/** Parses sizes and long durations in the forms that operators write, such as `8GiB` and `7d`. */
 import { type DurationResult, parseGoDuration } from "../go/go-duration.ts";
 
 export type SizeResult =

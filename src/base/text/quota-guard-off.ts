@@ -1,4 +1,7 @@
-/** Why the quota guard is off, and what turns it on. Members log these texts, and doctor prints them. */
+/**
+ * Messages that explain why the quota guard (`--quota-guard`) is off, and how to enable it. Members log them, and
+ * `etcdctl doctor` prints them.
+ */
 export const GUARD_OFF = {
   never: "--quota-guard is never; set it to kubernetes or always",
   "no-maintenance": "--quota-guard needs --auto-maintenance, which is false; set it to true",

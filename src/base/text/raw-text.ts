@@ -1,19 +1,22 @@
 /**
- * Bytes as text without loss, as by Python's error handler "surrogateescape": what is not UTF-8 travels through
- * strings as lone surrogates, U+DC80..U+DCFF for the bytes 0x80..0xff, which no UTF-8 gives. Command lines, keys that
- * are printed and what a user types may hold such bytes.
+ * Lossless conversion between bytes and strings, like Python's "surrogateescape" error handler. Bytes 0x80..0xff that
+ * are not valid UTF-8 become the lone surrogates U+DC80..U+DCFF, which valid UTF-8 never decodes to. Command lines,
+ * printed keys and user input may contain such bytes.
  */
 import { concatBytes, utf8, utf8Text, utf8TextStrict } from "../bytes.ts";
 
-/** By code points: the second half of a surrogate pair may lie in this range too. */
+/**
+ * Matches an escaped byte. The `u` flag matches by code point, because the second half of a valid surrogate pair can
+ * also be in this range.
+ */
 const RAW = /[\udc80-\udcff]/u;
 
-/** True when the text has bytes that are not UTF-8. */
+/** True if the text contains escaped bytes that were not valid UTF-8. */
 export function hasRawBytes(text: string): boolean {
   return RAW.test(text);
 }
 
-/** Text of UTF-8 bytes, others as surrogates. */
+/** Decodes UTF-8, and maps each invalid byte to a lone surrogate. */
 export function rawText(bytes: Uint8Array): string {
   const whole = utf8TextStrict(bytes);
   if (whole !== undefined) return whole;
@@ -26,7 +29,7 @@ export function rawText(bytes: Uint8Array): string {
   return out;
 }
 
-/** Bytes of the UTF-8 character at `at`; 0 where there is none. */
+/** Returns the byte length of the UTF-8 character at offset `at`, or 0 if the bytes there are invalid. */
 export function sizeOfCharacter(bytes: Uint8Array, at: number): number {
   const first = bytes[at]!;
   if (first < 0x80) return 1;

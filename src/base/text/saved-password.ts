@@ -1,21 +1,21 @@
 /**
- * Passwords in files and pipes. etcd's etcdctl keeps a byte order mark as part of the password, and
- * `user add --interactive=false` stores only the first word. Scripts rely on both, so we store the same. A login
- * therefore tries each password that may have been stored from the same line.
+ * Reads passwords from files and pipes. etcd's etcdctl keeps a byte order mark as part of the password, and its `user
+ * add --interactive=false` stores only the first word. Scripts rely on both, so etcd-ts does the same. A login
+ * therefore tries every password that could have been stored from the same input line.
  */
 
-/** The password to try first, then the others. */
+/** The candidate passwords for a login, in the order in which to try them. */
 export type Passwords = readonly [string, ...string[]];
 
-/** Go's spaces. `trim()` and `\s` would take a byte order mark too. */
+/** Matches leading and trailing whitespace as Go defines it. `trim()` and `\s` would also remove a byte order mark. */
 const OUTER_SPACE = /^\p{White_Space}+|\p{White_Space}+$/gu;
 
-/** A line as etcdctl's prompt reads it. */
+/** Trims a line as etcdctl's password prompt does. */
 export function trimmedLine(line: string): string {
   return line.replace(OUTER_SPACE, "");
 }
 
-/** A line as `--interactive=false` reads it, with Go's fmt.Scanf("%s"). */
+/** Returns the first word of a line, which is what `--interactive=false` reads with Go's fmt.Scanf("%s"). */
 export function firstWord(line: string): string {
   return /\P{White_Space}+/u.exec(line)?.[0] ?? "";
 }
@@ -24,12 +24,15 @@ export function withoutMark(line: string): string {
   return line.replace(/^\ufeff/, "");
 }
 
-/** A line as the user sees it in an editor. */
+/** Returns the first line as an editor shows it: without a byte order mark or line ending. */
 export function visibleLine(line: string): string {
   return withoutMark(line).split(/[\r\n]/, 1)[0]!;
 }
 
-/** `first`, then what a password file, a prompt or `--interactive=false` stores for these decodings of a line. */
+/**
+ * Returns `first`, followed by each password that a password file, a prompt or `--interactive=false` would store for
+ * `lines`, the possible decodings of one input line.
+ */
 export function possiblePasswords(first: string, lines: readonly string[]): Passwords {
   const stored = lines.flatMap((line) => [
     visibleLine(line),

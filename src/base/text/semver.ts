@@ -8,16 +8,16 @@ export interface Version {
   readonly major: number;
   readonly minor: number;
   readonly patch: number;
-  /** Dot-separated identifiers after "-", without it; empty for a release. */
+  /** The dot-separated identifiers after the "-". Empty for a release. */
   readonly preRelease: string;
-  /** Text after "+", without it. Plays no part in comparisons. */
+  /** The build metadata after the "+". Comparisons ignore it. */
   readonly metadata: string;
 }
 
 const NUMBER = /^[+-]?[0-9]+$/;
 const IDENTIFIERS = /^[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*$/;
 
-/** The release `major.minor.patch`. */
+/** Creates the version `major.minor.patch`. */
 export function version(major: number, minor: number, patch = 0): Version {
   return { major, minor, patch, preRelease: "", metadata: "" };
 }
@@ -58,12 +58,12 @@ export function versionText(v: Version): string {
   return text;
 }
 
-/** `major.minor`: how versions of clusters and files are shown. */
+/** Formats a version as `major.minor`, the form in which cluster and storage versions are shown. */
 export function minorVersionText(v: Version): string {
   return `${v.major}.${v.minor}`;
 }
 
-/** The version without patch, pre-release and metadata: what cluster and storage versions are made of. */
+/** Drops the patch number, pre-release and metadata. Cluster and storage versions have this form. */
 export function minorVersion(v: Version): Version {
   return version(v.major, v.minor);
 }

@@ -1,28 +1,29 @@
 /**
- * Advice names a server option by its flag. A member with a configuration file ignores flags, and one with a variable
- * refuses that variable's flag. So the server's log and doctor's report pass their advice through `reworded()`, which
- * names each option as the member was given it.
+ * Rewrites advice that mentions server flags to match how a member is configured. A member with a configuration file
+ * ignores flags, and a member with an environment variable rejects the corresponding flag. So log messages and `etcdctl
+ * doctor` pass their advice through `reworded()`, which replaces each flag with the member's variable or configuration
+ * key.
  */
 import { shellQuote } from "./shell-quote.ts";
 
 /** How a member was configured. */
 export interface SettingsForm {
-  /** The form of most options, and so the form for one that is not set yet. */
+  /** How most options were set. Advice uses this form for an option that is not set yet. */
   readonly usual: "flags" | "variables" | "file";
-  /** Of the file; empty if there is none, or it is unknown. */
+  /** The path of the configuration file. Empty if there is none, or if it is unknown. */
   readonly path: string;
-  /** The options that were given as variables among flags, or as flags among variables. */
+  /** The options that were set as environment variables although most are flags, or the other way round. */
   readonly exceptions: readonly string[];
 }
 
 export interface OptionNames {
-  /** The dotted path in a file; undefined if a file cannot set the option. */
+  /** The option's dotted key in a configuration file. Undefined if a file cannot set the option. */
   readonly key: string | undefined;
   readonly variable: string;
   readonly isSwitch: boolean;
 }
 
-/** By the flag's name, without dashes. */
+/** The server's options, keyed by flag name without the leading dashes. */
 export type ServerOptions = ReadonlyMap<string, OptionNames>;
 
 export interface Wording {
@@ -32,34 +33,43 @@ export interface Wording {
 
 export const FLAGS_FORM: SettingsForm = { usual: "flags", path: "", exceptions: [] };
 
-/** For a tool that prints flags, and cannot know how the member is configured. */
+/** A note for tools that print flags without knowing how the member is configured. */
 export const OTHER_FORMS_NOTE: string =
   "A member with a configuration file ignores flags: write each --KEY=VALUE as `KEY: VALUE` in that file. " +
   "If it has ETCD_ variables, change those.";
 
-/** A value ends before the punctuation of its sentence. A flag with special characters is quoted as a whole. */
+/**
+ * Matches a flag in a sentence. Its value excludes trailing punctuation. A flag with special characters is quoted as a
+ * whole.
+ */
 const FLAG = /'--[a-z][\w-]*=[^']*'|--[a-z][a-z\d-]*(?:\*|=(?:[^\s`]*[^\s`.,;:)])?)?/.source;
 const FLAGS = `(?:etcd )?(?:${FLAG})(?: (?:${FLAG}))*`;
-/** Commands of the tools have flags of the same names. They end at a backquote, or with their clause. */
+/**
+ * Matches an etcdctl or etcdutl command, which must stay unchanged although its flags may have the same names as the
+ * server's. A command extends to a backquote or to the end of its clause.
+ */
 const TOOL_COMMAND = /`etcd[cu]tl [^`]*`|\betcd[cu]tl (?:'[^']*'|\\.|(?![.,;:] [^-])[^`'\\\n])*/.source;
 const QUOTATION = /"(?:[^"\\]|\\.)*"/.source;
 const PARTS = new RegExp(
   `${TOOL_COMMAND}|${QUOTATION}|\`(${FLAGS})\`|\`[^\`]*\`|(?<![^\\s(])(?:(${FLAGS})|flag(s?)(?![^\\s.,:;]))`,
   "g",
 );
-/** After these words, a switch without a value is to be turned on. */
+/** After these words, a boolean flag without a value means that the option should be set to true. */
 const TURNS_ON = /\b(add|with|set|and|or) $/i;
 
 export function isAllFlags({ usual, exceptions }: SettingsForm): boolean {
   return usual === "flags" && exceptions.length === 0;
 }
 
-/** The option's flag, variable or key. */
+/** Returns the name by which this member sets an option: its flag, environment variable or configuration key. */
 export function optionName(name: string, wording: Wording): string {
   return targetOf(name, wording) ?? `--${name}`;
 }
 
-/** Leaves alone quotations, commands of other programs, and flags that are not the server's. */
+/**
+ * Replaces the server flags in `text` with the member's variables or configuration keys. Quotations, other programs'
+ * commands and unknown flags stay unchanged.
+ */
 export function reworded(text: string, wording: Wording): string {
   if (isAllFlags(wording.form)) return text;
   return text.replace(PARTS, (part, quoted?: string, bare?: string, plural?: string, at: number = 0) => {
@@ -72,7 +82,10 @@ export function reworded(text: string, wording: Wording): string {
   });
 }
 
-/** Splits the flags of an `etcd` command into those that stay, and lines for the member's file or environment. */
+/**
+ * Splits the flags of an `etcd` command into those that remain flags, and lines for the member's configuration file or
+ * environment.
+ */
 export function settingLines(flags: readonly string[], wording: Wording): { flags: string[]; lines: string[] } {
   const kept: string[] = [];
   const lines: string[] = [];
@@ -98,12 +111,12 @@ function mention(flag: string, isSet: boolean, wording: Wording): string | undef
   const value = given ?? (isSet && wording.options.get(name)!.isSwitch ? "true" : undefined);
   if (value === undefined) return `\`${target}\``;
   if (wording.form.usual !== "file") return `\`${assignment(target, value)}\``;
-  // A file does not read dotted keys.
+  // The configuration file does not accept dotted keys, so describe the nesting in words.
   const [key, ...sections] = target.split(".").reverse();
   return [`${key}: ${yaml(value)}`, ...sections].map((each) => `\`${each}\``).join(" under ");
 }
 
-/** For `--backup-*`. */
+/** Rewords a wildcard for a group of flags, such as `--backup-*`. */
 function familyMention(prefix: string, { form, options }: Wording): string | undefined {
   const member = [...options].find(([name]) => name.startsWith(prefix));
   if (member === undefined || form.usual === "flags") return undefined;
@@ -112,7 +125,9 @@ function familyMention(prefix: string, { form, options }: Wording): string | und
   return `\`${whole.slice(0, prefix.length - name.length)}*\``;
 }
 
-/** The key or the variable; undefined if the flag is right. */
+/**
+ * Returns the configuration key or environment variable to use instead of a flag, or undefined if the flag should stay.
+ */
 function targetOf(name: string, { form, options }: Wording): string | undefined {
   const option = options.get(name);
   if (form.usual === "file") return option?.key;

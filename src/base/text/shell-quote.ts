@@ -1,11 +1,15 @@
 /** Commands that are printed for the user to paste into a POSIX shell. */
 import { terminalText } from "./terminal-text.ts";
 
-/** One word, quoted only where needed. Control characters take the form `$'\n'`, which is safe to display. */
+/**
+ * Quotes one word if needed. Control characters use the form `$'
+ * '`, which is safe to display.
+ */
 export function shellQuote(word: string): string {
   if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
   if (terminalText(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;
-  // No \' inside: a shell without $'...' would end the quotation there and run the rest.
+  // Escape a quote as \047 and not as \'. A shell without $'...' support would end the string there and execute the
+  // rest.
   return `$'${terminalText(word.replaceAll("\\", "\\\\").replaceAll("'", "\\047"))}'`;
 }
 

@@ -1,11 +1,14 @@
-/** Untrusted text (keys, member names, file names) on a terminal. */
+/** Escapes untrusted text (keys, member names, file names) for display on a terminal. */
 import { rawBytes, rawText } from "./raw-text.ts";
 
-/** Controls, bytes that are not UTF-8, line separators, and the marks that reorder text. */
+/** Matches control characters, bytes that are not UTF-8, line separators, and bidirectional control marks. */
 const UNSAFE = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
-/** One line that cannot control the terminal: unsafe characters become `\n`, `\r`, `\t`, or `\xNN` for each byte. */
+/**
+ * Returns the text as one line that cannot control the terminal. Unsafe characters become `
+ * `, `\r`, `\t`, or `\xNN` for each byte.
+ */
 export function terminalText(text: string | Uint8Array): string {
   return (typeof text === "string" ? text : rawText(text)).replace(UNSAFE, escaped);
 }
@@ -15,7 +18,10 @@ export function terminalLines(text: string): string {
   return text.replace(UNSAFE, (character) => ("\n\t".includes(character) ? character : escaped(character)));
 }
 
-/** As {@link terminalLines} for JSON or YAML, where the unsafe characters are in double-quoted strings: `\uNNNN`. */
+/**
+ * Like {@link terminalLines}, but escapes as `\uNNNN`. For JSON or YAML whose unsafe characters are all inside
+ * double-quoted strings.
+ */
 export function escapeControls(text: string): string {
   const unicode = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
   return text.replace(UNSAFE, (character) => ("\n\t".includes(character) ? character : unicode(character)));

@@ -1,6 +1,6 @@
 /**
- * The text without the characters given at its end. For texts of strangers: `text.replace(/=+$/, "")` looks at a run of
- * the character again from each place in it when something stands behind the run, and 100 KB of them hold the event
+ * Removes any of `characters` from the end of the text, in linear time. Use it for untrusted input. A regular
+ * expression such as `/=+$/` takes quadratic time on a long run that is not at the end, and 100 KB then block the event
  * loop for ten seconds.
  */
 export function trimEnd(text: string, characters: string): string {

@@ -1,11 +1,14 @@
-/** Lists of endpoints or URLs as people type them. */
+/** Lenient parsing of the lists of endpoints or URLs that users type. */
 
-/** Drops outer spaces and empty items, and splits at spaces after a port. Socket paths may contain spaces. */
+/**
+ * Trims the items, drops empty ones, and splits at whitespace after a port. Other whitespace is kept, because socket
+ * paths may contain it.
+ */
 export function splitUrlList(items: readonly string[]): string[] {
   return items.flatMap((item) => item.trim().split(/(?<=:\d+\/?)\s+/)).filter((item) => item !== "");
 }
 
-/** The URLs, or `name=URL` pairs, of a comma-separated flag, without slashes after their ports. */
+/** Splits a comma-separated flag into URLs or `name=URL` pairs, and removes trailing slashes after their ports. */
 export function cleanUrlList(text: string): string[] {
   return splitUrlList(text.split(",")).map((item) => item.replace(/(:\d+)\/+$/, "$1"));
 }

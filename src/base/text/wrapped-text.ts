@@ -1,24 +1,24 @@
-/** Sentences and shell commands that fit a terminal of 100 columns. Both are safe to display. */
+/** Wraps sentences and shell commands for a terminal of 100 columns. Control characters are escaped. */
 import { shellQuote } from "./shell-quote.ts";
 import { terminalText } from "./terminal-text.ts";
 
 const COLUMNS = 100;
 
-/** The first line starts with `prefix`, and the others are indented as far. */
+/** Wraps text. The first line starts with `prefix`, and the following lines are indented by its length. */
 export function wrappedText(text: string, prefix: string = ""): string {
   const width = COLUMNS - prefix.length;
   const words = terminalText(text).match(new RegExp(`[^ ]{1,${width}}`, "gu")) ?? [];
   return prefix + fill(words, width, " ").join(`\n${" ".repeat(prefix.length)}`);
 }
 
-/** Lines are continued with backslashes, so the command can be pasted as it is. */
+/** Wraps a command with backslash continuations, so that it can be pasted into a shell unchanged. */
 export function wrappedCommand(words: readonly string[], indent: string): string {
   const width = COLUMNS - indent.length - "   \\".length;
   const quoted = words.map((word) => quotedChunks(word, width).join("\\\n"));
   return indent + fill(quoted, width, " ").join(` \\\n${indent}  `);
 }
 
-/** The shell joins the chunks again, if no indentation comes between them. */
+/** Splits a long word into quoted chunks. The shell rejoins them as long as the continuation lines are not indented. */
 function quotedChunks(word: string, width: number): string[] {
   return fill(Array.from(word), width, "", (chunk) => shellQuote(chunk).length).map(shellQuote);
 }

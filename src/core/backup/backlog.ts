@@ -1,12 +1,17 @@
-/** How long applied entries have waited for the backup archive, by the monotonic clock. */
+/** Measures how long applied entries have been waiting to be uploaded to the backup archive, on the monotonic clock. */
 
-/** More than the rounds between two polls. Beyond it, the second oldest sample is folded into the oldest. */
+/**
+ * More than the number of backup rounds between two polls of the archive. Beyond this, the second oldest sample is
+ * merged into the oldest.
+ */
 const SAMPLES_MAX = 1000;
 
 export class Backlog {
   #samples: { index: number; readonly seenMs: number }[] = [];
 
-  /** The time since a call first saw an entry after `shippedIndex`; undefined if there is no such entry. */
+  /**
+   * Returns the time since this method first saw an entry after `shippedIndex`, or undefined if there is no such entry.
+   */
   ageMs(log: { readonly shippedIndex: number; readonly lastIndex: number }, nowMs: number): number | undefined {
     if (log.lastIndex !== this.#samples.at(-1)?.index) this.#samples.push({ index: log.lastIndex, seenMs: nowMs });
     this.#samples = this.#samples.filter(({ index }) => index > log.shippedIndex);

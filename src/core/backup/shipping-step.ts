@@ -1,37 +1,42 @@
 /**
- * When a member polls the backup archive, takes over and ships (docs/internals/backup-format.md).
+ * The state machine that decides when a member polls the backup archive, takes over as the "shipper", and ships
+ * (uploads) segments of Raft entries (docs/internals/backup-format.md).
  *
  *   following ◄── the archive keeps up ── unsure ── entries are due ──► waiting ── its turn ──► shipping
  *
- * Members coordinate through the archive alone, because the leader may be a stock etcd. A poll that finds another
- * writer's progress ends `waiting` and `shipping`. Two shippers at once only write redundant objects. A poll costs as
- * much as an upload, so polls grow rarer for as long as nothing unusual happens. All times are monotonic.
+ * Members coordinate only through the archive, because the leader may be stock etcd. A member leaves `waiting` or
+ * `shipping` when a poll shows that another member has uploaded. Two simultaneous shippers are harmless: they only
+ * write redundant objects. A poll costs as much as an upload, so polls back off while nothing unusual happens. All
+ * times are monotonic.
  */
 import { assert, unreachable } from "../../base/assert.ts";
 
-/** In units of {@link ShippingTimes.intervalMs}. */
+/** The poll intervals and takeover delays below are in units of {@link ShippingTimes.intervalMs}. */
 const SHIPPER_POLL_MIN = 5;
 const DEPUTY_POLL_MAX = 20;
 const POLL_MAX = 60;
 const TAKEOVER = 3;
-/** Noticing a dead connection may already have taken five seconds. */
+/**
+ * The takeover delay is shorter if the shipper is disconnected, because detecting the dead connection may already have
+ * taken five seconds.
+ */
 const TAKEOVER_DISCONNECTED = 1.5;
 const TAKEOVER_PER_RANK = 2;
 
 export interface ShippingTimes {
-  /** The unit of polls and takeovers. */
+  /** The time unit of poll intervals and takeover delays. */
   readonly intervalMs: number;
-  /** Between segments while entries arrive, and while none do. */
+  /** The interval between segments while entries arrive. `heartbeatMs` is the interval while none arrive. */
   readonly shipMs: number;
   readonly heartbeatMs: number;
 }
 
 export interface ShippingState {
   readonly role: "unsure" | "following" | "waiting" | "shipping";
-  /** Since when the member has had this role without a disturbance. */
+  /** The time when the member took this role, or when a failure or disturbance last reset the timer. */
   readonly sinceMs: number;
   readonly polledMs: number;
-  /** When the archive was last seen to advance. */
+  /** The time when a new segment was last seen in the archive. */
   readonly advancedMs: number;
 }
 
@@ -40,20 +45,28 @@ export interface ShippingView {
   readonly times: ShippingTimes;
   readonly memberId: bigint;
   readonly memberIds: readonly bigint[];
-  /** The last known segment, and this member's connection to its writer. Undefined until a history is found. */
+  /**
+   * The last known segment: the member that wrote it, and since when this member has been connected to that writer.
+   * Undefined until a backup history is found.
+   */
   readonly tip:
     | { readonly writerId: bigint; readonly connectedSinceMs: number | undefined; readonly isRestorable: boolean }
     | undefined;
-  /** The age of the oldest applied entry after the tip; undefined if there is none. */
+  /** The age of the oldest applied entry after the last known segment, or undefined if there is none. */
   readonly backlogMs: number | undefined;
-  /** A segment must not wait for its interval, as after a new base or a clock jump. */
+  /**
+   * True if the next segment must be uploaded without waiting for its interval, for example after a new base snapshot
+   * or a clock jump.
+   */
   readonly isUrgent: boolean;
 }
 
 export type ShippingEvent =
   | { readonly kind: "polled"; readonly hasOtherAdvanced: boolean }
   | { readonly kind: "shipped"; readonly startMs: number }
-  /** `disturbed`: the member was stalled or the leader changed, so that another member may have taken over. */
+  /**
+   * `disturbed`: the member was stalled or the leader changed, so another member may have taken over as the shipper.
+   */
   | { readonly kind: "tookOver" | "lacksEntries" | "failed" | "disturbed" };
 
 export type ShippingStep =
@@ -64,12 +77,15 @@ const NEVER = Number.NEGATIVE_INFINITY;
 
 export const SHIPPING_START: ShippingState = { role: "unsure", sinceMs: 0, polledMs: NEVER, advancedMs: 0 };
 
-/** Between rounds. A round is a poll, if one is due, and then a step. */
+/**
+ * Returns the interval between rounds. In each round the member polls the archive if a poll is due, and then runs
+ * {@link shippingStep}.
+ */
 export function roundMs({ intervalMs, shipMs }: ShippingTimes): number {
   return shipMs / Math.ceil(shipMs / intervalMs);
 }
 
-/** `view` is from after the event. */
+/** Returns the state after an event. `view` must already reflect the event. */
 export function nextShippingState(state: ShippingState, event: ShippingEvent, view: ShippingView): ShippingState {
   const { nowMs } = view;
   switch (event.kind) {
@@ -89,7 +105,8 @@ export function nextShippingState(state: ShippingState, event: ShippingEvent, vi
       assert(state.role === "shipping", "only the shipper reads entries");
       return { ...state, role: "unsure", sinceMs: nowMs, polledMs: NEVER };
     case "failed":
-      // An outage restarts the delay, or all members would take over at once when it ends.
+      // A failure restarts the takeover delay. Otherwise all members would take over at once when an archive outage is
+      // over.
       return { ...state, role: state.role === "shipping" ? "shipping" : "unsure", sinceMs: nowMs, polledMs: NEVER };
     case "disturbed":
       return state.role === "waiting" ? state : { ...state, sinceMs: nowMs };
@@ -112,7 +129,10 @@ function isEarly({ backlogMs, times }: ShippingView): boolean {
   return backlogMs !== undefined && backlogMs < times.shipMs;
 }
 
-/** A peer that has reconnected since its last known segment may have been restarted without a backup. */
+/**
+ * Whether the last shipper has stayed connected since its last known segment. If it has reconnected, it may have been
+ * restarted with backups disabled.
+ */
 function isTrusted({ advancedMs }: ShippingState, { tip }: ShippingView): boolean {
   return tip?.connectedSinceMs !== undefined && tip.connectedSinceMs <= advancedMs;
 }
@@ -122,7 +142,7 @@ function isSegmentDue({ advancedMs }: ShippingState, { tip, backlogMs, nowMs, ti
   return backlogMs !== undefined && backlogMs >= times.shipMs - roundMs(times);
 }
 
-/** For how long this member has known of one undisturbed shipper. */
+/** Returns how long this member has been the shipper, or has been following one, without a disturbance. */
 export function calmMs({ role, sinceMs }: ShippingState, nowMs: number): number {
   return role === "shipping" || role === "following" ? Math.max(0, nowMs - sinceMs) : 0;
 }
@@ -151,13 +171,16 @@ export function shippingStep(state: ShippingState, view: ShippingView): Shipping
   return { kind: isDue || nowMs - state.advancedMs >= times.shipMs - roundMs(times) / 2 ? "shipEntries" : "wait" };
 }
 
-/** The place in the order of succession, which the last shipper is not part of. */
+/** Returns this member's position in the takeover order. Members go in ID order, with the previous shipper last. */
 function rankOf({ memberId, memberIds, tip }: ShippingView): number {
   if (tip?.writerId === memberId) return memberIds.length - 1;
   return memberIds.filter((id) => id < memberId && id !== tip?.writerId).length;
 }
 
-/** A member that would leave a gap waits until all others have had their turn. */
+/**
+ * Whether this member's takeover delay has passed. A member that lacks entries, and so would leave a gap in the
+ * archive, waits until all others have had their turn.
+ */
 function isTurn({ sinceMs }: ShippingState, view: ShippingView, leavesGap: boolean): boolean {
   const { memberId, memberIds, tip, nowMs, times } = view;
   if (memberIds.length === 1 || (tip?.writerId === memberId && !leavesGap)) return true;

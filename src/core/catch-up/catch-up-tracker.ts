@@ -1,39 +1,46 @@
 /**
- * Decides from one sample a second whether a member is catching up, how fast, and what the log says about it.
+ * Decides from one sample per second whether a member is catching up, estimates its speed, and decides what to log.
  *
- * Lag is measured in time, so that neither load nor distance makes a healthy follower look behind. A member is catching
- * up from when it is sent a database, or lacks an entry that was committed 5 s ago, until it has what was committed at
- * the previous sample. A member that is silent is not reported, but its episode goes on when it returns.
+ * Lag is measured in time, so that neither load nor network distance makes a healthy follower appear to lag. A catch-up
+ * episode starts when the member is sent a database snapshot, or lacks an entry that was committed 5 s ago. It lasts
+ * until the member has all entries that were committed at the previous sample. A disconnected member is not reported,
+ * but its episode continues when it reconnects.
  */
 import { type CatchUp, type CatchUpProblem, entriesBehind, estimateEntries } from "../../base/catch-up.ts";
 
 export const SAMPLE_MS = 1000;
-/** The following four are counts of samples. A pause of the observer's process is then not held against the member. */
+/**
+ * The following four constants count samples and not time, so that a pause of the observing process is not blamed on
+ * the member.
+ */
 const BEHIND_SAMPLES = 5;
 const RATE_SAMPLES = 10;
 const PATIENCE_SAMPLES = 30;
 const LOG_SAMPLES = { progress: 10, warning: 60 } as const;
-/** A second snapshot may follow from a change of leader. */
+/** More snapshots than this in one episode are reported as a problem. A second one can result from a leader change. */
 const SNAPSHOTS_MAX = 2;
 
 export interface DatabaseTransfer {
-  /** Tells one transfer from the next. */
+  /** The start time, which also identifies the transfer. */
   readonly startMs: number;
   readonly bytes: number;
   readonly totalBytes: number | undefined;
-  /** All bytes have passed, and the receiver checks them. */
+  /** True once all bytes are transferred, and the receiver is verifying them. */
   readonly isComplete: boolean;
 }
 
 export interface CatchUpSample {
   readonly atMs: number;
   readonly commitIndex: number;
-  /** Undefined while a leader does not know it. */
+  /** The log index that the member has reached. Undefined while the observing leader does not know it. */
   readonly index: number | undefined;
-  /** The member and its leader hear each other. */
+  /** True if the member and its leader are connected. */
   readonly isConnected: boolean;
   readonly transfer?: DatabaseTransfer | undefined;
-  /** Only the member itself knows that it opens a database. */
+  /**
+   * True while the member is opening a received database. Only set if the member observes itself, because the leader
+   * cannot know.
+   */
   readonly isInstalling?: boolean;
 }
 
@@ -48,12 +55,13 @@ interface Episode {
   snapshots: number;
   transferStartMs: number | undefined;
   /**
-   * Samples for which a standstill counts as the installation. That takes no longer than the transfer and its check.
+   * For how many more samples a lack of progress is attributed to installing the snapshot. Installing takes no longer
+   * than the transfer and its verification did.
    */
   installSamples: number;
-  /** Of the current transfer, or of the entries since the last one. */
+  /** The recent samples of the current transfer, or of the entry replication since the last transfer. */
   window: Position[];
-  /** Samples since the last event of each kind. */
+  /** The number of samples since each kind of event was last logged. */
   readonly quiet: Record<keyof typeof LOG_SAMPLES, number>;
 }
 
@@ -69,12 +77,12 @@ export class CatchUpTracker {
     this.#current = undefined;
   }
 
-  /** Undefined unless the member is catching up. */
+  /** The member's catch-up progress, or undefined if it is not catching up. */
   get current(): CatchUp | undefined {
     return this.#current;
   }
 
-  /** Returns what is to be logged. */
+  /** Processes one sample. Returns an event to log, if any. */
   step(sample: CatchUpSample): CatchUpEvent | undefined {
     const { commitIndex, index, transfer, isInstalling = false } = sample;
     const previousCommit = this.#commits.at(-1) ?? commitIndex;
@@ -93,7 +101,7 @@ export class CatchUpTracker {
       this.#episode = undefined;
       return { kind: "level" };
     }
-    // The transfer is copied, since its owner goes on counting.
+    // Copy the transfer, because the caller keeps updating its byte count.
     this.#current = advance(episode, { ...sample, index: index ?? 0, transfer: transfer && { ...transfer } });
     return eventOf(episode, this.#current);
   }
@@ -146,7 +154,8 @@ function estimateWithoutTransfer(episode: Episode, now: Position): CatchUp {
     episode.window = [now];
     return { phase: "installing" };
   }
-  // The first acknowledgement after a snapshot is a jump, and says nothing about the rate.
+  // The index jumps with the first acknowledgement after a snapshot. Restart the window so that the jump does not
+  // distort the rate.
   if (window[0]!.index === 0 && now.index > 0) episode.window = [now];
   const [oldest] = episode.window;
   const estimate = estimateEntries({ from: episode.window.at(-RATE_SAMPLES - 1) ?? oldest!, to: now });

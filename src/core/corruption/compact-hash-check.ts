@@ -1,13 +1,13 @@
 /**
- * The comparison of compaction hashes (etcd corrupt.go, CompactHashCheck). All members compact at the same revisions
- * and hash what they compact, so hashes made behind the same compaction must be equal. The majority is believed;
- * without one nobody is, and member ID 0 stands for the whole cluster.
+ * Compares the members' compaction hashes (etcd corrupt.go, CompactHashCheck). All members compact at the same
+ * revisions and hash the compacted range, so hashes with the same compact revision must be equal. The majority's hash
+ * is taken as correct. Without a majority, the alarm is raised for member ID 0, which stands for the whole cluster.
  */
 import { quorumOf } from "../membership/reconfig-check.ts";
 import type { KeyValueHash } from "../mvcc/hash.ts";
 import type { PeerHash } from "./peer-hash.ts";
 
-/** Stands for all members when it is unknown which of them are corrupt. */
+/** The member ID used in an alarm when it is unknown which members are corrupt. */
 export const WHOLE_CLUSTER = 0n;
 
 export interface SkippedPeer {
@@ -21,16 +21,16 @@ export interface DissentingHash {
 }
 
 export type CompactHashVerdict =
-  /** Every member has this hash: older ones need no comparison. */
+  /** Every member has this hash, so older hashes need no comparison. */
   | { readonly kind: "consistent"; readonly checkedCount: number }
-  /** Nobody differs, but not everybody could be compared: the next older hash is worth a try. */
+  /** No hash differs, but some members could not be compared. The caller should try the next older hash. */
   | { readonly kind: "incomplete"; readonly checkedCount: number }
   | {
       readonly kind: "mismatch";
       readonly hasQuorum: boolean;
-      /** The hashes outside the majority; all of them when there is none. */
+      /** The hashes that differ from the majority's, or all hashes if there is no majority. */
       readonly dissenting: readonly DissentingHash[];
-      /** Members to raise the alarm for. */
+      /** The members for which to raise the CORRUPT alarm. */
       readonly corrupt: readonly bigint[];
     };
 
@@ -39,7 +39,10 @@ export interface CompactHashJudgement {
   readonly verdict: CompactHashVerdict;
 }
 
-/** `peers` are all other members, whether they answered or not. */
+/**
+ * Compares the leader's compaction hash with those of its peers. `peers` must list all other members, including those
+ * that did not respond.
+ */
 export function judgeCompactHash(
   leaderId: bigint,
   own: KeyValueHash,
@@ -77,7 +80,10 @@ export function judgeCompactHash(
   return { skipped, verdict: { kind: "mismatch", hasQuorum, dissenting, corrupt } };
 }
 
-/** The hashes to compare, newest first: those of revisions that were not found equal everywhere before. */
+/**
+ * Returns the hashes that still need comparing, newest first: those after `checkedRevision`, the last revision at which
+ * all members agreed.
+ */
 export function uncheckedHashes(hashes: readonly KeyValueHash[], checkedRevision: number): KeyValueHash[] {
   return hashes.filter((hash) => hash.revision > checkedRevision).sort((a, b) => b.revision - a.revision);
 }

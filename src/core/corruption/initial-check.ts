@@ -1,9 +1,9 @@
 /**
- * The check of a restarted member before it serves anyone: does it hold what its peers hold? (etcd corrupt.go,
- * InitialCheck)
+ * The corruption check of a restarted member before it serves clients: compares its KV hash with its peers' (etcd
+ * corrupt.go, InitialCheck).
  *
- * Only hashes at the same revision made behind the same compaction say anything; a peer that cannot give one refuses
- * nothing.
+ * Hashes are comparable only at the same revision and the same compact revision. A peer that cannot supply such a hash
+ * does not prevent the start.
  */
 import type { KeyValueHash } from "../mvcc/hash.ts";
 import type { PeerHash } from "./peer-hash.ts";
@@ -18,7 +18,7 @@ export type InitialVerdict =
   | "cluster ID mismatch"
   | "no answer";
 
-/** What one peer's answer says about the local hash. */
+/** Compares the local hash with one peer's response. */
 export function judgeInitially(local: KeyValueHash, peer: PeerHash): InitialVerdict {
   const { answer } = peer;
   switch (answer.kind) {

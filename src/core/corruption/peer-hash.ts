@@ -1,6 +1,6 @@
 /**
- * What a member learned when it asked another for the hash of its key space at a revision (etcd
- * server/etcdserver/corrupt.go, peerHashKVResp).
+ * A peer's response to a request for the hash of its key space at a revision (etcd server/etcdserver/corrupt.go,
+ * peerHashKVResp).
  */
 import type { KeyValueHash } from "../mvcc/hash.ts";
 
@@ -10,11 +10,11 @@ export interface PeerHash {
 }
 
 export type PeerHashAnswer =
-  /** `storeRevision`: the newest revision of that member when it answered. */
+  /** `storeRevision` is the peer's current revision when it responded. */
   | { readonly kind: "hash"; readonly hash: KeyValueHash; readonly storeRevision: number }
-  /** The member has not come to that revision yet. */
+  /** The peer has not reached the requested revision yet. */
   | { readonly kind: "future revision" }
-  /** The member has compacted past that revision. */
+  /** The peer has already compacted the requested revision. */
   | { readonly kind: "compacted" }
   | { readonly kind: "cluster ID mismatch" }
   | { readonly kind: "no answer" };

@@ -1,10 +1,11 @@
 /**
- * The leader's periodic comparison (etcd corrupt.go, PeriodicCheck): its own hash before and after a linearizable read,
- * and the hashes of the others at the revision of the first. At most one member is named in a check.
+ * The leader's periodic corruption check (etcd corrupt.go, PeriodicCheck). It compares the leader's hashes from before
+ * and after a linearizable read, and the peers' hashes at the revision of the first one. A check reports at most one
+ * member as corrupt.
  *
- * DIVERGES (ADR 0030): when a majority of the members has one hash and the leader another, the leader is named; when
- * hashes differ, no majority has one and some members could not be compared, nobody is (member ID 0). etcd always
- * believes its leader.
+ * DIVERGES (ADR 0030): if a majority of the members has one hash and the leader another, the leader is reported. If
+ * hashes differ, there is no majority, and some members could not be compared, member ID 0 (unknown) is reported. etcd
+ * always trusts its leader.
  */
 import { quorumOf } from "../membership/reconfig-check.ts";
 import type { KeyValueHash } from "../mvcc/hash.ts";
@@ -14,9 +15,9 @@ import type { PeerHash } from "./peer-hash.ts";
 export interface LeaderHashes {
   readonly memberId: bigint;
   readonly first: KeyValueHash;
-  /** Made after the linearizable read. */
+  /** The leader's hash computed after the linearizable read. `first` was computed before it. */
   readonly second: KeyValueHash;
-  /** The store's newest revision when the second hash was made. */
+  /** The store's current revision when the second hash was computed. */
   readonly storeRevision: number;
 }
 
@@ -29,9 +30,12 @@ export type PeriodicFinding =
 
 export interface PeriodicVerdict {
   readonly findings: readonly PeriodicFinding[];
-  /** Members whose answer could be compared. */
+  /** The number of peers that responded with a hash. */
   readonly checkedCount: number;
-  /** The member to raise the alarm for (0: unknown which); undefined when all is well. */
+  /**
+   * The member for which to raise the CORRUPT alarm, or 0 if it is unknown which one. Undefined if no corruption was
+   * found.
+   */
   readonly corrupt: bigint | undefined;
 }
 
@@ -68,7 +72,7 @@ function corruptMember(
 ): bigint | undefined {
   const named = findings[0]?.memberId;
   if (named === undefined || findings.some(({ kind }) => kind !== "different hash")) return named;
-  // Nothing but hashes differ: the majority of all members is believed.
+  // The only findings are differing hashes. Trust the majority of all members.
   const votes = new Map<number, number>([[first.hash, 1]]);
   let compared = 1;
   for (const { answer } of peers) {

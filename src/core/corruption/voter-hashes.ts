@@ -1,13 +1,14 @@
 /**
- * Judges one copy of the key space by the hashes of the voters. Learners have no say: their copy may stem from the
- * very member that is in doubt.
+ * Verifies one copy of the key space against the voters' hashes. Learners do not count, because their data may have
+ * come from the very member under suspicion.
  */
 import { quorumOf } from "../membership/reconfig-check.ts";
 import type { KeyValueHash } from "../mvcc/hash.ts";
 
 /**
+ * The result of comparing a copy's hash with the voters' hashes.
  * - `confirmed`: a majority of the voters has this hash.
- * - `unopposed`: no majority, but some other voter has it and none differs.
+ * - `unopposed`: no majority, but some other voter has this hash and none differs.
  * - `outvoted`: a majority agrees on another hash.
  * - `disputed`: voters differ, and there is no majority.
  * - `unknown`: no other voter could be compared.
@@ -16,7 +17,10 @@ export type HashStanding = "confirmed" | "unopposed" | "outvoted" | "disputed" |
 
 type Hash = Pick<KeyValueHash, "hash" | "compactRevision" | "isAmbiguous">;
 
-/** `others`: one for each other voter, at the copy's revision; undefined if it gave none. */
+/**
+ * Compares a copy's hash with the voters'. `others` has each other voter's hash at the copy's revision, or undefined if
+ * that voter returned none.
+ */
 export function hashStanding(own: Hash, isVoter: boolean, others: readonly (Hash | undefined)[]): HashStanding {
   const hashes = others.flatMap((other) =>
     other?.compactRevision === own.compactRevision && (own.isAmbiguous !== true || other.hash === own.hash)

@@ -1,22 +1,37 @@
-/** How old a standby's copy is: the time since the source last had a revision that the copy has too. */
+/**
+ * Measures the lag of a standby (`--follow`): the time since its source cluster was last seen at a revision that the
+ * standby's copy has reached.
+ */
 
-/** Within this lag, the backup takes the time of an entry for the time of the source's write. */
+/**
+ * Below this lag the copy counts as current, and the backup uses an entry's local time as the time of the write on the
+ * source.
+ */
 export const CURRENT_MS = 3000;
 
 export class CopyLag {
-  /** The copy has reached this revision after a longer lag, as after a pause of the process. */
+  /**
+   * The last revision that the copy reached with a lag of at least {@link CURRENT_MS}, for example after the process
+   * was paused.
+   */
   lateUntilRevision = 0;
   /** The source's revision, as last seen. */
   sourceRevision = 0;
   #currentMs: number;
-  /** Reads of the source that the copy has not reached, oldest first, with the time at which each was sent. */
+  /**
+   * Revisions read from the source that the copy has not reached yet, oldest first, each with the time at which the
+   * read was sent.
+   */
   readonly #ahead: { readonly revision: number; askedMs: number }[] = [];
 
   constructor(currentMs: number) {
     this.#currentMs = currentMs;
   }
 
-  /** Only for a source that is known to continue the copy. */
+  /**
+   * Records the source's revision from a read sent at `askedMs`. Call it only after verifying that the source's data
+   * continues the copy.
+   */
   saw(revision: number, askedMs: number): void {
     this.sourceRevision = revision;
     const last = this.#ahead.at(-1);

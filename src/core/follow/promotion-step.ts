@@ -1,33 +1,39 @@
-/** Decides a standby's promotion from what it has found at its source. */
+/**
+ * Decides whether and how a standby (`--follow`) is promoted to an independent cluster, based on a check of its source
+ * cluster.
+ */
 import { idHex } from "../../base/bytes.ts";
 import { quorumOf } from "../membership/reconfig-check.ts";
 import { type SourceMember, unaccountedVoters } from "./source-members.ts";
 
 export type SourceFinding =
-  /** It is quiet, and has the copy's revision, hash, leases and users. */
+  /** The source takes no writes, and has the same revision, hash, leases and users as the copy. */
   | { readonly kind: "equal" }
   | { readonly kind: "writing"; readonly fromRevision: number; readonly revision: number }
-  /** It is quiet, and has other data: the standby had stopped. */
+  /** The source takes no writes, but its data differs from the copy, because the standby had stopped following. */
   | { readonly kind: "conflict"; readonly reason: string; readonly revision: number }
-  /** No member with a quorum responds. At `silentUrls` nobody does, or a member without a leader. */
+  /**
+   * No source member with a quorum responds. `silentUrls` are the URLs with no response, or with a member that has no
+   * leader.
+   */
   | { readonly kind: "unreachable"; readonly reason: string; readonly silentUrls: readonly string[] }
-  /** No member with a quorum responds in time, but those at `urls` are running. */
+  /** No source member with a quorum responds in time, but the members at `urls` are running. */
   | { readonly kind: "slow"; readonly urls: readonly string[] }
-  /** A member responds, and the check has failed. */
+  /** A source member responds, but the check could not be completed. */
   | { readonly kind: "unknown"; readonly reason: string };
 
 export interface Candidate {
   readonly isForced: boolean;
   readonly revision: number;
-  /** As last seen, so long ago. */
+  /** The source's revision when it was last seen. `lagSeconds` is the time since the copy was last current. */
   readonly sourceRevision: number;
   readonly lagSeconds: number;
-  /** The URLs of --follow, and how many voters the source has. */
+  /** The URLs of --follow. `voters` is the number of voting members in the source cluster. */
   readonly source: readonly string[];
   readonly voters: number;
-  /** Empty if etcd-ts 0.4.0 was the last to see the source. */
+  /** The source's members. Empty if the source was last contacted by etcd-ts 0.4.0, which did not record them. */
   readonly members: readonly SourceMember[];
-  /** Why it has stopped; undefined if it has not. */
+  /** The reason why the standby has stopped following. Undefined if it has not stopped. */
   readonly stopReason: string | undefined;
 }
 
@@ -37,7 +43,8 @@ export type PromotionStep =
   | { readonly kind: "refuse"; readonly reason: string };
 
 /**
- * Above any revision that a client may have seen, even if restores have bumped the source by a billion each meanwhile.
+ * The revision bump of a lossy promotion. It exceeds any revision that a client may have seen, even if restores have
+ * since bumped the source by a billion each.
  */
 const BUMP = 1e10;
 const ROUNDING = 1e6;
@@ -72,7 +79,10 @@ export function promotionStep(finding: SourceFinding, candidate: Candidate): Pro
   };
 }
 
-/** Names the members that could have a quorum although these URLs are silent. */
+/**
+ * Describes the source members that could still form a quorum although `silentUrls` do not respond. Returns undefined
+ * if too few remain.
+ */
 function possibleQuorum({ members, voters, source }: Candidate, silentUrls: readonly string[]): string | undefined {
   if (members.length === 0) {
     const unlisted = voters - source.length;

@@ -1,9 +1,10 @@
 /**
- * Turns the watch events of one revision into the one request that makes the same revision, event for event.
+ * Converts the watch events of one source revision into a single request that reproduces that revision on a standby,
+ * event for event.
  *
- * A small revision becomes a transaction with one operation for each event. In a large one, a run of deletions becomes
- * a range if the store has no other key in it, and the deletion of all keys of a lease may become its revocation. So
- * the request is about as large as the one that the source applied.
+ * A small revision becomes a transaction with one operation per event. In a large revision, consecutive deletions
+ * become a range deletion if the store has no other key in that range, and the deletion of all keys of a lease may
+ * become a LeaseRevoke. So the request is about as large as the one that the source applied.
  */
 import { assert } from "../../base/assert.ts";
 import { concatBytes, latin1, latin1Bytes } from "../../base/bytes.ts";
@@ -20,7 +21,7 @@ export interface LogRequest {
 }
 
 export interface RevisionLimits {
-  /** A revision with more events is large. */
+  /** A revision with more events than this is large, and its deletions are merged. */
   readonly smallEventsMax: number;
   readonly requestBytesMax: number;
 }
@@ -30,7 +31,10 @@ interface CopyState {
   readonly lessor: Pick<Lessor, "leaseOf" | "lookup">;
 }
 
-/** Deleted keys that follow each other in the store. It must end before `limit`, a key that this revision has put. */
+/**
+ * A run of deleted keys that are adjacent in the store. The run must end before `limit`, a key that this revision has
+ * put.
+ */
 interface Run {
   readonly first: string;
   last: string;
@@ -39,19 +43,22 @@ interface Run {
 
 export class RevisionRequest {
   readonly revision: number;
-  /** Those that its puts name. They must exist before the request is applied. */
+  /** The leases that this revision's puts refer to. They must exist before the request is applied. */
   readonly leases: Set<bigint> = new Set();
   readonly #state: CopyState;
   readonly #limits: RevisionLimits;
-  /** The events of a revision that is small so far. */
+  /** The events that are buffered while the revision is still small. */
   readonly #held: Event[] = [];
   #events = 0;
-  /** Each is a TxnRequest with one operation, so together they are the transaction. Emptied beyond the limit. */
+  /**
+   * Encoded TxnRequests with one operation each, whose concatenation is the whole transaction. Cleared once the size
+   * limit is exceeded.
+   */
   #operations: Uint8Array[] = [];
   #bytes = 0;
   #run: Run | undefined = undefined;
   readonly #putKeys: string[] = [];
-  /** While all events are deletions in key order, of keys of this lease. */
+  /** Set while all events so far are deletions, in key order, of keys attached to this one lease. */
   #revoked: { readonly lease: bigint; lastKey: string } | undefined = undefined;
 
   constructor(revision: number, state: CopyState, limits: RevisionLimits) {
@@ -64,7 +71,7 @@ export class RevisionRequest {
     return this.#events;
   }
 
-  /** Before a further event is added, the store must be at the previous revision. */
+  /** True if the caller must wait for the store to reach the previous revision before it adds another event. */
   get needsStore(): boolean {
     return this.#events >= this.#limits.smallEventsMax && this.#state.store.revision !== this.revision - 1;
   }
@@ -80,7 +87,7 @@ export class RevisionRequest {
     }
   }
 
-  /** Undefined if no request within the limit makes this revision. */
+  /** Returns the request, or undefined if no request within the size limit can reproduce this revision. */
   finish(): LogRequest | undefined {
     for (const event of this.#held.splice(0)) this.#addSingle(event);
     this.#endRun();

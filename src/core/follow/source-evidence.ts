@@ -1,19 +1,20 @@
 /**
- * Whether a source still has the history that a standby has copied (ADR 0065). Each function returns the conflict in
- * words, or undefined if it sees none.
+ * Checks that a source cluster still has the revisions that a standby has copied from it (ADR 0065). Each check returns
+ * a description of the conflict, or undefined if it finds none.
  */
 import { equalBytes, idHex, latin1 } from "../../base/bytes.ts";
 import type { KeyValue } from "../../proto/generated/kv.ts";
 import type { FollowRecord } from "../start/markers.ts";
 
-/** A linearizable read of the source's revision, between two reads of its Raft index. */
+/** One observation of the source: a linearizable read of its revision, between two reads of its Raft index. */
 export interface Sighting {
   readonly clusterId: bigint;
   readonly revision: number;
   readonly term: number;
   /**
-   * Bounds of the Raft index minus the revision. Each revision takes an entry, so in one log this never falls. A
-   * restore begins a new log, and shows here even if it keeps the cluster ID and bumps the revision.
+   * Lower and upper bound of the "surplus": the Raft index minus the revision. Each revision needs an entry, so the
+   * surplus never decreases within one Raft log. A restore starts a new log, and so is detected even if it keeps the
+   * cluster ID and bumps the revision.
    */
   readonly surplusMin: number;
   readonly surplusMax: number;
@@ -30,27 +31,30 @@ export function identityConflict(record: FollowRecord, seen: Sighting, copyRevis
   return undefined;
 }
 
-/** For a source that has compacted the copy's revision, so that no hash can decide. */
+/**
+ * Detects a wiped or restored source from its Raft term and index. Used if the source has compacted the copy's
+ * revision, so that hashes cannot be compared.
+ */
 export function logConflict(record: FollowRecord, seen: Sighting): string | undefined {
   if (seen.term >= record.term && seen.surplusMax >= record.surplus) return undefined;
   return `the source was wiped or restored: it has begun a new Raft log, and is at revision ${seen.revision}`;
 }
 
-/** Between two sightings through one connection. */
+/** Detects that the source started a new Raft log between two observations on the same connection. */
 export function logBreak(first: Sighting, second: Sighting): string | undefined {
   const isContinued = second.term >= first.term && second.surplusMax >= first.surplusMin;
   return isContinued ? undefined : "it has begun a new Raft log";
 }
 
-/** A key that the two sides disagree about. They have done so since `revision`, or earlier. */
+/** A key on which the copy and the source differ. The difference arose at or before `revision`. */
 export interface KeyDifference {
   readonly key: string;
   readonly revision: number;
 }
 
 /**
- * The earliest difference between the keys of one range. The source's may be of a later revision than the copy's: then
- * only what they say about the time up to `copyRevision` counts.
+ * Finds the earliest difference between the copy's and the source's keys in one range. The source's keys may be from a
+ * later revision. In that case only what they imply about revisions up to `copy.revision` is compared.
  */
 export function keyDifference(
   copy: { readonly revision: number; readonly kvs: readonly KeyValue[] },
@@ -71,8 +75,9 @@ export function keyDifference(
 }
 
 /**
- * `own` is a key at the copy's revision, and `theirs` the source's at that revision or any later one. Returns a
- * revision at which they must have differed, or undefined if one history can have both.
+ * Compares one key. `own` is its state at the copy's revision, and `theirs` is its state on the source at that or a
+ * later revision. Returns a revision at which the two must have differed, or undefined if they can belong to the same
+ * key history.
  */
 export function contradictedRevision(
   own: KeyValue | undefined,
@@ -83,7 +88,7 @@ export function contradictedRevision(
   if (own?.createRevision !== theirs.createRevision) return theirs.createRevision;
   if (theirs.modRevision <= copyRevision)
     return isSameKeyValue(own, theirs) ? undefined : Math.max(own.modRevision, theirs.modRevision);
-  // etcd refuses a transaction that puts a key twice.
+  // A key's version grows by at most one per revision, because etcd rejects a transaction that puts a key twice.
   const puts = theirs.version - own.version;
   return puts >= 1 && puts <= theirs.modRevision - copyRevision ? undefined : copyRevision;
 }

@@ -1,19 +1,22 @@
-/** What a standby knows of the members of its source: where to dial, and which of them its silence rules out. */
+/**
+ * A standby's list of the members of its source cluster: which URLs to dial, and which members are known to be down
+ * when URLs do not respond.
+ */
 import { parseGoUrl } from "../../base/go/go-url.ts";
 
 export interface SourceMember {
   readonly id: bigint;
   readonly isLearner: boolean;
-  /** As advertised. They may lead nowhere from here. */
+  /** The client URLs that the member advertises. They may be unreachable from the standby. */
   readonly clientUrls: readonly string[];
-  /** Where this member has responded to the standby. No two members share one. */
+  /** The URLs at which this member has responded to the standby. No two members share a URL. */
   readonly reachedUrls: readonly string[];
 }
 
 /** The ID of the member that has responded at each URL. */
 export type Reached = ReadonlyMap<string, bigint>;
 
-/** The source's current list, with what is known about the members that stay. */
+/** Returns the source's current member list, keeping the known `reachedUrls` of members that are still in it. */
 export function withList(
   known: readonly SourceMember[],
   listed: readonly Omit<SourceMember, "reachedUrls">[],
@@ -25,7 +28,10 @@ export function withList(
   });
 }
 
-/** A load balancer's URL counts for the member that it led to last. */
+/**
+ * Records which member responded at which URL. A load balancer's URL is attributed to the member that responded there
+ * last.
+ */
 export function withReached(known: readonly SourceMember[], reached: Reached): SourceMember[] {
   return known.map((member) => {
     const kept = member.reachedUrls.filter((url) => !reached.has(url));
@@ -35,8 +41,9 @@ export function withReached(known: readonly SourceMember[], reached: Reached): S
 }
 
 /**
- * The URLs of members that --follow does not list. A standby sends its credentials there, so they must have TLS if
- * --follow has. A local address means the member's own machine, which is this one only if --follow is local too.
+ * Returns the member URLs that --follow does not list and that are safe to dial. A standby sends its credentials there,
+ * so they must use TLS if --follow does. A loopback address refers to the member's own machine, so it is used only if
+ * --follow also has a local address.
  */
 export function otherUrls(members: readonly SourceMember[], follow: readonly string[]): string[] {
   const [needsTls, allowsLocal] = [follow.every(hasTls), follow.some(isLocal)];
@@ -46,7 +53,7 @@ export function otherUrls(members: readonly SourceMember[], follow: readonly str
   );
 }
 
-/** The URLs of --follow that no current member advertises, or has responded at. */
+/** Returns the URLs of --follow that no current member advertises or has responded at. */
 export function staleUrls(members: readonly SourceMember[], follow: readonly string[]): string[] {
   const isOf = (url: string, member: SourceMember): boolean =>
     member.clientUrls.includes(url) || member.reachedUrls.includes(url);
@@ -54,8 +61,8 @@ export function staleUrls(members: readonly SourceMember[], follow: readonly str
 }
 
 /**
- * The voters that may be at work although `silentUrls` do not respond. Silence counts only where a member once
- * responded.
+ * Returns the voters that may still be running although `silentUrls` do not respond. A voter counts as down only if it
+ * has responded before, and all URLs at which it did are silent.
  */
 export function unaccountedVoters(members: readonly SourceMember[], silentUrls: readonly string[]): SourceMember[] {
   const isSilent = ({ reachedUrls }: SourceMember): boolean =>

@@ -1,4 +1,6 @@
-/** The requests that make a follower's users and roles equal to those in a snapshot of its source. */
+/**
+ * Computes the auth requests that make a standby's users and roles equal to those in a snapshot of its source cluster.
+ */
 import { equalBytes, latin1, utf8Text } from "../../base/bytes.ts";
 import { base64 } from "../../proto/base64.ts";
 import type { Permission, Role, User } from "../../proto/generated/auth.ts";
@@ -22,8 +24,9 @@ export function loadAccounts(reader: BackendReader): Accounts {
 }
 
 /**
- * Empty if both are equal. A crash between two of them leaves authentication on if either side has it on. Requests
- * cannot make every state, such as a root user of another kind, so compare again afterwards.
+ * Returns the requests that turn `own` into `wanted`, or none if they are equal. They are ordered so that a crash
+ * between two requests leaves authentication enabled if either side has it enabled. Some states cannot be reached with
+ * requests, such as a root user that changes to or from having no password, so compare again afterwards.
  */
 export function userChanges(own: Accounts, wanted: Accounts): LogRequest[] {
   const requests: LogRequest[] = [];
@@ -56,7 +59,8 @@ export function userChanges(own: Accounts, wanted: Accounts): LogRequest[] {
   for (const role of own.roles.keys()) {
     if (wanted.roles.has(role)) continue;
     add(F.AuthRoleDelete, AuthService.roleDelete, { role });
-    // The role `root` can be granted without existing, and its deletion takes it from all users.
+    // The role `root` can be granted even if it does not exist. Deleting it revokes it from all users, so grant it
+    // again.
     for (const [user, { roles }] of wanted.users)
       if (roles.includes(role)) add(F.AuthUserGrantRole, AuthService.userGrantRole, { user, role });
   }

@@ -1,23 +1,27 @@
 /**
- * How long background work rests between its steps, as a multiple of the time that a step took. It does not rest while
- * nobody writes. Otherwise the rest doubles whenever the WAL has synced more slowly than it does without that work.
+ * Throttles background disk work: decides how long it pauses between steps, as a multiple of the last step's duration.
+ * There is no pause while no client writes. Otherwise the pause doubles whenever WAL fsyncs are slower than they are
+ * without background work.
  */
 
 const REST_MIN = 1;
-/** The work still gets an eighth of the time, and so ends on any disk. */
+/** Even at the longest pause, background work gets an eighth of the time, so it finishes on any disk. */
 const REST_MAX = 7;
 const RECOVERY = 0.9;
-/** After this long without a sync nobody writes, and without a step no work runs. */
+/**
+ * After this long without a WAL fsync, clients count as idle. After this long without a step, background work counts as
+ * idle.
+ */
 const QUIET_MS = 1000;
 const SLOWDOWN = 2;
-/** Below this, the variation of a fast disk would count as a slowdown. */
+/** A smaller increase in fsync time is ignored, so that the jitter of a fast disk does not count as a slowdown. */
 const TOLERANCE_MS = 2;
 const SMOOTHING = 1 / 16;
 
 export class BackgroundPace {
-  /** Of the syncs while no background work runs. */
+  /** The moving average of the fsync duration while no background work runs. */
   #usualMs: number | undefined = undefined;
-  /** Since the last step; undefined if none has ended. */
+  /** The longest fsync since the last step, or undefined if none has completed. */
   #longestMs: number | undefined = undefined;
   #syncedAtMs: number = Number.NEGATIVE_INFINITY;
   #steppedAtMs: number = Number.NEGATIVE_INFINITY;
@@ -30,7 +34,7 @@ export class BackgroundPace {
     else this.#longestMs = Math.max(this.#longestMs ?? 0, durationMs);
   }
 
-  /** Call it after each step. */
+  /** Returns the pause before the next step, as a multiple of the last step's duration. Call it after each step. */
   restRatio(nowMs: number): number {
     const longestMs = this.#longestMs;
     this.#longestMs = undefined;

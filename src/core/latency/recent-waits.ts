@@ -1,22 +1,25 @@
 /**
- * What a member has waited for in the last minute: a core, or its disk. It names the cause of a slow request from these
- * measurements, and says `other` where none of them explains at least half of the time.
+ * Records how long a member has waited for a CPU core and for its disk in the last minute. These measurements identify
+ * the cause of a slow request. The cause is `other` if none of them explains at least half of the request's duration.
  */
 
 export type SlowCause = "cpu" | "disk" | "network" | "other";
 
 export interface Diagnosis {
   readonly cause: SlowCause;
-  /** Since the last sample before the request began. Undefined where the system does not tell. */
+  /**
+   * The time spent waiting for a CPU core since the last sample before the request started. Undefined if the OS does
+   * not report it.
+   */
   readonly cpuWaitMs: number | undefined;
   readonly longestSyncMs: number;
 }
 
 interface Sample {
   readonly atMs: number;
-  /** Since the process started. */
+  /** The total time spent waiting for a CPU core since the process started. */
   readonly cpuWaitMs: number | undefined;
-  /** Of the WAL syncs that ended after this sample and before the next. */
+  /** The longest WAL fsync that completed between this sample and the next. */
   longestSyncMs: number;
 }
 
@@ -24,7 +27,7 @@ export const SAMPLE_MS = 1000;
 const WINDOW_MS = 60_000;
 
 export class RecentWaits {
-  /** Oldest first. The first one is at least a window old, once there is such a one. */
+  /** The samples, oldest first. After the first minute, the oldest one is at least a minute old. */
   readonly #samples: Sample[] = [];
 
   sample(atMs: number, cpuWaitMs: number | undefined): void {
@@ -37,7 +40,10 @@ export class RecentWaits {
     if (last !== undefined && durationMs > last.longestSyncMs) last.longestSyncMs = durationMs;
   }
 
-  /** The share of the last minute in which it was ready to run and had no core. Undefined in its first minute. */
+  /**
+   * The share of the last minute in which the process was runnable but waiting for a CPU core. Undefined during its
+   * first minute.
+   */
   get cpuWaitRatio(): number | undefined {
     const [first, last] = [this.#samples[0], this.#samples.at(-1)];
     if (first?.cpuWaitMs === undefined || last?.cpuWaitMs === undefined) return undefined;
@@ -45,7 +51,10 @@ export class RecentWaits {
     return spanMs < WINDOW_MS ? undefined : Math.min(1, (last.cpuWaitMs - first.cpuWaitMs) / spanMs);
   }
 
-  /** For something that has just ended. `roundTripMs`: to its slowest peer, or 0 if it needed none. */
+  /**
+   * Finds the likely cause for an operation that has just finished after `tookMs`. `roundTripMs` is the round-trip time
+   * to the slowest peer, or 0 if the operation needed no peer.
+   */
   diagnose(
     tookMs: number,
     now: { readonly atMs: number; readonly cpuWaitMs: number | undefined; readonly roundTripMs: number },
@@ -55,11 +64,11 @@ export class RecentWaits {
     const baseMs = during[0]?.cpuWaitMs;
     const cpuWaitMs = now.cpuWaitMs === undefined || baseMs === undefined ? undefined : now.cpuWaitMs - baseMs;
     const longestSyncMs = Math.max(0, ...during.map((sample) => sample.longestSyncMs));
-    // A wait for a core also lengthens the measured syncs and round trips, so it goes first.
+    // Check the CPU first, because waiting for a core also inflates the measured fsyncs and round trips.
     const suspects = [
       ["cpu", cpuWaitMs ?? 0],
       ["disk", longestSyncMs],
-      // A request through a follower takes two.
+      // A request through a follower takes two round trips.
       ["network", 2 * now.roundTripMs],
     ] as const;
     return { cause: suspects.find(([, ms]) => ms > 0 && ms >= tookMs / 2)?.[0] ?? "other", cpuWaitMs, longestSyncMs };

@@ -1,6 +1,6 @@
 /**
- * The members that a cluster starts from: a static list (--initial-cluster, discovery, snapshot restore), and the
- * matching of a static list against the members of a running cluster that a server joins.
+ * Builds the initial members of a cluster from a static list (--initial-cluster, discovery, snapshot restore). Also
+ * matches such a list against the members of a running cluster that a server joins.
  * Source of behaviour: etcd membership.NewClusterFromURLsMap, ValidateClusterAndAssignIDs.
  */
 import { idHex } from "../../base/bytes.ts";
@@ -11,7 +11,7 @@ export type StaticMembers =
   | { readonly ok: true; readonly members: Member[]; readonly clusterId: bigint }
   | { readonly ok: false; readonly reason: string };
 
-/** Members (by ID) and cluster ID of a new cluster; URLs must be those of `parseUrlsMap`. */
+/** Computes the members (sorted by ID) and the cluster ID of a new cluster. The URLs must come from `parseUrlsMap`. */
 export function staticMembers(urlsByName: ReadonlyMap<string, readonly string[]>, token: string): StaticMembers {
   const members = new Map<bigint, Member>();
   for (const [name, peerURLs] of urlsByName) {
@@ -24,10 +24,10 @@ export function staticMembers(urlsByName: ReadonlyMap<string, readonly string[]>
 }
 
 /**
- * Gives the members of the local configuration the IDs of the running cluster, matching them by their peer URLs. `same`
- * decides whether two URL lists mean the same addresses (the shell resolves names for it).
- * DIVERGES: equal texts go first. etcd takes the first whose addresses are the same, and mixes up members whose names
- * lead to one router.
+ * Assigns the running cluster's member IDs to the locally configured members, matching them by peer URLs. `same`
+ * decides whether two URL lists refer to the same addresses (the caller resolves host names for it).
+ * DIVERGES: an exact text match is preferred. etcd takes the first member with the same addresses, and so confuses
+ * members whose host names resolve to one router.
  */
 export function assignIds(
   local: readonly Member[],
@@ -50,8 +50,8 @@ export function assignIds(
 }
 
 /**
- * Why a member with this --max-learners must not start: it would refuse additions of learners that count on the other
- * members.
+ * Returns an error message if the cluster has more learners than --max-learners. The member must not start then,
+ * because it would reject learner additions that the other members apply.
  */
 export function learnersRefusal(members: readonly Member[], learnersMax: number): string | undefined {
   const learners = members.filter((member) => member.isLearner).length;

@@ -1,29 +1,34 @@
 /**
- * How empty members agree to form a new cluster under --initial-cluster-state=auto (docs/internals/self-repair.md).
+ * The protocol by which empty members agree to form a new cluster under --initial-cluster-state=auto
+ * (docs/internals/self-repair.md).
  *
- * The first member by name, the coordinator, offers a proposal with a random cluster token. The others store it and
- * report that. Once all have, the coordinator withdraws the offer and starts the cluster; the others follow when they
- * see that cluster's ID. A member that is wiped later has lost the proposal, and so cannot reuse its ID.
+ * The member whose name sorts first is the coordinator. It offers a proposal with a random cluster token. The other
+ * members store the proposal and report that they have. Once all have, the coordinator withdraws the offer and starts
+ * the cluster. The others start when they see that cluster's ID. A member that is wiped later has lost the proposal,
+ * and so cannot reuse its member ID.
  */
 import type { ClusterSighting } from "./cluster-recognition.ts";
 
-/** Begins the `configuration` of a restored member that waits for the others. */
+/** The prefix of `EmptyStatus.configuration` for a member that was restored and is waiting for the other members. */
 export const RESTORED_PREFIX = "restored ";
 
 export interface BootstrapProposal {
   readonly token: string;
-  /** The state of the backup archive that all members restore; empty for an empty cluster. */
+  /** The point in the backup archive that all members restore. Empty if the cluster starts without data. */
   readonly restorePoint: string;
 }
 
-/** Reported by a member without data on its peer URLs. */
+/** The status that a member without data serves on its peer URLs. */
 export interface EmptyStatus {
   readonly name: string;
-  /** Random for each process, which recognizes itself by it. */
+  /** A random ID of the process, by which a member recognizes its own status. */
   readonly instance: string;
-  /** Its --initial-cluster-token and --initial-cluster; empty while it will not take part in a new cluster. */
+  /**
+   * The member's --initial-cluster-token and --initial-cluster. Empty while the member is not available to form a new
+   * cluster.
+   */
   readonly configuration: string;
-  /** Offered by the coordinator, or stored by another member. */
+  /** The proposal that this member offers (as the coordinator) or has stored (as any other member). */
   readonly proposal: BootstrapProposal | undefined;
 }
 
@@ -37,7 +42,7 @@ export type BootstrapStep =
   | { readonly kind: "accept" | "start"; readonly proposal: BootstrapProposal }
   | { readonly kind: "wait"; readonly reason: string };
 
-/** `peers` holds every other initial member, by name. */
+/** Decides this member's next step. `peers` holds the state of every other initial member, by name. */
 export function bootstrapStep(own: EmptyStatus, peers: ReadonlyMap<string, PeerState>): BootstrapStep {
   const obstacles = [...peers].flatMap(([name, state]) => obstacleOf(own, name, state) ?? []);
   if (obstacles.length > 0)

@@ -1,5 +1,5 @@
 /**
- * Whether a cluster that responds at a peer URL is the one that a member without data belongs to
+ * Decides whether a cluster that responds at a peer URL is the one that a member without data (the "seeker") belongs to
  * (docs/internals/self-repair.md). An address alone proves nothing: it may be mistyped, or reused by another cluster.
  */
 import { idHex, utf8 } from "../../base/bytes.ts";
@@ -14,7 +14,7 @@ export interface Seeker {
   readonly peerUrls: readonly string[];
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   readonly token: string;
-  /** Clusters that it has agreed to start, has begun to join, or was a member of. */
+  /** The IDs of clusters that this member has agreed to start, has started to join, or was a member of. */
   readonly knownIds: readonly bigint[];
 }
 
@@ -22,29 +22,31 @@ export interface Seeker {
 export interface ClusterSighting {
   readonly clusterId: bigint;
   readonly members: readonly Member[];
-  /** The responder's {@link tokenClaim}; undefined from etcd and from earlier releases. */
+  /** The responder's {@link tokenClaim}. Undefined if the responder is etcd or an earlier release of etcd-ts. */
   readonly tokenClaim?: string | undefined;
-  /** The responder's own ID; likewise. */
+  /** The responder's member ID. Undefined if the responder is etcd or an earlier release of etcd-ts. */
   readonly memberId?: bigint | undefined;
 }
 
 export interface Candidate {
   readonly clusterId: bigint;
-  /** From all responses, without repeats. */
+  /** The cluster's members, merged from all responses, without duplicates. */
   readonly members: readonly Member[];
-  /** Why it is not recognized; undefined if it is. */
+  /** The reason why this cluster is not recognized as the member's own. Undefined if it is recognized. */
   readonly doubt: string | undefined;
 }
 
 /**
- * `stated`: both sides have chosen a token. `default`: one side has the default, and may just have left the flag out.
+ * How this member's --initial-cluster-token compares with a cluster's. `same`: they match. `stated`: both sides set a
+ * token explicitly, and they differ. `default`: they differ, but one side has the default token and may just have
+ * omitted the flag. `none`: the cluster's token is unknown.
  */
 type TokenEvidence = "same" | "stated" | "default" | "none";
 
-/** A digest of the member's --initial-cluster-token, or "" if its flags do not state one. */
+/** Returns a digest of the member's --initial-cluster-token, or "" if its flags do not state a token. */
 export function tokenClaim(flags: {
   readonly initialClusterToken: string;
-  /** Set where `auto` has put a random token in the place of the flag's. */
+  /** The flag's own value, if --initial-cluster-state=auto has replaced `initialClusterToken` with a random token. */
   readonly givenClusterToken?: string;
   readonly autoBootstrap?: boolean;
   readonly join: readonly string[];
@@ -54,12 +56,15 @@ export function tokenClaim(flags: {
   return isStated && flags.join.length === 0 ? digest(token) : "";
 }
 
-/** Whether the operator has chosen this token, and the responder was not given it. */
+/** True if `token` is not the default, and the responding member does not report the same token. */
 export function isNewToken(token: string, sighting: ClusterSighting): boolean {
   return token !== DEFAULT_TOKEN && sighting.tokenClaim !== digest(token);
 }
 
-/** One candidate for each cluster ID. A member list may be stale, so one recognized response is enough. */
+/**
+ * Groups the responses into one candidate per cluster ID. A member list may be stale, so one recognized response is
+ * enough to recognize a cluster.
+ */
 export function recognize(seeker: Seeker, sightings: readonly ClusterSighting[]): Candidate[] {
   const planned = staticMembers(seeker.initialCluster, seeker.token);
   const provenIds = planned.ok ? [...seeker.knownIds, planned.clusterId] : seeker.knownIds;
@@ -95,7 +100,8 @@ function doubtOf(seeker: Seeker, sighting: ClusterSighting, token: TokenEvidence
   if (token === "default") return otherToken;
   const name = matched[0]![0];
   if (name === seeker.name) return undefined;
-  // One other member in common: a cluster of one that grows, or one that was restored or recovered.
+  // Exactly one other member matches. This is expected of a growing single-member cluster, or of a restored or
+  // recovered cluster.
   const hasUnlisted = sighting.members.some(
     (member) => isStarted(member) && !listed.some((entry) => matches(entry, member)),
   );
@@ -105,7 +111,10 @@ function doubtOf(seeker: Seeker, sighting: ClusterSighting, token: TokenEvidence
   return undefined;
 }
 
-/** A member that was added and has not started has no name yet. */
+/**
+ * Whether an --initial-cluster entry refers to `member`. A member that was added but has not started has no name yet,
+ * so only its peer URLs are compared.
+ */
 function matches([name, urls]: readonly [string, readonly string[]], member: Member): boolean {
   return (member.name === name || !isStarted(member)) && member.peerURLs.some((url) => urls.includes(url));
 }

@@ -1,11 +1,12 @@
 /**
  * The members of one raft cluster as this server sees them, with the cluster version and the downgrade job.
  *
- * Changes come from committed entries only, exactly once each (entries at or below the consistent index must not be
- * given again), are written to the backend in the caller's batch and validated against the backend, not against memory:
- * a member that joins knows the others from their `/members` before the log tells it of them (`seed`).
+ * Changes come only from committed entries, exactly once each: the caller must skip entries at or below the consistent
+ * index. They are written to the backend in the caller's batch. They are validated against the backend and not against
+ * memory, because a joining member loads the other members from `/members` (`seed`) before it applies the entries that
+ * add them.
  *
- * Invariants: an ID that was removed never returns; two members never share a peer URL; there are at most `learnersMax`
+ * Invariants: a removed ID is never added again; two members never share a peer URL; there are at most `learnersMax`
  * learners.
  * Source of behaviour: etcd server/etcdserver/api/membership/cluster.go, etcdserver/server.go (applyConfChange).
  */
@@ -33,10 +34,13 @@ import { encodeV2Membership } from "./v2-snapshot.ts";
 /** etcd's default for --max-learners. */
 const LEARNERS_MAX_DEFAULT = 1;
 
-/** What a conf change did: the shell adds or drops peers by it, logs it and counts it. */
+/**
+ * The effect of an applied configuration change. The server uses it to add or remove peer connections, and for logs and
+ * metrics.
+ */
 export type MembershipChange =
   | { readonly kind: "added"; readonly member: Member }
-  /** `member` is undefined when it was not known (nothing changed). */
+  /** `member` is undefined if the ID was unknown, in which case nothing changed. */
   | { readonly kind: "promoted" | "removed" | "updated"; readonly id: bigint; readonly member: Member | undefined };
 
 /** The cluster runs a newer version than this server supports: the member must stop. */
@@ -53,7 +57,7 @@ export interface RaftClusterOptions {
   readonly clusterId: bigint;
   readonly backend: Backend;
   readonly learnersMax?: number;
-  /** The version this server claims; tests give others. */
+  /** The version of this server. Tests override it. */
   readonly serverVersion?: Version;
 }
 
@@ -67,10 +71,10 @@ export class RaftCluster {
   #version: Version | undefined;
   #downgrade: DowngradeInfo;
   readonly #serverVersion: Version;
-  /** Made when first asked for, dropped by every change. */
+  /** The cached result of `snapshotData()`. Every change clears it. */
   #snapshotData: Uint8Array | undefined;
 
-  /** Empty until `recover` or `seed`. */
+  /** Creates a cluster without members. Call `recover` or `seed` to fill it. */
   constructor(options: RaftClusterOptions) {
     this.localId = options.localId;
     this.clusterId = options.clusterId;
@@ -85,7 +89,8 @@ export class RaftCluster {
   }
 
   /**
-   * Makes members known in memory before the log has told of them: from --initial-cluster or from a peer's `/members`.
+   * Adds members in memory only, before the entries that add them are applied. They come from --initial-cluster or from
+   * a peer's `/members`.
    */
   seed(members: readonly Member[]): void {
     for (const member of members) this.#members.set(member.id, member);
@@ -93,8 +98,8 @@ export class RaftCluster {
   }
 
   /**
-   * Replaces everything by what the backend holds. Throws ServerTooOldError when the cluster has moved on without this
-   * server.
+   * Reloads all state from the backend. Throws ServerTooOldError if the cluster version is newer than this server
+   * supports.
    */
   recover(): void {
     this.#members = loadMembers(this.#backend);
@@ -105,12 +110,12 @@ export class RaftCluster {
     this.#checkVersion();
   }
 
-  /** All members, by ID. */
+  /** All members, sorted by ID. */
   members(): Member[] {
     return membersById(this.#members.values());
   }
 
-  /** Voters, by ID. */
+  /** The voting members, sorted by ID. */
   votingMembers(): Member[] {
     return this.members().filter((member) => !member.isLearner);
   }
@@ -133,12 +138,15 @@ export class RaftCluster {
     return sortedIds(this.#removed);
   }
 
-  /** False as well while this server is no member yet (a joiner before its snapshot). */
+  /**
+   * True if this server is a learner. False if it is not in the member list yet, like a joining member before it
+   * receives its snapshot.
+   */
   get isLocalMemberLearner(): boolean {
     return this.#members.get(this.localId)?.isLearner ?? false;
   }
 
-  /** Undefined until the first leader has decided it. */
+  /** The cluster version. Undefined until the first leader has decided it. */
   get version(): Version | undefined {
     return this.#version;
   }
@@ -148,8 +156,8 @@ export class RaftCluster {
   }
 
   /**
-   * Members, removed IDs and version as raft snapshots carry them (`Snapshot.data`). Kept until the next change,
-   * because the raft log is compacted every few entries; do not change it.
+   * Encodes the members, removed IDs and cluster version for a raft snapshot (`Snapshot.data`). The result is cached
+   * until the next change, because the Raft log is compacted every few entries. The caller must not modify it.
    */
   snapshotData(): Uint8Array {
     this.#snapshotData ??= encodeV2Membership({
@@ -161,8 +169,9 @@ export class RaftCluster {
   }
 
   /**
-   * Whether a committed change is still valid; undefined when it is. A refused change must go to raft as one without a
-   * node, so that all members skip it alike. A context that cannot be read is a broken log.
+   * Validates a committed change. Returns the reason for rejecting it, or undefined if it is valid. A rejected change
+   * must be passed to raft with node ID 0, so that all members skip it in the same way. An unreadable context means a
+   * corrupt log, and fails an assertion.
    */
   refuse(change: MemberChange): MembershipRefusal | undefined {
     const members = loadMembers(this.#backend);
@@ -184,7 +193,7 @@ export class RaftCluster {
       }
       case ConfChangeType.ConfChangeRemoveNode:
         if (!members.delete(id)) return "IDNotFound";
-        // DIVERGES: raft knows no cluster without voters. etcd panics here, and again at each start.
+        // DIVERGES: raft does not support a cluster without voters. etcd panics here, and again at each start.
         return votersOf(members).length > 0 ? undefined : "LastVoter";
       case ConfChangeType.ConfChangeUpdateNode: {
         if (!members.delete(id)) return "IDNotFound";
@@ -195,7 +204,7 @@ export class RaftCluster {
     }
   }
 
-  /** Applies a change that `refuse` let pass. */
+  /** Applies a change that `refuse` has accepted. */
   apply(change: MemberChange): MembershipChange {
     const id = change.nodeId;
     switch (change.type) {
@@ -225,8 +234,8 @@ export class RaftCluster {
   }
 
   /**
-   * A member tells its name and client URLs (ClusterMemberAttrSet). False for a removed member, whose late entry has no
-   * effect.
+   * Applies ClusterMemberAttrSet, by which a member publishes its name and client URLs. Returns false, and changes
+   * nothing, if the member has been removed in the meantime.
    */
   updateAttributes(id: bigint, { name, clientURLs }: MemberAttributes): boolean {
     if (this.#replace(id, { name, clientURLs }) !== undefined) return true;
@@ -235,8 +244,8 @@ export class RaftCluster {
   }
 
   /**
-   * ClusterVersionSet. Returns true when the version fell: a downgrade, after which the member takes a snapshot at
-   * once.
+   * Applies ClusterVersionSet. Returns true if the version decreased. After such a downgrade the member takes a
+   * snapshot immediately.
    */
   setVersion(version: Version): boolean {
     const before = this.#version;
@@ -247,7 +256,7 @@ export class RaftCluster {
     return before !== undefined && versionLessThan(version, before);
   }
 
-  /** DowngradeInfoSet. */
+  /** Applies DowngradeInfoSet, which starts or cancels a downgrade. */
   setDowngradeInfo(info: DowngradeInfo): void {
     saveDowngradeInfo(this.#backend, info);
     this.#downgrade = info;

@@ -1,6 +1,6 @@
 /**
  * The context of a raft ConfChange: a member in JSON, with `"isPromote":true` when a learner becomes a voter (which
- * uses the same change type as adding a voter). Removals carry none.
+ * uses the same change type as adding a voter). A removal has no context.
  *
  *   add, update, bootstrap   {"id":N,"peerURLs":[...],"isLearner":true?,"name":"..."?,"clientURLs":[...]?}
  *   promote                  {"id":N,"peerURLs":null,"isPromote":true}
@@ -14,7 +14,7 @@ import { isJsonObject, parseBigJson, stringifyBigJson } from "../../base/text/bi
 import { type ConfChange, ConfChangeType } from "../../proto/generated/raft.ts";
 import { createMember, type Member, memberFromJson, memberToJson } from "./member.ts";
 
-/** What membership needs of a raft ConfChange; the proposer adds the request ID. */
+/** The fields of a raft ConfChange that membership uses. The proposer adds the request ID. */
 export type MemberChange = Pick<ConfChange, "type" | "nodeId" | "context">;
 
 export interface ConfChangeContext {
@@ -22,7 +22,7 @@ export interface ConfChangeContext {
   readonly isPromote: boolean;
 }
 
-/** The change that adds a member, as voter or as learner by its isLearner. */
+/** Builds the change that adds a member, as a learner if `member.isLearner` is set and otherwise as a voter. */
 export function addChange(member: Member): MemberChange {
   return {
     type: member.isLearner ? ConfChangeType.ConfChangeAddLearnerNode : ConfChangeType.ConfChangeAddNode,
@@ -31,24 +31,24 @@ export function addChange(member: Member): MemberChange {
   };
 }
 
-/** The change that makes a learner a voter. */
+/** Builds the change that promotes a learner to a voter. */
 export function promoteChange(id: bigint): MemberChange {
   const json = { ...memberToJson(createMember({ id })), isPromote: true };
   return { type: ConfChangeType.ConfChangeAddNode, nodeId: id, context: utf8(stringifyBigJson(json)) };
 }
 
-/** The change that removes a member. */
+/** Builds the change that removes a member. */
 export function removeChange(id: bigint): MemberChange {
   return { type: ConfChangeType.ConfChangeRemoveNode, nodeId: id, context: EMPTY_BYTES };
 }
 
-/** The change that gives a member other peer URLs. */
+/** Builds the change that updates a member's peer URLs. */
 export function updateChange(id: bigint, peerURLs: readonly string[]): MemberChange {
   const json = memberToJson(createMember({ id, peerURLs }));
   return { type: ConfChangeType.ConfChangeUpdateNode, nodeId: id, context: utf8(stringifyBigJson(json)) };
 }
 
-/** Reads a context; undefined when it is not one. */
+/** Parses the context of a ConfChange. Returns undefined if it is malformed. */
 export function parseConfChangeContext(context: Uint8Array): ConfChangeContext | undefined {
   const parsed = parseBigJson(utf8Text(context));
   if (!parsed.ok || !isJsonObject(parsed.value)) return undefined;

@@ -11,7 +11,7 @@ import { stringifyBigJson } from "../../base/text/big-json.ts";
 import { ConfState } from "../../proto/generated/raft.ts";
 import { type Member, sortedIds } from "./member.ts";
 
-/** The configuration that raft has when all these members are in it. */
+/** Returns the raft ConfState that consists of these members. */
 export function confStateOf(members: readonly Member[]): ConfState {
   return ConfState.create({
     voters: sortedIds(members.filter((m) => !m.isLearner).map((m) => m.id)),

@@ -1,9 +1,9 @@
 /**
- * The next step of a member without data that joins a running cluster. It follows from the member list, so a join
- * resumes after a crash at any step.
+ * Decides the next step of a member without data that joins a running cluster. The step is derived from the member
+ * list, so a join can resume after a crash at any point.
  *
- * Invariants: the ID of a member that has run is never reused, since that member's votes are lost. The only member
- * ever removed is the joiner's own predecessor.
+ * Invariants: the ID of a member that has run is never reused, because that member's votes are lost. The only member
+ * that is ever removed is the joiner's predecessor: the entry with the same name and peer URLs.
  */
 import { idHex } from "../../base/bytes.ts";
 import { isStarted, type Member, sortedTexts } from "./member.ts";
@@ -13,19 +13,24 @@ export interface Joiner {
   readonly peerUrls: readonly string[];
   readonly mayReplace: boolean;
   readonly learnersMax: number;
-  /** This process has sent a MemberAdd, whatever its outcome. */
+  /** True once this process has sent a MemberAdd request, whatever its outcome. */
   readonly hasRequestedAdd: boolean;
-  /** Who responds at `peerUrls`. Only "self" proves that a predecessor is stopped, and not just cut off. */
+  /**
+   * Which process responds at `peerUrls`. Only "self" proves that the predecessor is stopped, and not just partitioned.
+   */
   readonly urlOwner: "self" | "other" | "unknown";
 }
 
 export type JoinStep =
   | { readonly kind: "add" }
   | { readonly kind: "adopt" | "remove"; readonly id: bigint }
-  /** `conflictId`: a member whose removal would let the join go on. */
+  /** `conflictId` is a member whose removal would allow the join to continue. */
   | { readonly kind: "wait" | "refuse"; readonly reason: string; readonly conflictId?: bigint };
 
-/** `members` must come from a linearizable read: that proves a quorum. A removal also needs `missingQuorum()`. */
+/**
+ * Decides the joiner's next step. `members` must come from a linearizable read, which proves that there is a quorum.
+ * Before a removal, the caller must also check `missingQuorum()`.
+ */
 export function joinStep(joiner: Joiner, members: readonly Member[]): JoinStep {
   const conflict = members.find((member) => conflicts(joiner, member));
   if (conflict !== undefined) {
@@ -48,7 +53,7 @@ function stepWithEntry(joiner: Joiner, own: Member): JoinStep {
   const { id } = own;
   const canReplace = joiner.mayReplace && joiner.urlOwner === "self";
   if (!isStarted(own)) {
-    // A learner that was wiped while catching up looks unstarted, but the leader remembers how long its log was.
+    // A learner that was wiped while catching up looks unstarted, but the leader still has its old match index.
     const mayHaveRun = own.isLearner && !joiner.hasRequestedAdd;
     return { kind: mayHaveRun && canReplace ? "remove" : "adopt", id };
   }

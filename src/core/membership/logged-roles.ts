@@ -1,4 +1,7 @@
-/** Who is a voter and who a learner by the log, where that can be held against the members of a database. */
+/**
+ * Derives the voters and learners from the Raft log, so that they can be compared with the members stored in the
+ * database.
+ */
 
 import { ConfChange, ConfChangeType, type ConfState } from "../../proto/generated/raft.ts";
 import { type Entry, EntryType } from "../raft/types.ts";
@@ -7,14 +10,17 @@ import { parseConfChangeContext } from "./conf-change-context.ts";
 import type { Member } from "./member.ts";
 
 export interface MembersLog {
-  /** Where it begins; index 0 without a snapshot. */
+  /** The snapshot at which the log starts. Its index is 0 if there is no snapshot. */
   readonly snapshot: { readonly index: number; readonly confState: ConfState | undefined };
   readonly log: LogOutline;
-  /** Up to here it is known to be committed. */
+  /** The highest index that is known to be committed. */
   readonly commit: number;
 }
 
-/** The last entry that a database has applied. The term is 0 or absent where it was not kept, as by etcd 3.4. */
+/**
+ * The last entry that a database has applied. The term is 0 or absent if the database does not record it, as in etcd
+ * 3.4.
+ */
 export interface LastApplied {
   readonly index: number;
   readonly term?: number;
@@ -25,18 +31,19 @@ export interface StoredMembers {
   readonly removed: ReadonlySet<bigint>;
 }
 
-/** Whether the log has every change of the members that the database has applied. */
+/** Whether the log contains every membership change that the database has applied. */
 export function coversDatabase({ snapshot, log, commit }: MembersLog, applied: LastApplied): boolean {
-  // A crash in etcd's first start may leave the first members in the database alone.
+  // After a crash during etcd's first start, the initial members may be only in the database and not in the log.
   const hasBeginning = snapshot.index > 0 ? snapshot.confState !== undefined : !isNormalEntry(log, 1);
   const hasEnd = applied.index <= log.lastIndex;
-  // etcd applies entries while it writes them: those of a lost leader may still be in their place.
+  // etcd applies entries before they are in its WAL. So the WAL may still have a deposed leader's entries at the
+  // applied indexes.
   const { index, term = 0 } = applied;
   const isReplaced = term > 0 && index > commit && (loggedTerm(log, index) ?? term) !== term;
   return hasBeginning && hasEnd && !isReplaced;
 }
 
-/** Members by their IDs: true for a learner. */
+/** Maps each member ID to true for a learner and false for a voter. */
 export type Roles = ReadonlyMap<bigint, boolean>;
 
 export function rolesOf(confState: ConfState | undefined): Roles {
@@ -50,15 +57,16 @@ export function changesIn(entries: readonly Entry[]): (ConfChange & { readonly i
 }
 
 /**
- * The one function that follows the members through a log. Only a database that has applied the entries, `stored`,
- * knows which changes were refused. Without it, all count.
+ * Replays the membership changes in `entries`, starting from the roles `first`. Only `stored`, the members of a
+ * database that has applied these entries, shows which changes were rejected. Without it, every change counts as
+ * accepted.
  */
 export function rolesAfter(first: Roles, entries: readonly Entry[], stored?: StoredMembers): Roles {
   const roles = new Map(first);
   for (const { type, nodeId, context } of changesIn(entries)) {
     const asLearner = type === ConfChangeType.ConfChangeAddLearnerNode;
     if (asLearner || type === ConfChangeType.ConfChangeAddNode) {
-      // Of two additions of one ID, one was refused.
+      // If the log adds the same ID twice, one addition was rejected, so take the role from the database.
       const isRepeated =
         stored !== undefined && roles.has(nodeId) && parseConfChangeContext(context)?.isPromote !== true;
       roles.set(nodeId, isRepeated ? stored.members.get(nodeId)?.isLearner === true : asLearner);
@@ -68,7 +76,7 @@ export function rolesAfter(first: Roles, entries: readonly Entry[], stored?: Sto
   return roles;
 }
 
-/** The members at the entry `index`. */
+/** Returns the members and their roles as of the entry at `index`. */
 export function loggedRoles(
   { snapshot, log }: Omit<MembersLog, "commit">,
   index: number,
@@ -79,8 +87,8 @@ export function loggedRoles(
 }
 
 /**
- * No cluster is without a voter, and a member is in its own. Otherwise etcd has gone on by the database, as 3.7 does,
- * and the log does not tell all.
+ * Whether the roles derived from the log are plausible: there is a voter, and this member is included if the database
+ * lists it. Otherwise the log is incomplete, because etcd has relied on the members in the database, as 3.7 does.
  */
 export function arePlausible(roles: ReadonlyMap<bigint, boolean>, { members }: StoredMembers, ownId: bigint): boolean {
   const hasVoter = [...members.keys()].some((id) => roles.get(id) === false);

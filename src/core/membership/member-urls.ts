@@ -12,13 +12,13 @@ export type UrlsMapResult =
   | { readonly ok: true; readonly members: ReadonlyMap<string, string[]> }
   | { readonly ok: false; readonly reason: string };
 
-/** Checks URLs of peers or clients and sorts them; the texts are as Go prints them. */
+/** Validates peer or client URLs, and returns them sorted and formatted as Go prints them. */
 export function parseUrls(texts: readonly string[]): UrlsResult {
   const parsed = parseUrlList(texts);
   return parsed.ok ? { ok: true, urls: urlTexts(parsed.urls) } : parsed;
 }
 
-/** Parses `name=url,name=url`; a name that occurs several times gathers its URLs. */
+/** Parses `name=url,name=url`. A name that occurs several times gets all of its URLs. */
 export function parseUrlsMap(text: string): UrlsMapResult {
   const gathered = new Map<string, string[]>();
   for (const part of text.split(",")) {
@@ -38,7 +38,7 @@ export function parseUrlsMap(text: string): UrlsMapResult {
   return { ok: true, members };
 }
 
-/** The text of a map, sorted, as etcd prints and compares it. */
+/** Formats a map from names to URLs as sorted `name=url` pairs, as etcd prints and compares it. */
 export function urlsMapText(members: ReadonlyMap<string, readonly string[]>): string {
   const pairs: string[] = [];
   for (const [name, urls] of members) for (const url of urls) pairs.push(`${name}=${url}`);

@@ -1,11 +1,11 @@
 /**
- * One member of a cluster and its JSON form, in which etcd keeps it (bucket `members`), proposes it
- * (ConfChange.context) and shows it to peers (`/members`):
+ * One member of a cluster and its JSON form, in which etcd stores it (bucket `members`), proposes it
+ * (ConfChange.context) and serves it to peers (`/members`):
  *
  *   {"id":10276657743932975437,"peerURLs":["http://a:2380"],"isLearner":true,"name":"a","clientURLs":["http://a:2379"]}
  *
- * isLearner, name and clientURLs are left out when false or empty; no peer URLs print as null, as a nil slice of Go
- * does.
+ * isLearner, name and clientURLs are omitted when false or empty. An empty list of peer URLs is written as null, like a
+ * nil slice in Go.
  * Source of behaviour: etcd server/etcdserver/api/membership/member.go.
  */
 
@@ -20,15 +20,15 @@ import {
   stringifyBigJson,
 } from "../../base/text/big-json.ts";
 
-/** What raft must know of a member. */
+/** The attributes of a member that raft needs. */
 export interface RaftAttributes {
   readonly peerURLs: readonly string[];
   readonly isLearner: boolean;
 }
 
-/** What a member tells of itself once it runs. */
+/** The attributes that a member publishes once it is running. */
 export interface MemberAttributes {
-  /** Empty until the member has started for the first time. */
+  /** The member's name. Empty until the member has started for the first time. */
   readonly name: string;
   readonly clientURLs: readonly string[];
 }
@@ -37,7 +37,7 @@ export interface Member extends RaftAttributes, MemberAttributes {
   readonly id: bigint;
 }
 
-/** A member with every field set in one order. */
+/** Creates a member with defaults for missing fields. All members get the same object shape. */
 export function createMember(init: Partial<Member> & { readonly id: bigint }): Member {
   return {
     id: init.id,
@@ -84,10 +84,7 @@ function compareIds(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/**
- * In the order of their UTF-8 bytes, as Go sorts strings. For URLs, which are ASCII, this is the order of JavaScript
- * too.
- */
+/** Sorts strings. For ASCII text such as URLs, JavaScript's order equals Go's, which compares UTF-8 bytes. */
 export function sortedTexts(texts: Iterable<string>): string[] {
   return [...texts].sort();
 }
@@ -115,7 +112,10 @@ export function memberText(member: Member): string {
   return stringifyBigJson(memberToJson(member));
 }
 
-/** Reads a member; undefined when a field has the wrong type. An absent ID gives `defaultId`. */
+/**
+ * Converts parsed JSON to a member. Returns undefined if a field has the wrong type. `defaultId` is used if the JSON
+ * has no ID.
+ */
 export function memberFromJson(json: ParsedJson, defaultId = 0n): Member | undefined {
   if (!isJsonObject(json)) return undefined;
   const id = json.id === undefined ? defaultId : jsonUint64(json.id);
@@ -145,7 +145,7 @@ export function attributesFromJson(json: ParsedJson): MemberAttributes | undefin
   return typeof name !== "string" || clientURLs === undefined ? undefined : { name, clientURLs };
 }
 
-/** Reads one member; undefined when the text is not JSON of a member. */
+/** Parses the JSON text of one member. Returns undefined if it is malformed. */
 export function parseMember(text: string, defaultId = 0n): Member | undefined {
   const parsed = parseBigJson(text);
   return parsed.ok ? memberFromJson(parsed.value, defaultId) : undefined;
@@ -170,8 +170,8 @@ export function parseMembers(text: string): Member[] | undefined {
 }
 
 /**
- * Parses the lowercase hexadecimal form of an ID (bucket keys, headers, paths); undefined when it is none or exceeds 64
- * bits.
+ * Parses the hexadecimal form of an ID, as used in bucket keys, headers and paths. Returns undefined if the text is not
+ * hexadecimal or exceeds 64 bits.
  */
 export function parseIdHex(text: string): bigint | undefined {
   if (!/^[0-9a-fA-F]+$/.test(text)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Refusals of membership changes: the texts that peers see (`/members/promote`) and logs carry, and the API error each
- * becomes.
+ * The reasons for rejecting a membership change. Each has a text for peers (`/members/promote`) and logs, and an API
+ * error for clients.
  * Source of behaviour: etcd server/etcdserver/api/membership/errors.go, api/v3rpc/util.go.
  */
 import { type EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
@@ -27,7 +27,7 @@ const MEMBERSHIP_REFUSALS: Readonly<Record<MembershipRefusal, Row>> = {
   PeerURLExists: { message: "membership: peerURL exists", error: "PeerURLExist" },
   MemberNotLearner: { message: "membership: can only promote a learner member", error: "MemberNotLearner" },
   TooManyLearners: { message: "membership: too many learner members in cluster", error: "TooManyLearners" },
-  // What the check before a removal says.
+  // Uses the same API error as the strict reconfiguration check that runs before a removal.
   LastVoter: { message: "membership: the last voting member", error: "MemberNotEnoughStarted" },
 };
 
@@ -35,7 +35,7 @@ export function membershipMessage(refusal: MembershipRefusal): string {
   return MEMBERSHIP_REFUSALS[refusal].message;
 }
 
-/** The error that a client gets. */
+/** Returns the API error that a client receives for a rejected membership change. */
 export function membershipError(refusal: MembershipRefusal): EtcdError {
   return etcdError(MEMBERSHIP_REFUSALS[refusal].error);
 }

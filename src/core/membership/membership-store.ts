@@ -7,7 +7,7 @@
  *   cluster           "clusterVersion"        "3.7.0"
  *   cluster           "downgrade"             {"target-version":"3.6.0","enabled":true}
  *
- * What cannot be read back is a damaged or foreign file: the member stops (assert).
+ * A malformed record means that the file is damaged or not an etcd database. An assertion then stops the member.
  */
 import { assert } from "../../base/assert.ts";
 import { EMPTY_BYTES, idHex, utf8, utf8Text } from "../../base/bytes.ts";
@@ -26,7 +26,7 @@ export function saveMember(backend: Backend, member: Member): void {
   backend.put(Bucket.Members, utf8(idHex(member.id)), utf8(memberText(member)));
 }
 
-/** Deletes the member and remembers its ID as used up. */
+/** Deletes the member and records its ID as removed, so that the ID is never reused. */
 export function saveMemberRemoval(backend: Backend, id: bigint): void {
   backend.delete(Bucket.Members, utf8(idHex(id)));
   backend.put(Bucket.MembersRemoved, utf8(idHex(id)), utf8(REMOVED));
@@ -54,7 +54,7 @@ export function loadRemovedIds(reader: BackendReader): Set<bigint> {
   return ids;
 }
 
-/** All that raft snapshots tell of the cluster (`Snapshot.data`). */
+/** Loads the cluster state that goes into a raft snapshot (`Snapshot.data`). */
 export function loadMembership(reader: BackendReader): V2Membership {
   return {
     members: [...loadMembers(reader).values()],
@@ -78,7 +78,7 @@ export function saveClusterVersion(backend: Backend, version: Version): void {
   backend.put(Bucket.Cluster, utf8(CLUSTER_VERSION), utf8(versionText(version)));
 }
 
-/** Undefined before the first leader has decided it, and in files of etcd before 3.5. */
+/** Loads the cluster version. Undefined before the first leader has decided it, and in files of etcd before 3.5. */
 export function loadClusterVersion(reader: BackendReader): Version | undefined {
   const value = reader.get(Bucket.Cluster, utf8(CLUSTER_VERSION));
   if (value === undefined) return undefined;

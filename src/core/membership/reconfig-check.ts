@@ -1,7 +1,7 @@
 /**
- * What --strict-reconfig-check forbids: membership changes that would endanger the quorum of members that run and are
- * connected. Pure functions over the members and what the transport knows; the caller turns a refusal into the API
- * error of that name.
+ * The checks of --strict-reconfig-check, which rejects membership changes that would endanger the quorum of started,
+ * connected members. They are pure functions of the members and the transport's connection state. A rejection is
+ * returned as the name of an API error.
  * Source of behaviour: etcd membership.RaftCluster.IsReadyTo*, etcdserver/server.go mayAddMember, mayRemoveMember,
  * isLearnerReady.
  */
@@ -10,13 +10,16 @@ import { isStarted, type Member } from "./member.ts";
 
 /** How long a peer must have been connected to count as healthy. */
 const HEALTH_INTERVAL_MS = 5000;
-/** Part of the leader's log that a learner must hold before it may be promoted. */
+/** The fraction of the leader's log that a learner must have before it may be promoted. */
 export const LEARNER_READY_RATIO = 0.9;
 
-/** What the transport knows of its links. */
+/** The state of this member's connections to its peers. */
 export interface Connectivity {
   readonly localId: bigint;
-  /** Time on the same clock since which the peer has been connected without a break; undefined when it is not. */
+  /**
+   * Returns the time since which the peer has been continuously connected, on the same clock as `nowMs`. Undefined if
+   * it is not connected.
+   */
   activeSinceMs(id: bigint): number | undefined;
 }
 
@@ -25,14 +28,17 @@ export function quorumOf(count: number): number {
   return Math.floor(count / 2) + 1;
 }
 
-/** A voter may be added when the started voters are a quorum afterwards; the second member of a cluster always may. */
+/**
+ * A voter may be added if the started voters are still a quorum afterwards. Adding the second member of a cluster is
+ * always allowed.
+ */
 export function isReadyToAddVoter(voters: readonly Member[]): boolean {
   const started = voters.filter(isStarted).length;
   const count = voters.length + 1;
   return (started === 1 && count === 2) || started >= quorumOf(count);
 }
 
-/** A voter may go when the started voters among the rest are a quorum of the rest. */
+/** A voter may be removed if the remaining started voters are a quorum of the remaining voters. */
 export function isReadyToRemoveVoter(voters: readonly Member[], id: bigint): boolean {
   const rest = voters.filter((member) => member.id !== id);
   return rest.filter(isStarted).length >= quorumOf(rest.length);
@@ -43,7 +49,7 @@ export function isReadyToPromote(voters: readonly Member[]): boolean {
   return voters.filter(isStarted).length + 1 >= quorumOf(voters.length + 1);
 }
 
-/** How many of the members have been connected since before `sinceMs`, this one included. */
+/** Counts the members that have been connected since before `sinceMs`. The local member always counts as connected. */
 function connectedSince(members: readonly Member[], links: Connectivity, sinceMs: number): number {
   let connected = 0;
   for (const { id } of members) {
@@ -53,7 +59,7 @@ function connectedSince(members: readonly Member[], links: Connectivity, sinceMs
   return connected;
 }
 
-/** What speaks against proposing this new member now. */
+/** Returns the error that forbids adding a member now, or undefined if the addition is allowed. */
 export function refuseAdd(
   isLearner: boolean,
   voters: readonly Member[],
@@ -62,12 +68,15 @@ export function refuseAdd(
 ): EtcdErrorName | undefined {
   if (!isLearner && !isReadyToAddVoter(voters)) return "MemberNotEnoughStarted";
   if (voters.length === 1) return undefined;
-  // The newcomer counts as not connected.
+  // The new member counts as not connected.
   const connected = connectedSince(voters, links, nowMs - HEALTH_INTERVAL_MS);
   return connected >= quorumOf(voters.length + 1) ? undefined : "Unhealthy";
 }
 
-/** What speaks against proposing this removal now. `member` is undefined for an unknown ID. */
+/**
+ * Returns the error that forbids this removal now, or undefined if it is allowed. `member` is undefined for an unknown
+ * ID.
+ */
 export function refuseRemove(
   id: bigint,
   member: Member | undefined,
@@ -77,16 +86,16 @@ export function refuseRemove(
 ): EtcdErrorName | undefined {
   if (member?.isLearner) return undefined;
   if (!isReadyToRemoveVoter(voters, id)) return "MemberNotEnoughStarted";
-  // A member that is down is no part of the active quorum.
+  // Removing a member that is down does not reduce the number of connected voters.
   if (id !== links.localId && links.activeSinceMs(id) === undefined) return undefined;
   const connected = connectedSince(voters, links, nowMs - HEALTH_INTERVAL_MS);
   return connected - 1 < 1 + Math.floor((voters.length - 1) / 2) ? "Unhealthy" : undefined;
 }
 
 /**
- * What speaks against promoting a learner, by the leader's progress. `learnerMatch` is undefined when raft does not
- * know the member: then the answer is that it was not found. Apply after waiting for the applied index; NotLeader is
- * the caller's to say.
+ * Returns the error that forbids promoting a learner, based on the leader's progress, or undefined if it is allowed.
+ * `learnerMatch` is undefined if raft does not know the member. The caller must first wait for the applied index, and
+ * must itself return NotLeader if it is not the leader.
  */
 export function refusePromotion(learnerMatch: number | undefined, leaderMatch: number): EtcdErrorName | undefined {
   if (learnerMatch === undefined) return "MemberNotFound";

@@ -1,4 +1,7 @@
-/** When a member may give up its data and rejoin, and whether its flags would lead it back after losing that data. */
+/**
+ * Decides when a member may safely discard its data and rejoin, and whether its flags would make it rejoin its cluster
+ * after losing that data.
+ */
 import { idHex } from "../../base/bytes.ts";
 import type { PeerState } from "./bootstrap-step.ts";
 import { hasSameUrls, type Joiner } from "./join-step.ts";
@@ -12,8 +15,9 @@ export type SetAsideStep =
   | { readonly kind: "wait"; readonly reason: string };
 
 /**
- * The entry with this member's name and peer URLs: the member itself, or its successor. A successor that was stopped
- * while it joined is a learner without a name. A voter without one was added by an operator, and does not count.
+ * Finds the cluster member with this member's name and peer URLs: the member itself, or its successor. A successor that
+ * was stopped while joining is a learner without a name. A voter without a name was added by an operator, and does not
+ * count.
  */
 export function placeHolder(place: Place, members: readonly Member[]): Member | undefined {
   return members.find(
@@ -22,8 +26,9 @@ export function placeHolder(place: Place, members: readonly Member[]): Member | 
 }
 
 /**
- * `members` must come from a linearizable read in the data's own cluster, made after `urlOwner` was found. Together
- * with {@link missingQuorum} it proves that a quorum without this member has every acknowledged write.
+ * Decides whether this member may move its data aside and rejoin. `members` must come from a linearizable read of the
+ * cluster that the data belongs to, made after `urlOwner` was determined. Together with {@link missingQuorum}, this
+ * proves that a quorum without this member has every acknowledged write.
  */
 export function setAsideStep(own: Place & Pick<Joiner, "urlOwner">, members: readonly Member[]): SetAsideStep {
   const holder = placeHolder(own, members);
@@ -34,8 +39,9 @@ export function setAsideStep(own: Place & Pick<Joiner, "urlOwner">, members: rea
 }
 
 /**
- * Why the voter `leaving` must keep its data and its ID. A linearizable read does not settle that: a clone of that
- * voter can complete the quorum. So a quorum of the others must each respond at its own peer URL (`states`, by URL).
+ * Returns the reason why the voter `leaving` must keep its data and its ID, or undefined if the cluster has a quorum
+ * without it. A linearizable read does not prove that, because a clone of that voter can complete the quorum. So a
+ * quorum of the other voters must each respond at its own peer URL. `states` holds the responses by URL.
  */
 export function missingQuorum(
   { clusterId, members }: { readonly clusterId: bigint; readonly members: readonly Member[] },
@@ -46,7 +52,8 @@ export function missingQuorum(
     peerURLs.some((url) => {
       const state = states.get(url);
       if (state?.kind !== "member" || state.clusterId !== clusterId) return false;
-      // etcd does not say which member responds. A member has client URLs once it has run.
+      // etcd's response does not include its member ID. In that case require client URLs, which a member has once it
+      // has run.
       return state.memberId === undefined ? clientURLs.length > 0 : state.memberId === id;
     });
   const voters = members.filter(({ isLearner }) => !isLearner);
@@ -65,7 +72,10 @@ export interface StartFlags {
   readonly join: readonly string[];
 }
 
-/** Why these flags could start a second cluster after the member `ownId` is wiped; undefined if they could not. */
+/**
+ * Returns the reason why these flags could start a second cluster after the member `ownId` is wiped, or undefined if
+ * they could not.
+ */
 export function secondClusterRisk(flags: StartFlags, ownId: bigint, members: readonly Member[]): string | undefined {
   const mayFound = flags.autoBootstrap === true || flags.initialClusterState === "new";
   if (!mayFound || flags.join.length > 0 || !flags.initialCluster.has(flags.name)) return undefined;

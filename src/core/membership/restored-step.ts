@@ -1,9 +1,10 @@
 /**
- * How members that were restored, and have not run since, come to one cluster ID (docs/internals/self-repair.md).
+ * The protocol by which members that were restored, and have not run since, agree on one cluster ID
+ * (docs/internals/self-repair.md).
  *
- * Their member IDs follow from the restored state, so equal IDs mean equal data. Each restore has its own cluster ID,
- * which keeps out the members of an earlier attempt. A member changes it only before it has voted, so at most one ID
- * ever has a majority.
+ * Their member IDs are derived from the restored state, so equal IDs mean equal data. Each restore generates its own
+ * cluster ID, which excludes the members of an earlier attempt. A member changes its cluster ID only before it has
+ * voted, so at most one ID ever has a majority.
  */
 import { idHex } from "../../base/bytes.ts";
 import { type EmptyStatus, type PeerState, RESTORED_PREFIX } from "./bootstrap-step.ts";
@@ -17,12 +18,12 @@ export interface RestoredMember {
 }
 
 export type RestoredStep =
-  /** `known`: its cluster has already run with this member, and has other data by now. */
+  /** `known`: the cluster has already run with this member, so the restored data is outdated. */
   | { readonly kind: "start" | "known" }
   | { readonly kind: "adopt"; readonly clusterId: bigint }
   | { readonly kind: "wait"; readonly reason: string };
 
-/** What the member reports on its peer port while it waits. */
+/** Returns the status that a restored member serves on its peer port while it waits for the other members. */
 export function restoredStatus(own: RestoredMember): Pick<EmptyStatus, "configuration" | "proposal"> {
   return {
     configuration: RESTORED_PREFIX + idHex(derivedId(own)),
@@ -34,12 +35,15 @@ export function isRestoredPeer(state: PeerState): boolean {
   return state.kind === "empty" && state.status.configuration.startsWith(RESTORED_PREFIX);
 }
 
-/** A restore with etcd's flags gives the same cluster ID on every machine, so there is nothing to agree on. */
+/**
+ * True if the cluster ID is derived from the member IDs, as after a restore with etcd's flags. It is then the same on
+ * every machine, and needs no agreement.
+ */
 export function hasDerivedId(own: RestoredMember): boolean {
   return own.clusterId === derivedId(own);
 }
 
-/** `peers` holds every other voter, by name. */
+/** Decides a restored member's next step. `peers` holds the state of every other voter, by name. */
 export function restoredStep(own: RestoredMember, peers: ReadonlyMap<string, PeerState>): RestoredStep {
   const states = [...peers.values()];
   const running = states.filter((state) => state.kind === "member").filter((each) => each.clusterId === own.clusterId);
@@ -52,7 +56,8 @@ export function restoredStep(own: RestoredMember, peers: ReadonlyMap<string, Pee
     ...some.flatMap((state) => offeredId(own, state) ?? []),
   ];
   const ids = idsOf(states);
-  // A running minority may be what is left of an earlier attempt. Among those that wait, the highest ID is the newest.
+  // Prefer an ID that has a quorum. Otherwise ignore running members, which may be left over from an earlier attempt,
+  // and take the highest (newest) ID among the waiting members.
   const agreed =
     ids.find((id) => ids.filter((other) => other === id).length >= quorum) ??
     sortedIds(idsOf(states.filter(isRestoredPeer))).at(-1) ??
@@ -63,7 +68,10 @@ export function restoredStep(own: RestoredMember, peers: ReadonlyMap<string, Pee
   return { kind: "wait", reason: `${quorum} members must be restored from the same state: ${texts.join("; ")}` };
 }
 
-/** The cluster ID of a peer that has this member's data, and has never counted on an earlier run of it. */
+/**
+ * Returns a peer's cluster ID if the peer was restored from the same data as this member, and has never run together
+ * with this member.
+ */
 function offeredId(own: RestoredMember, state: PeerState): bigint | undefined {
   if (state.kind === "silent") return undefined;
   if (state.kind === "member")

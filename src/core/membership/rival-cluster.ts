@@ -1,16 +1,19 @@
-/** Detects that two clusters could serve under the same member names, as after a start on volumes of different ages. */
+/**
+ * Detects that two clusters could serve under the same member names, for example after a start on volumes of different
+ * ages.
+ */
 import type { PeerState } from "./bootstrap-step.ts";
 import { type ClusterSighting, isNewToken } from "./cluster-recognition.ts";
 import { hasSameUrls } from "./join-step.ts";
 import type { Member } from "./member.ts";
 import { isRestoredPeer } from "./restored-step.ts";
 
-/** What responds at each peer URL. */
+/** The response from each peer URL, keyed by URL. */
 type Responses = ReadonlyMap<string, PeerState>;
 
 /**
- * A rival is another cluster with a majority of its voters at the peer URLs of this member's cluster. One stray member
- * of another cluster cannot serve, and must not keep a healthy member down.
+ * Finds a rival: another cluster that has a majority of its voters at the peer URLs of this member's cluster. A single
+ * stray member of another cluster cannot serve, and must not prevent a healthy member from starting.
  */
 export function findRival(ownClusterId: bigint, responses: Responses): ClusterSighting | undefined {
   const sightings = new Map([...responses].flatMap(([url, state]) => (state.kind === "member" ? [[url, state]] : [])));
@@ -24,8 +27,10 @@ export function findRival(ownClusterId: bigint, responses: Responses): ClusterSi
 }
 
 /**
- * What a member without data finds at the other members of --initial-cluster, before it founds `planned`. A cluster
- * that has run with it is no rival if the operator has given it a new token: that replaces a cluster member by member.
+ * Classifies the responses of the other --initial-cluster members, before a member without data bootstraps the cluster
+ * `planned`. `known`: this member ID has already run. `running`: the planned cluster is running. `rival`: another
+ * cluster runs there, or members were restored. A cluster that this member used to belong to is not a rival if the
+ * operator has set a new token, because that is how a cluster is replaced member by member.
  */
 export function foundersOf(
   planned: { readonly clusterId: bigint; readonly own: Member; readonly token: string },

@@ -1,21 +1,25 @@
 /**
- * The next step of `etcdctl member shrink`. It follows from the cluster's present state, so a run resumes anywhere.
+ * Decides the next step of `etcdctl member shrink`. The step is derived from the cluster's current state, so an
+ * interrupted run can resume at any point.
  *
- * Invariant: while a voter has to leave, nothing changes unless every member that stays is a healthy voter. Unhealthy
- * members leave first, so no removal lowers the share of healthy voters below a majority.
+ * Invariant: while a voter remains to be removed, nothing changes unless every member that stays is a healthy voter.
+ * Unhealthy members are removed first, so no removal lowers the share of healthy voters below a majority.
  */
 import { idHex } from "../../base/bytes.ts";
 import type { Member } from "./member.ts";
 
-/** Peer URLs, because a member that is still joining has no name. */
+/**
+ * The members to keep and to remove. They are identified by peer URL, because a member that is still joining has no
+ * name.
+ */
 export interface ShrinkGoal {
   readonly keep: readonly string[];
-  /** These need not be members. */
+  /** The peer URLs to remove. A URL that belongs to no member is ignored. */
   readonly remove: readonly string[];
 }
 
 export interface SurveyedMember extends Member {
-  /** Undefined if it has served a linearizable read, and reports no error. */
+  /** Why the member is unhealthy. Undefined if it has served a linearizable read and reports no error. */
   readonly problem: string | undefined;
   readonly isLeader: boolean;
 }
@@ -34,7 +38,7 @@ export function isListed({ peerURLs }: Member, urls: readonly string[]): boolean
   return peerURLs.some((url) => urls.includes(url));
 }
 
-/** `members` must come from a linearizable read. */
+/** Decides the next step towards `goal`. `members` must come from a linearizable read. */
 export function shrinkStep(goal: ShrinkGoal, members: readonly SurveyedMember[]): ShrinkStep {
   const leaving = members.filter((member) => isListed(member, goal.remove));
   if (leaving.length === 0) return { kind: "done" };

@@ -1,6 +1,6 @@
 /**
- * The keys that clients wrote through the v2 API of etcd 3.5 or older. They are only in the data of Raft snapshots
- * (`v2-snapshot.ts` has the format) and in the log, so the next snapshot of this server drops them.
+ * Detects keys that clients wrote through the v2 API of etcd 3.5 or older. They exist only in the data of Raft
+ * snapshots (`v2-snapshot.ts` has the format) and in the Raft log, so this server's next snapshot drops them.
  * Source of behaviour: etcd 3.6 membership.IsMetaStoreOnly and storage.AssertNoV2StoreContent.
  */
 import { utf8Text } from "../../base/bytes.ts";
@@ -9,13 +9,16 @@ import { V2Request } from "../../proto/generated/etcdserver.ts";
 import { decodeIfValid } from "../../proto/proto-error.ts";
 import { type Entry, EntryType } from "../raft/types.ts";
 
-/** The first byte of a v2 request, bare (its ID) or in an InternalRaftRequest. */
+/**
+ * The first byte of an entry with a v2 request: the tag of its ID field if it is stored directly, or the tag of the
+ * InternalRaftRequest field that wraps it.
+ */
 const BARE_TAG = 0x08;
 const WRAPPED_TAG = 0x12;
 
 /**
- * Counts the keys, v2 users and v2 roles in a snapshot's data, after the entries that follow it. Conditions and TTLs
- * are not evaluated, so the count can be too high, but not too low.
+ * Counts the v2 keys, users and roles that exist after applying `entries` to a snapshot's data. Conditions and TTLs are
+ * not evaluated, so the count can be too high, but not too low.
  */
 export function countV2Keys(snapshotData: Uint8Array | undefined, entries: readonly Entry[]): number {
   const keys = new V2Keys(snapshotData);
@@ -47,7 +50,8 @@ export class V2Keys {
   }
 
   get count(): number {
-    // /0 is the membership, /1 has the keys, and /2 the users and roles beside the switch for authentication.
+    // In the v2 store, /0 holds the membership, /1 the keys, and /2 the users, the roles and the flag that enables
+    // authentication.
     return [...this.#paths].filter((path) => /^\/(1|2\/users|2\/roles)\//.test(path)).length;
   }
 }
@@ -58,7 +62,10 @@ export function allowsDroppingV2Keys(stages: readonly string[]): boolean {
   return stages.includes("write-only-skip-check") || stages.includes("write-only-drop-data");
 }
 
-/** From 3.6 on no member can serve the keys, so a refusal would save nothing. */
+/**
+ * Decides what a starting member does about `count` v2 keys. From cluster version 3.6 on no member can serve them, so
+ * refusing to start would preserve nothing.
+ */
 export function v2KeysAction(
   count: number,
   stages: readonly string[],
@@ -70,7 +77,7 @@ export function v2KeysAction(
 
 interface StoredNode {
   readonly Path?: string;
-  /** Null for a key. */
+  /** The children of a directory. Null for a key. */
   readonly Children?: Readonly<Record<string, StoredNode>> | null;
 }
 

@@ -1,16 +1,15 @@
 /**
- * The data of a raft snapshot (`.snap` files and MsgSnap): the membership as etcd's old v2 store would print itself in
- * JSON. etcd 3.7 and this server only write it; etcd up to 3.6 and etcdutl read the members from it.
+ * The data of a raft snapshot (`.snap` files and MsgSnap): the membership, in the JSON format of etcd's old v2 store.
+ * etcd 3.7 and this server only write it; etcd up to 3.6 and etcdutl read the members from it.
  *
  *   {"Root": node "/" {
- *      "0": { "members": { <hex id>: { "raftAttributes": JSON, "attributes": JSON } }, "removed_members": { <hex id>:
- *      "" }, "version": "3.7.0" },
+ *      "0": { "members": { <hex id>: { "raftAttributes": JSON, "attributes": JSON } },
+ *             "removed_members": { <hex id>: "" }, "version": "3.7.0" },
  *      "1": {} },
  *    "WatcherHub":{"EventHistory":{...the last 1000 changes...}}, "CurrentIndex":n, "Stats":{...}, "CurrentVersion":2}
  *
- * Each value is one write of the store with the next index; a directory takes the index of the write that needed it
- * first. The order of writes follows the ID here (in etcd it is the random order of a Go map), so equal members give
- * equal bytes.
+ * Each value is one write to the v2 store and gets the next index. A directory gets the index of the first write below
+ * it. Members are written in ID order (etcd uses the random order of a Go map), so equal members produce equal bytes.
  * Source of behaviour: etcd server/etcdserver/api/v2store, membership.RaftCluster.Store.
  */
 
@@ -28,7 +27,7 @@ export interface V2Membership {
 const EVENTS_KEPT = 1000;
 const NEVER_EXPIRES = "0001-01-01T00:00:00Z";
 
-/** The bytes for `Snapshot.data`. */
+/** Encodes the membership as the bytes of `Snapshot.data`. */
 export function encodeV2Membership(membership: V2Membership): Uint8Array {
   const store = new V2Store();
   for (const member of membersById(membership.members)) {
@@ -46,12 +45,12 @@ export function encodeV2Membership(membership: V2Membership): Uint8Array {
 interface V2Node {
   readonly path: string;
   readonly index: number;
-  /** Undefined for a directory. */
+  /** The value of a key. Undefined for a directory. */
   readonly value: string | undefined;
   readonly children: Map<string, V2Node>;
 }
 
-/** Just enough of the v2 store to print a fresh one: two namespaces, writes of new keys, counters. */
+/** A minimal v2 store, enough to serialize a newly filled one: two namespaces, writes of new keys, and counters. */
 class V2Store {
   readonly #root: V2Node;
   readonly #events: JsonObject[];
@@ -111,7 +110,7 @@ class V2Store {
       CurrentIndex: this.#index,
       Stats: {
         getsSuccess: 0,
-        // etcd looks for members once before it writes them.
+        // etcd reads the members once before it writes them, and that read fails.
         getsFail: 1,
         setsSuccess: this.#sets,
         setsFail: 0,

@@ -7,7 +7,7 @@ import { decodeIfValid } from "../../proto/proto-error.ts";
 import { isConfChangeV2 } from "./conf-change.ts";
 import { ConfChange, ConfChangeV2, type Entry, EntryType, newEntry } from "./types.ts";
 
-/** The entry that carries a change, or the one that leaves a joint configuration when there is none. */
+/** Returns the entry that carries `change`. Without a change, returns the entry that leaves a joint configuration. */
 export function confChangeEntry(change: ConfChange | ConfChangeV2 | undefined): Entry {
   if (change === undefined) return newEntry(EMPTY_BYTES, EntryType.EntryConfChangeV2);
   if (isConfChangeV2(change)) return newEntry(ConfChangeV2.encode(change), EntryType.EntryConfChangeV2);

@@ -1,6 +1,6 @@
 /**
- * Configuration changes: the single form that etcd proposes, the general form (V2), and their text form in logs and
- * tests. A V2 change with no changes at all means "leave the joint configuration".
+ * Configuration changes: the single-node form that etcd proposes (ConfChange), the general form (ConfChangeV2), and
+ * their text form in logs and tests. A ConfChangeV2 with no changes means "leave the joint configuration".
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { goQuoteBytes } from "../../base/go/go-quote.ts";
@@ -28,7 +28,7 @@ export function isConfChangeV2(change: ConfChange | ConfChangeV2): change is Con
   return "changes" in change;
 }
 
-/** The same change in the general form. */
+/** Converts a change to a ConfChangeV2. */
 export function asConfChangeV2(change: ConfChange | ConfChangeV2): ConfChangeV2 {
   if (isConfChangeV2(change)) return change;
   return newConfChangeV2([{ type: change.type, nodeId: change.nodeId }], undefined, change.context);
@@ -57,8 +57,9 @@ export function leavesJoint(change: ConfChangeV2): boolean {
 }
 
 /**
- * Whether the change goes through a joint configuration: when asked for, or when it has several parts. "auto" leaves it
- * by itself. (Some changes with several parts could do without; they are not worth the distinction.)
+ * Whether the change enters a joint configuration. It does if its transition requests one, or if it has several parts.
+ * "auto" means that raft leaves the joint configuration automatically, "explicit" that the application must propose to
+ * leave it. (Some changes with several parts would be safe without joint consensus, but they get no special case.)
  */
 export function entersJoint(change: ConfChangeV2): "no" | "auto" | "explicit" {
   if (change.transition === ConfChangeTransition.ConfChangeTransitionJointExplicit) return "explicit";
@@ -67,8 +68,8 @@ export function entersJoint(change: ConfChangeV2): "no" | "auto" | "explicit" {
 }
 
 /**
- * Parses a list like "v1 l2 r3 u4" (add voter 1, add learner 2, remove 3, update 4); a string result says what is
- * wrong.
+ * Parses a list like "v1 l2 r3 u4" (add voter 1, add learner 2, remove 3, update 4). A string result is an error
+ * message.
  */
 export function parseConfChanges(text: string): ConfChangeSingle[] | string {
   const changes: ConfChangeSingle[] = [];
@@ -95,7 +96,7 @@ export function confChangesText(changes: readonly ConfChangeSingle[]): string {
   return changes.map(({ type, nodeId }) => `${["v", "r", "u", "l"][type] ?? "unknown"}${nodeId}`).join(" ");
 }
 
-/** The change in the wording of raft's log lines. */
+/** Formats the change as etcd-io/raft does in its log messages. */
 export function describeConfChange(change: ConfChange | ConfChangeV2): string {
   const { transition, changes, context } = asConfChangeV2(change);
   let out = `transition:${TRANSITION_NAMES[transition] ?? transition}`;

@@ -5,78 +5,93 @@ import type { RaftLogger } from "./raft-logger.ts";
 import type { Storage } from "./storage.ts";
 import { isLocalMessageTarget, NO_LIMIT, NONE } from "./types.ts";
 
-/** How the leader makes sure that it still is one before it answers a read. */
+/** How the leader confirms its leadership before it serves a linearizable read. */
 export const ReadOnlyOption = {
-  /** Asks a quorum; the default. */
+  /** Confirms leadership with a quorum. This is the default. */
   ReadOnlySafe: 0,
-  /** Trusts its lease: a clock that drifts without bound can make it answer with stale data. Needs checkQuorum. */
+  /** Relies on the leader lease. Unbounded clock drift can cause stale reads. Requires checkQuorum. */
   ReadOnlyLeaseBased: 1,
 } as const;
 export type ReadOnlyOption = (typeof ReadOnlyOption)[keyof typeof ReadOnlyOption];
 
 export interface Config {
-  /** This node; neither 0 nor one of the local threads. */
+  /** The ID of this node. It must not be 0 or the ID of a local storage thread. */
   readonly id: bigint;
   /**
-   * Ticks without a leader before an election; the actual timeout is random in [electionTick, 2 * electionTick). Use 10
-   * * heartbeatTick.
+   * Ticks without a leader before a follower campaigns. The actual timeout is random in [electionTick, 2 *
+   * electionTick). Ten times heartbeatTick is a good value.
    */
   readonly electionTick: number;
   /** Ticks between heartbeats of a leader. */
   readonly heartbeatTick: number;
-  /** What is stable. Raft reads from it only. */
+  /** The stable storage: the persisted log, hard state and snapshot. Raft only reads from it. */
   readonly storage: Storage;
-  /** Entries before those of `storage` that a leader may still send. Unset: it sends a snapshot instead. */
+  /**
+   * Supplies entries that were compacted from `storage`, for a lagging follower. If unset, the leader sends a snapshot
+   * instead.
+   */
   readonly olderEntries?: OlderEntries | undefined;
-  /** Uniform integer in [0, bound); gives the election timeouts. */
+  /** Returns a uniformly random integer in [0, bound). Used to randomize election timeouts. */
   readonly randomInt: (bound: number) => number;
   readonly logger: RaftLogger;
-  /** After a restart: last index that the state machine has applied; entries up to it are not handed out again. */
+  /**
+   * For a restart: the last index that the state machine has applied. Entries up to this index are not returned for
+   * applying again.
+   */
   readonly applied?: number;
-  /** Storage work goes through MsgStorageAppend and MsgStorageApply instead of Ready and advance(). */
+  /**
+   * If true, storage work is requested with MsgStorageAppend and MsgStorageApply messages, instead of through the
+   * fields of Ready and advance().
+   */
   readonly asyncStorageWrites?: boolean;
-  /** Bytes of entries per append message; 0: one entry each. */
+  /** Maximum bytes of entries per append message. 0 means one entry per message. */
   readonly maxSizePerMsg: number;
-  /** Bytes of committed entries handed out and not yet applied. Unset or 0: maxSizePerMsg. */
+  /**
+   * Maximum bytes of committed entries that were returned in a Ready and are not applied yet. Unset or 0:
+   * maxSizePerMsg.
+   */
   readonly maxCommittedSizePerReady?: number;
   /** Payload bytes of uncommitted entries beyond which a leader drops proposals. Unset or 0: no limit. */
   readonly maxUncommittedEntriesSize?: number;
-  /** Append messages in flight per member. */
+  /** Maximum number of unacknowledged append messages per follower. */
   readonly maxInflightMsgs: number;
-  /** Payload bytes in flight per member. Unset or 0: no limit. */
+  /** Maximum unacknowledged payload bytes per follower. Unset or 0: no limit. */
   readonly maxInflightBytes?: number;
-  /** What each entry counts for there beside its payload. Unset: 0, as in etcd-io/raft. */
+  /**
+   * Overhead in bytes that each entry counts against maxInflightBytes, in addition to its payload. Unset: 0, as in
+   * etcd-io/raft.
+   */
   readonly inflightEntryBytes?: number;
   /**
-   * The leader steps down when it has not heard from a quorum for an election timeout, and voters ignore candidates
-   * while they hear a leader.
+   * If true, the leader steps down when it has not heard from a quorum for an election timeout, and voters ignore
+   * candidates while they have an active leader.
    */
   readonly checkQuorum?: boolean;
-  /** Ask before standing for election (Raft thesis, 9.6). */
+  /** If true, a node runs a pre-vote before it starts an election (Raft thesis, 9.6). */
   readonly preVote?: boolean;
   readonly readOnlyOption?: ReadOnlyOption;
-  /** Followers drop proposals instead of passing them on to the leader. */
+  /** If true, followers drop proposals instead of forwarding them to the leader. */
   readonly disableProposalForwarding?: boolean;
   /**
-   * Accept configuration changes without comparing them with the active configuration; for applications that serialize
-   * them.
+   * If true, proposed configuration changes are not checked against the active configuration. For applications that
+   * serialize these changes themselves.
    */
   readonly disableConfChangeValidation?: boolean;
-  /** A leader that is removed or demoted steps down at once. */
+  /** If true, a leader that is removed or demoted steps down immediately. */
   readonly stepDownOnRemoval?: boolean;
   /**
-   * With asyncStorageWrites: vote requests leave before the candidate's own term and vote are durable, as in
-   * etcd-io/raft. Unsafe (see Raft.send); for comparing output with etcd-io/raft only.
+   * With asyncStorageWrites: sends vote requests before the candidate's own term and vote are durable, as etcd-io/raft
+   * does. This is unsafe (see RaftState.send), and only for comparing output with etcd-io/raft.
    */
   readonly earlyVoteRequests?: boolean;
 }
 
-/** Config with every choice made. */
+/** A Config with all defaults filled in. */
 export type ResolvedConfig = Required<Config>;
 
 /**
- * Fills in the defaults; throws AssertionError for a configuration that cannot work (a mistake of the program, not of a
- * user).
+ * Fills in the defaults. Throws AssertionError for an invalid configuration, which is a programming error and not a
+ * user error.
  */
 export function resolveConfig(config: Config): ResolvedConfig {
   const maxInflightBytes = config.maxInflightBytes ?? 0;
@@ -109,7 +124,8 @@ export function resolveConfig(config: Config): ResolvedConfig {
     applied: config.applied ?? 0,
     asyncStorageWrites: config.asyncStorageWrites ?? false,
     maxSizePerMsg: config.maxSizePerMsg,
-    // Both were one parameter once, hence this default. With 0 nothing could be handed out; 1 lets one entry through.
+    // The default is maxSizePerMsg, as in etcd-io/raft, where the two were once one parameter. A limit of 0 would block
+    // all entries, while 1 allows one entry at a time.
     maxCommittedSizePerReady: config.maxCommittedSizePerReady || config.maxSizePerMsg || 1,
     maxUncommittedEntriesSize: config.maxUncommittedEntriesSize || NO_LIMIT,
     maxInflightMsgs: config.maxInflightMsgs,

@@ -24,7 +24,7 @@ import {
   snapshotTerm,
 } from "./types.ts";
 
-/** How the payload of a normal entry is shown; by default quoted. */
+/** Formats the payload of a normal entry. The default formatter quotes it. */
 export type EntryFormatter = (data: Uint8Array) => string;
 
 export function describeHardState(state: HardState): string {
@@ -60,7 +60,7 @@ export function describeEntry(entry: Entry, format: EntryFormatter = goQuoteByte
   return `${entry.term}/${entry.index} ${entryTypeName(entry.type)}${text === "" ? "" : ` ${text}`}`;
 }
 
-/** One line per entry. */
+/** Formats the entries, one per line. */
 export function describeEntries(entries: readonly Entry[], format?: EntryFormatter): string {
   return entries.map((entry) => `${describeEntry(entry, format)}\n`).join("");
 }
@@ -115,7 +115,7 @@ export function describeReady(ready: Ready, format?: EntryFormatter): string {
   return out === "" ? "<empty Ready>" : `Ready MustSync=${ready.mustSync}:\n${out}`;
 }
 
-/** The line for a leader that came or went, or undefined when nothing changed. */
+/** Returns the log message for an elected, changed or lost leader, or undefined if the leader is the same. */
 export function describeLeaderChange(id: bigint, before: bigint, after: bigint, term: number): string | undefined {
   if (before === after) return undefined;
   const node = `raft.node: ${id.toString(16)}`;

@@ -1,35 +1,43 @@
 /**
- * The elections of a node whose log may lack entries that it has acknowledged (ADR 0061). DIVERGES: etcd-io/raft votes
- * as if the log were whole, which can elect a leader that lacks committed entries.
+ * Election rules for a node "in doubt": one whose log may lack entries that it has acknowledged (ADR 0061). DIVERGES:
+ * etcd-io/raft votes as if the log were complete, which can elect a leader that lacks committed entries.
  *
- * Such a node takes part in an election only once it knows where the log of every other voter ends, and then only for a
- * log that is at least as up to date as all of them. It learns that from their vote requests. While it may not campaign
- * it sends pre-vote requests all the same, and ignores the responses, so that other nodes in doubt learn its position.
+ * Such a node votes only once it knows the last log position of every other voter, and then only for a candidate whose
+ * log is at least as up to date as all of them. It learns those positions from the voters' vote requests. While it may
+ * not campaign, it still sends pre-vote requests and ignores the responses, so that other nodes in doubt learn its
+ * position.
  */
 import { type Message, MessageType, newMessage } from "./types.ts";
 
-/** A transfer has one election timeout, during which the leader takes no proposals. */
+/**
+ * Election timeouts between two requests for a leadership transfer. A transfer can take one election timeout, during
+ * which the leader drops proposals.
+ */
 const TRANSFER_PAUSE_TIMEOUTS = 3;
 
-/** An entry of the log. */
+/** A position in the Raft log: the index and term of an entry. */
 export interface Position {
   readonly index: number;
   readonly term: number;
 }
 
-/** For `RawNode.doubt()`. */
+/** Options of `RawNode.doubt()`, for a node whose log may lack entries that it has acknowledged. */
 export interface DoubtOptions {
-  /** The last entry that the node has applied. Its log may end before it. */
+  /** The last entry that the node has applied. The node's log may end before this entry. */
   readonly applied: Position;
   /**
-   * After this many election timeouts it votes like any node. Infinity if there is evidence that entries are missing.
+   * After this many election timeouts, the node votes normally again. Infinity if there is evidence that entries are
+   * missing.
    */
   readonly patienceTimeouts: number;
-  /** Its storage is an older copy. A leader that counts on entries which it lacks is then no sign of a faulty disk. */
+  /**
+   * True if the node's storage is an older copy. It is then expected, and no sign of a faulty disk, that the leader
+   * believes the node has entries that it lacks.
+   */
   readonly isCopy: boolean;
 }
 
-/** What this file needs of a node. */
+/** The part of RaftState that {@link Doubt} uses. */
 interface Node {
   readonly id: bigint;
   readonly term: number;
@@ -63,19 +71,19 @@ export class Doubt {
     this.#transferPauseTicks--;
   }
 
-  /** To be called with every vote request, of any term. */
+  /** Records the sender's last log position. Call it for every vote or pre-vote request, whatever its term. */
   observe({ from, index, logTerm }: Message): void {
     this.#positions.set(from, { index, term: logTerm });
   }
 
-  /** Whether the node may vote for a candidate, itself included, whose log ends there. */
+  /** Whether this node may vote for a candidate (possibly itself) whose log ends at the given position. */
   allows(candidate: Position): boolean {
     if (this.#patienceTicks <= 0) return true;
     const others = this.#otherVoters().map((id) => this.#positions.get(id));
     return [this.#applied, ...others].every((each) => each !== undefined && !isBefore(candidate, each));
   }
 
-  /** Tells the other voters how far this node has got. */
+  /** Sends this node's last position to the other voters, in pre-vote requests. */
   announce(): void {
     const node = this.#node;
     const last = { index: node.log.lastIndex(), term: node.log.lastTerm() };
@@ -85,9 +93,10 @@ export class Doubt {
   }
 
   /**
-   * The leader remembers that this node had more entries, and never sends those again. A new leader starts afresh, so
-   * this asks for a transfer. A leader with no other voter steps down when this node stays silent. Returns false if
-   * neither can happen, as for the learner of a single voter.
+   * Forces a leader change. The current leader's match index for this node is too high, so it would never resend the
+   * lost entries, while a new leader probes from scratch. Requests a leadership transfer to another voter. If the
+   * leader and this node are the only voters, the leader steps down because this node stops responding. Returns false
+   * if neither is possible, as for a learner in a cluster with one voter.
    */
   replaceLeader(leader: bigint): boolean {
     const node = this.#node;

@@ -1,6 +1,4 @@
-/**
- * Elections: standing for leader, counting votes, and voting (Raft paper, 5.2 and 5.4.1; thesis, 9.6 for pre-votes).
- */
+/** Elections: campaigning, counting votes, and voting (Raft paper, 5.2 and 5.4.1; thesis, 9.6 for pre-votes). */
 import { AssertionError } from "../../base/assert.ts";
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { messageTypeName } from "./names.ts";
@@ -12,13 +10,13 @@ import { StateType } from "./state-type.ts";
 import { becomeCandidate, becomePreCandidate } from "./transition.ts";
 import { EntryType, type Message, MessageType, NONE, newMessage } from "./types.ts";
 
-/** Why a node stands for election. */
+/** The kind of campaign that a node starts. */
 export const CampaignType = {
-  /** First phase with pre-vote. */
+  /** The pre-vote phase, which does not increment the term. */
   PreElection: 0,
-  /** The election proper. */
+  /** A regular election. */
   Election: 1,
-  /** The leader asked for it; voters who hear that leader vote all the same. */
+  /** An election for a leadership transfer. Voters take part even though they have an active leader. */
   Transfer: 2,
 } as const;
 export type CampaignType = (typeof CampaignType)[keyof typeof CampaignType];
@@ -31,7 +29,7 @@ export function campaignTypeForTimeout(raft: RaftState): CampaignType {
   return raft.config.preVote ? CampaignType.PreElection : CampaignType.Election;
 }
 
-/** Stands for election if this node may. */
+/** Handles MsgHup: starts a campaign if this node is eligible. */
 export function hup(raft: RaftState, type: CampaignType): void {
   if (raft.state === StateType.StateLeader) {
     raft.logger.debug(`${raft.hexId} ignoring MsgHup because already leader`);
@@ -51,17 +49,19 @@ export function hup(raft: RaftState, type: CampaignType): void {
   campaign(raft, type);
 }
 
-/** True when a committed configuration change waits to be applied: the membership known here is outdated. */
+/**
+ * True if a committed configuration change is not applied yet, so that this node's view of the membership is outdated.
+ */
 function hasUnappliedConfChanges({ log }: RaftState): boolean {
   return hasConfChanges(log, log.applied, log.committed);
 }
 
-/** True when there is a configuration change behind index `after` and up to `last`. */
+/** True if the log has a configuration change at an index in (after, last]. */
 export function hasConfChanges(log: RaftLog, after: number, last: number): boolean {
   let lo = after + 1;
   const hi = last + 1;
   while (lo < hi) {
-    // In pages, because the backlog can be large.
+    // Scan in pages, because the range can be large.
     const page = log.slice(lo, hi, log.maxApplyingSize);
     if (page instanceof RaftError || page.length === 0)
       throw new AssertionError(`error scanning unapplied entries [${lo}, ${hi})`);
@@ -71,7 +71,7 @@ export function hasConfChanges(log: RaftLog, after: number, last: number): boole
   return false;
 }
 
-/** Becomes (pre-)candidate and asks every voter, this node included. */
+/** Becomes a candidate or pre-candidate and requests a vote from every voter, including this node. */
 export function campaign(raft: RaftState, type: CampaignType): void {
   if (!raft.promotable()) raft.logger.warn(`${raft.hexId} is unpromotable; campaign() should have been called`);
   let request: MessageType;
@@ -92,7 +92,7 @@ export function campaign(raft: RaftState, type: CampaignType): void {
   const lastTerm = raft.log.lastTerm();
   for (const id of raft.tracker.config.voters.ids().ids) {
     if (id === raft.id) {
-      // The vote for ourselves counts when it is durable, through this message to ourselves.
+      // This node's own vote counts only once it is durable, so it is sent as a message to itself.
       const vote = newMessage(response, id);
       vote.term = term;
       raft.send(vote);
@@ -111,7 +111,7 @@ export function campaign(raft: RaftState, type: CampaignType): void {
   }
 }
 
-/** Counts an answer and returns the outcome so far. */
+/** Records a vote response and returns the current result of the election. */
 export function poll(raft: RaftState, message: Message): VoteResult {
   const name = messageTypeName(message.type);
   raft.logger.info(
@@ -124,17 +124,17 @@ export function poll(raft: RaftState, message: Message): VoteResult {
 }
 
 /**
- * Votes on a request that is not about a lower term. Learners vote, too: one that was promoted may not know it yet, and
- * its vote may be needed to elect the leader that tells it.
+ * Handles a vote or pre-vote request whose term is not lower than this node's. Learners also vote: a promoted learner
+ * may not know of its promotion yet, and its vote may be needed to elect the leader from which it would learn of it.
  */
 export function handleVoteRequest(raft: RaftState, message: Message): void {
   const { type, from } = message;
   const canVote =
-    // The same vote again,
+    // This node has already voted for the same candidate.
     raft.vote === from ||
-    // or the first one of this term with no leader in it yet,
+    // This node has not voted in this term and knows no leader.
     (raft.vote === NONE && raft.lead === NONE) ||
-    // or a pre-vote for a term to come.
+    // The request is a pre-vote for a future term.
     (type === MessageType.MsgPreVote && message.term > raft.term);
   const grant =
     canVote && raft.mayElect(message.index, message.logTerm) && raft.log.isUpToDate(message.index, message.logTerm);
@@ -146,7 +146,8 @@ export function handleVoteRequest(raft: RaftState, message: Message): void {
   const response = type === MessageType.MsgVote ? MessageType.MsgVoteResp : MessageType.MsgPreVoteResp;
   const answer = newMessage(response, from);
   if (grant) {
-    // The term of the request: with our own (lower, in a pre-vote) the answer would be ignored as outdated.
+    // Respond with the request's term. In a pre-vote this node's own term is lower, and the candidate would ignore the
+    // response as stale.
     answer.term = message.term;
     raft.send(answer);
     if (type === MessageType.MsgVote) {

@@ -1,7 +1,7 @@
 /**
  * Sizes of entries, as they count against the limits of Config.
  *
- * Limits on uncommitted and in-flight data count payload bytes only, so that an empty entry is never refused.
+ * Limits on uncommitted and in-flight data count payload bytes only, so that an empty entry is never dropped.
  */
 import { sizeOfEntry } from "../../proto/generated/raft.ts";
 import type { Entry } from "./types.ts";
@@ -26,7 +26,8 @@ export function payloadsSize(entries: readonly Entry[]): number {
 }
 
 /**
- * End (exclusive) of the longest run from `from` that stays within maxSize bytes; at least one entry when there is one.
+ * Returns the exclusive end of the longest prefix of entries[from, to) that fits in maxSize bytes. The prefix has at
+ * least one entry unless the range is empty.
  */
 export function limitedEnd(entries: readonly Entry[], from: number, to: number, maxSize: number): number {
   if (from >= to) return from;

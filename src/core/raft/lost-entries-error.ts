@@ -1,4 +1,7 @@
-/** The leader counts on entries that this member acknowledged and no longer has, as after a rollback of its disk. */
+/**
+ * Thrown when the leader's commit index covers entries that this member acknowledged but no longer has, for example
+ * after a rollback of its disk.
+ */
 import { AssertionError } from "../../base/assert.ts";
 
 export class LostEntriesError extends AssertionError {}
@@ -7,7 +10,7 @@ export class LostEntriesError extends AssertionError {}
  * A follower has committed entries that its leader lacks. Not repaired automatically: either log may be the wanted one.
  */
 export class StaleLeaderLogError extends AssertionError {
-  /** Hexadecimal. */
+  /** The follower's member ID in hexadecimal. */
   readonly followerId: string;
 
   constructor(followerId: string, { committed, lastIndex }: { committed: number; lastIndex: number }) {

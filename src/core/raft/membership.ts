@@ -12,7 +12,7 @@ import { TrackerConfig } from "./tracker/tracker-config.ts";
 import { becomeFollower } from "./transition.ts";
 import { type ConfChangeV2, type ConfState, NONE } from "./types.ts";
 
-/** What configuration changes start from. */
+/** Returns the node's current configuration and progress, to which a change is applied. */
 function changerBase(raft: RaftState): ChangerBase {
   return {
     config: raft.tracker.config,
@@ -23,7 +23,10 @@ function changerBase(raft: RaftState): ChangerBase {
   };
 }
 
-/** Applies a committed change; one that is invalid here means that the log is not what it should be. */
+/**
+ * Applies a committed configuration change. Throws AssertionError if it is invalid, because the log is then
+ * inconsistent.
+ */
 export function applyConfChange(raft: RaftState, change: ConfChangeV2): ConfState {
   const base = changerBase(raft);
   const joint = entersJoint(change);
@@ -36,7 +39,7 @@ export function applyConfChange(raft: RaftState, change: ConfChangeV2): ConfStat
   return switchToConfig(raft, result.config, result.progress);
 }
 
-/** Makes the configuration of the storage, or of a snapshot, the active one. */
+/** Activates the configuration that was read from storage or from a snapshot. */
 export function restoreConfig(raft: RaftState, state: ConfState): void {
   raft.tracker.use(new TrackerConfig(), new ProgressMap());
   const result = restore(changerBase(raft), state);
@@ -45,7 +48,9 @@ export function restoreConfig(raft: RaftState, state: ConfState): void {
   assert(equivalentConfStates(state, active), "the restored configuration differs from the stored one");
 }
 
-/** Makes a configuration the active one and acts on what it changes: removal, new members, a smaller quorum. */
+/**
+ * Activates a configuration. A leader also handles the consequences: its own removal, new members, or a smaller quorum.
+ */
 function switchToConfig(raft: RaftState, config: TrackerConfig, progress: ProgressMap): ConfState {
   raft.tracker.use(config, progress);
   raft.logger.info(`${raft.hexId} switched to configuration ${config.toString()}`);
@@ -55,17 +60,17 @@ function switchToConfig(raft: RaftState, config: TrackerConfig, progress: Progre
 
   if (raft.state !== StateType.StateLeader) return state;
   if (own === undefined || raft.isLearner) {
-    // Removed or demoted while leading: without stepDownOnRemoval it leads on until somebody takes over.
+    // The leader was removed or demoted. Without stepDownOnRemoval it remains leader until another node is elected.
     if (raft.config.stepDownOnRemoval) becomeFollower(raft, raft.term, NONE);
     return state;
   }
   if (state.voters.length === 0) return state;
 
   if (raft.maybeCommit()) {
-    // The new quorum has more than the old one had.
+    // The commit index advanced under the new quorum. Notify the followers.
     broadcastAppend(raft);
   } else {
-    // New members need not wait for the next heartbeat.
+    // Probe new members now instead of at the next heartbeat.
     for (const member of raft.tracker.members) if (member.id !== raft.id) maybeSendAppend(raft, member, false);
   }
   if (raft.leadTransferee !== NONE && !config.voters.has(raft.leadTransferee)) raft.leadTransferee = NONE;

@@ -1,9 +1,9 @@
 /**
- * A Storage in memory: the newest snapshot and the entries behind it. etcd keeps one in front of its write-ahead log,
- * so `entries`, `term` and `append` are on the path of every batch.
+ * An in-memory Storage: the latest snapshot and the entries after it. etcd uses one as a cache of its WAL, so
+ * `entries`, `term` and `append` run for every batch.
  *
- * Invariant: `#entries[0]` is a dummy that carries index and term of the position before the first entry; `#entries[i]`
- * has index `#entries[0].index + i`. Snapshots and entries are never changed in place, so handing them out is safe.
+ * Invariant: `#entries[0]` is a dummy entry with the index and term that precede the first entry; `#entries[i]` has
+ * index `#entries[0].index + i`. Snapshots and entries are never mutated, so they can be returned without a copy.
  */
 import { assert } from "../../base/assert.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -25,7 +25,7 @@ function dummyEntry(index: number, term: number): Entry {
   return { type: EntryType.EntryNormal, term, index, data: EMPTY_BYTES };
 }
 
-/** A log, hard state and snapshot kept in memory; whoever embeds raft makes them durable. */
+/** Keeps a Raft log, hard state and snapshot in memory. The application must persist them itself. */
 export class MemoryStorage implements Storage {
   #hardState: HardState | undefined;
   #snapshot: Snapshot;
@@ -64,7 +64,7 @@ export class MemoryStorage implements Storage {
     return this.#entries[0]!.index + this.#entries.length - 1;
   }
 
-  /** What is in memory. Looks at every entry. */
+  /** Returns the number of entries in memory and the total size of their payloads. Visits every entry. */
   weigh(): { readonly entries: number; readonly dataBytes: number } {
     const dataBytes = this.#entries.reduce((sum, { data }) => sum + data.length, 0);
     return { entries: this.#entries.length - 1, dataBytes };
@@ -78,10 +78,13 @@ export class MemoryStorage implements Storage {
     return this.#snapshot;
   }
 
-  /** Replaces everything by a snapshot received; SnapshotOutOfDate unless it is newer than the present one. */
+  /**
+   * Replaces the log and the snapshot with a received snapshot. Returns SnapshotOutOfDate unless it is newer than the
+   * current one.
+   */
   applySnapshot(snapshot: Snapshot): RaftError | undefined {
     const present = snapshotIndex(this.#snapshot);
-    // A snapshot at 0 is a bootstrap that carries nothing but a configuration.
+    // A snapshot at index 0 only carries the bootstrap configuration, and can always be replaced.
     if (present !== 0 && present >= snapshotIndex(snapshot)) return SNAPSHOT_OUT_OF_DATE;
     this.#snapshot = snapshot;
     this.#entries = [dummyEntry(snapshotIndex(snapshot), snapshotTerm(snapshot))];
@@ -89,8 +92,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Makes `data` the snapshot at an index of the log; entries stay until {@link compact}. Without a confState the one
-   * of the previous snapshot stays, so pass it whenever a configuration change was applied in between.
+   * Records `data` as the snapshot at `index`. The entries remain until {@link compact} is called. Without `confState`,
+   * the previous snapshot's configuration is kept, so pass it if a configuration change was applied since then.
    */
   createSnapshot(index: number, confState: ConfState | undefined, data: Uint8Array): Snapshot | RaftError {
     if (index <= snapshotIndex(this.#snapshot)) return SNAPSHOT_OUT_OF_DATE;
@@ -101,19 +104,20 @@ export class MemoryStorage implements Storage {
     return this.#snapshot;
   }
 
-  /** Forgets the entries up to and including an index, which must have been applied. */
+  /** Discards the entries up to and including `index`, which must have been applied. */
   compact(index: number): RaftError | undefined {
     const offset = this.#entries[0]!.index;
     if (index <= offset) return COMPACTED;
     assert(index <= this.lastIndex(), "compact: index lies beyond the last index");
-    // In place: a fresh array of all that stays, for every hundred entries, was a tenth of what a put allocated.
+    // Splice in place. Copying the remaining entries to a new array every hundred entries caused a tenth of a put's
+    // allocations.
     const { term } = this.#entries[index - offset]!;
     this.#entries.splice(0, index - offset);
     this.#entries[0] = dummyEntry(index, term);
     return undefined;
   }
 
-  /** Appends consecutive entries; those present from their first index on are replaced. */
+  /** Appends consecutive entries. Existing entries at or after the first new index are discarded. */
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     const first = this.firstIndex();

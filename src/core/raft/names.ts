@@ -1,4 +1,4 @@
-/** Names of numbered things as etcd prints them. */
+/** The names of message types and entry types, as etcd prints them. */
 import { EntryType, MessageType } from "./types.ts";
 
 const MESSAGE_NAMES: readonly string[] = Object.keys(MessageType);

@@ -1,19 +1,25 @@
 /**
- * Committed entries before `Storage.firstIndex()` that the owner can still load, for example from disk. A leader sends
- * them as ordinary appends instead of a snapshot. No method waits: after "loading", the owner calls
- * `RawNode.resumeReplication()` when it knows more.
+ * Committed entries before `Storage.firstIndex()` that the application can still load, for example from disk. A leader
+ * sends them as ordinary appends instead of a snapshot. No method blocks: if one returns "loading", the application
+ * calls `RawNode.resumeReplication()` once loading has finished or failed.
  *
  * DIVERGES: etcd-io/raft sends a snapshot as soon as its storage lacks an entry (ADR 0066).
  */
 import type { Entry } from "./types.ts";
 
 export interface OlderEntries {
-  /** Bytes in flight to one follower from which on it is sent no further such entries. */
+  /** The leader sends a follower no more of these entries while at least this many bytes are in flight to it. */
   readonly inflightBytesMax: number;
-  /** The term of the entry before `next`, if this follower is to get the entries from `next` on. */
+  /**
+   * Returns the term of the entry before index `next`, or "snapshot" if the follower should get a snapshot instead of
+   * entries.
+   */
   termBefore(follower: bigint, next: number): number | "loading" | "snapshot";
-  /** At least one entry from `next` on, for one append. Called only right after {@link termBefore} gave a term. */
+  /**
+   * Returns the entries for one append message, at least one, starting at `next`. Only called right after
+   * {@link termBefore} returned a term.
+   */
   entries(follower: bigint, next: number): Entry[] | "loading";
-  /** The highest index up to `index` whose term is at most `term`, or is not known. */
+  /** Returns the highest index up to `index` whose term is unknown or at most `term`. */
   lastIndexUpToTerm(index: number, term: number): number;
 }

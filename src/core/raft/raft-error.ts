@@ -1,6 +1,6 @@
 /**
- * Expected refusals of raft and of its storage. They are values, returned and compared by `kind` (or by identity),
- * never thrown by raft. The texts are those of etcd-io/raft v3.7.0, because they reach logs and clients.
+ * The expected errors of raft and its storage. Raft returns them as values and never throws them. Compare them by
+ * `kind` or by identity. The texts are those of etcd-io/raft v3.7.0, because they reach logs and clients.
  */
 
 export type RaftErrorKind =
@@ -14,7 +14,7 @@ export type RaftErrorKind =
   | "NoPeers"
   | "NonemptyStorage";
 
-/** A call that cannot be served now: `kind` says why. */
+/** An expected error of a raft or storage call. `kind` identifies the cause. */
 export class RaftError extends Error {
   override readonly name = "RaftError";
   readonly kind: RaftErrorKind;
@@ -25,21 +25,21 @@ export class RaftError extends Error {
   }
 }
 
-/** The proposal was not taken (no leader, transfer in progress, size limit); the proposer may try again. */
+/** The proposal was dropped (no leader, transfer in progress, size limit). The proposer may retry. */
 export const PROPOSAL_DROPPED: RaftError = new RaftError("ProposalDropped", "raft proposal dropped");
-/** A message that only the node itself may produce came in from outside. */
+/** `step()` received a node-local message type, such as MsgHup, from the network. */
 export const STEP_LOCAL_MESSAGE: RaftError = new RaftError("StepLocalMessage", "raft: cannot step raft local message");
-/** An answer from somebody who is not in the configuration. */
+/** `step()` received a response from a node that is not in the configuration. */
 export const STEP_PEER_NOT_FOUND: RaftError = new RaftError("StepPeerNotFound", "raft: cannot step as peer not found");
-/** The index lies before the first entry that is kept. */
+/** The requested index is before the first entry that is still stored. */
 export const COMPACTED: RaftError = new RaftError("Compacted", "requested index is unavailable due to compaction");
 export const SNAPSHOT_OUT_OF_DATE: RaftError = new RaftError(
   "SnapshotOutOfDate",
   "requested index is older than the existing snapshot",
 );
-/** The index lies beyond the last entry. */
+/** The requested index is after the last entry. */
 export const UNAVAILABLE: RaftError = new RaftError("Unavailable", "requested entry at index is unavailable");
-/** The storage is preparing a snapshot; raft asks again later. */
+/** The storage is still preparing a snapshot. Raft retries later. */
 export const SNAPSHOT_TEMPORARILY_UNAVAILABLE: RaftError = new RaftError(
   "SnapshotTemporarilyUnavailable",
   "snapshot is temporarily unavailable",

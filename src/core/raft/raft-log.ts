@@ -1,9 +1,9 @@
 /**
- * The whole log: stable storage with the unstable tail on top, and the three positions that matter.
+ * The complete Raft log: stable storage, the unstable tail, and the committed, applying and applied indexes.
  *
- * Invariants: applied <= applying <= committed <= lastIndex; the entry at `committed` never changes again.
- * Terms: a number, or {@link TERM_COMPACTED} / {@link TERM_UNAVAILABLE} where the log cannot know it.
- * Keeps the behaviour of log.go (etcd-io/raft v3.7.0).
+ * Invariants: applied <= applying <= committed <= lastIndex; the entry at `committed` never changes again. A term
+ * lookup returns {@link TERM_COMPACTED} or {@link TERM_UNAVAILABLE} for an index outside the log. Keeps the behaviour
+ * of log.go (etcd-io/raft v3.7.0).
  */
 import { AssertionError, assert } from "../../base/assert.ts";
 import { entriesSize, entrySize, limitedEnd } from "./entry-size.ts";
@@ -20,13 +20,13 @@ export const TERM_UNAVAILABLE = -2;
 export class RaftLog {
   readonly storage: Storage;
   readonly unstable: UnstableLog;
-  /** Highest index known to be on a quorum. */
+  /** Highest index known to be stored on a quorum. */
   committed: number;
-  /** Highest index handed out for applying. */
+  /** Highest index that was passed to the application for applying. */
   applying: number;
   /** Highest index that was applied. */
   applied: number;
-  /** Limit of the bytes handed out for applying and not yet applied. */
+  /** Maximum bytes of entries that were passed to the application and are not applied yet. */
   readonly maxApplyingSize: number;
   #applyingSize: number;
   #applyingPaused: boolean;
@@ -93,15 +93,15 @@ export class RaftLog {
     return this.term(index) === term;
   }
 
-  /** True when a log that ends at this position is at least as complete as ours (Raft paper, 5.4.1). */
+  /** True if a log that ends at the given index and term is at least as up to date as this log (Raft paper, 5.4.1). */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
     const ourTerm = this.lastTerm();
     return lastTerm > ourTerm || (lastTerm === ourTerm && lastIndex >= this.lastIndex());
   }
 
   /**
-   * Appends what a leader sent if our log contains the position before it, and commits as far as the leader did.
-   * Returns the index of the last of its entries, or {@link UNKNOWN} when the logs do not match there.
+   * Appends a leader's entries if this log matches at (prevIndex, prevTerm), and advances the commit index towards the
+   * leader's. Returns the index of the last of those entries, or {@link UNKNOWN} if the logs do not match.
    */
   maybeAppend(prevIndex: number, prevTerm: number, entries: readonly Entry[], committed: number): number {
     if (!this.matchTerm(prevIndex, prevTerm)) return UNKNOWN;
@@ -118,7 +118,10 @@ export class RaftLog {
     return last;
   }
 
-  /** Appends consecutive entries from position `from` on, replacing what is there; returns the last index. */
+  /**
+   * Appends the consecutive entries from `entries[from]` on, replacing any existing entries at those indexes or later.
+   * Returns the new last index.
+   */
   append(entries: readonly Entry[], from = 0): number {
     if (from >= entries.length) return this.lastIndex();
     const after = entries[from]!.index - 1;
@@ -128,7 +131,9 @@ export class RaftLog {
     return this.lastIndex();
   }
 
-  /** Index of the first entry that our log lacks or has with another term; 0 when it has them all. */
+  /**
+   * Returns the index of the first given entry that this log lacks or has with another term, or 0 if it has them all.
+   */
   findConflict(entries: readonly Entry[]): number {
     for (let i = 0; i < entries.length; i++) {
       const { index, term } = entries[i]!;
@@ -143,8 +148,9 @@ export class RaftLog {
   }
 
   /**
-   * Best guess at where our log ends matching one that has `term` at `index`: the highest position at or below `index`
-   * whose term does not exceed `term` or is unknown. Probing there skips whole terms instead of single entries.
+   * Estimates the last index at which this log can match another log that has `term` at `index`. This is the highest
+   * index up to `index` whose term is unknown or at most `term`. Probing there skips whole terms instead of single
+   * entries.
    */
   findConflictByTerm(index: number, term: number): { index: number; term: number } {
     for (let at = index; at > 0; at--) {
@@ -155,7 +161,7 @@ export class RaftLog {
     return { index: 0, term: 0 };
   }
 
-  /** True when anything is waiting to be written or being written. */
+  /** True if any entry is waiting to be written to storage, or is being written. */
   hasUnstableEntries(): boolean {
     return this.unstable.entries.length > 0;
   }
@@ -164,19 +170,19 @@ export class RaftLog {
     return this.unstable.snapshot !== undefined;
   }
 
-  /** Highest committed index that may be applied now; entries that are not stable yet only with allowUnstable. */
+  /** Highest committed index that may be applied now. Entries that are not stable yet count only with allowUnstable. */
   maxAppliableIndex(allowUnstable: boolean): number {
     if (allowUnstable) return this.committed;
     return Math.min(this.committed, this.unstable.offset - 1);
   }
 
   hasNextCommittedEntries(allowUnstable: boolean): boolean {
-    // A snapshot comes first: whoever applies it has nothing to apply before.
+    // A pending snapshot must be applied before any further entries.
     if (this.#applyingPaused || this.hasUnstableSnapshot()) return false;
     return this.applying < this.maxAppliableIndex(allowUnstable);
   }
 
-  /** The next committed entries to apply, as far as the limit of outstanding bytes allows. */
+  /** Returns the next committed entries to apply, within the remaining maxApplyingSize budget. */
   nextCommittedEntries(allowUnstable: boolean): Entry[] {
     if (!this.hasNextCommittedEntries(allowUnstable)) return [];
     const maxSize = this.maxApplyingSize - this.#applyingSize;
@@ -187,7 +193,7 @@ export class RaftLog {
     return entries;
   }
 
-  /** Entries up to `index` of `size` bytes are being applied from now on. */
+  /** Records that the application is applying the entries up to `index`, which total `size` bytes. */
   acceptApplying(index: number, size: number, allowUnstable: boolean): void {
     if (this.committed < index)
       throw new AssertionError(
@@ -195,11 +201,11 @@ export class RaftLog {
       );
     this.applying = index;
     this.#applyingSize += size;
-    // Stopping short of what could be applied means that the next entry would have gone over the limit.
+    // If the batch stopped before the last appliable index, the next entry would have exceeded the limit, so pause.
     this.#applyingPaused = this.#applyingSize >= this.maxApplyingSize || index < this.maxAppliableIndex(allowUnstable);
   }
 
-  /** Entries up to `index` of `size` bytes have been applied. */
+  /** Records that the entries up to `index`, which total `size` bytes, have been applied. */
   appliedTo(index: number, size: number): void {
     if (this.committed < index || index < this.applied)
       throw new AssertionError(
@@ -243,13 +249,19 @@ export class RaftLog {
     this.unstable.restore(snapshot);
   }
 
-  /** Entries from an index to the end within maxSize bytes (at least one); Compacted when they are gone. */
+  /**
+   * Returns the entries starting at index `from`, limited to maxSize bytes but at least one. Returns Compacted if
+   * `from` was compacted.
+   */
   entries(from: number, maxSize: number): Entry[] | RaftError {
     const last = this.lastIndex();
     return from > last ? [] : this.slice(from, last + 1, maxSize);
   }
 
-  /** Entries of [lo, hi) within maxSize bytes (at least one when there is one); Compacted when lo is gone. */
+  /**
+   * Returns the entries in [lo, hi), limited to maxSize bytes but at least one unless the range is empty. Returns
+   * Compacted if `lo` was compacted.
+   */
   slice(lo: number, hi: number, maxSize: number): Entry[] | RaftError {
     if (lo > hi) throw new AssertionError(`invalid slice ${lo} > ${hi}`);
     const first = this.firstIndex();
@@ -267,12 +279,12 @@ export class RaftLog {
       if (entries === COMPACTED) return entries;
       throw new AssertionError(`entries[${lo}:${cut}) is unavailable from storage`);
     }
-    // A short answer means that the limit was reached.
+    // If storage returned fewer entries than requested, the size limit was reached.
     if (hi <= offset || entries.length < cut - lo) return entries;
     const size = entriesSize(entries);
     if (size >= maxSize) return entries;
     const end = limitedEnd(tail, 0, hi - offset, maxSize - size);
-    // limitedEnd always grants one entry, but here there are entries already: this one must fit, too.
+    // limitedEnd() always allows one entry. The result already has entries from storage, so that one must also fit.
     if (end === 1 && size + entrySize(tail[0]!) > maxSize) return entries;
     for (let i = 0; i < end; i++) entries.push(tail[i]!);
     return entries;

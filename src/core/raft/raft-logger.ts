@@ -1,6 +1,7 @@
 /**
- * Where raft's log lines go. The lines are in etcd raft's wording, IDs in hexadecimal; no line is built on the paths
- * that a healthy group takes for every batch. A structured logger with the same four methods fits as it is.
+ * The logger that raft writes to. Messages use the wording of etcd-io/raft, with IDs in hexadecimal. No message is
+ * built on the per-batch paths of a healthy group. Any structured logger with these four methods can be passed
+ * directly.
  */
 export interface RaftLogger {
   debug(message: string): void;
@@ -9,7 +10,7 @@ export interface RaftLogger {
   error(message: string): void;
 }
 
-/** Drops every line. */
+/** A logger that discards all messages. */
 export const SILENT_RAFT_LOGGER: RaftLogger = {
   debug() {},
   info() {},

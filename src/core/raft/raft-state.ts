@@ -1,12 +1,12 @@
 /**
- * What one raft node knows, and what it wants done: `messages`, `messagesAfterAppend`, `readStates` and the log, where
- * RawNode collects it.
+ * The state of one raft node, including the pending output that RawNode collects into a Ready: `messages`,
+ * `messagesAfterAppend`, `readStates` and the log.
  *
- * Internal to this folder: the modules for elections, replication, membership and roles read and write it, hence the
- * public fields. Its inputs are in raft.ts.
+ * The class is internal to this folder. Its fields are public because the modules for elections, replication,
+ * membership and roles read and write them. Its inputs, `step` and `tick`, are in raft.ts.
  *
- * Invariants: term and vote never go back; at most one vote per term; `messagesAfterAppend` (answers that promise
- * something) leave only after everything unstable is durable (Raft thesis, 3.8).
+ * Invariants: term and vote never go back; at most one vote per term; `messagesAfterAppend` (votes and
+ * acknowledgements) are sent only after all unstable state is durable (Raft thesis, 3.8).
  * Keeps the behaviour of raft.go (etcd-io/raft v3.7.0).
  */
 
@@ -34,31 +34,40 @@ export class RaftState {
   state: StateType;
   lead: bigint;
   isLearner: boolean;
-  /** DIVERGES (ADR 0061): its log may lack entries that it has acknowledged, so it neither votes nor campaigns. */
+  /**
+   * True while this node neither votes nor campaigns, because its log may lack entries that it has acknowledged.
+   * DIVERGES (ADR 0061).
+   */
   abstains: boolean;
-  /** Set while its log may lack entries that it has acknowledged. */
+  /** Restricts this node's votes while its log may lack entries that it has acknowledged (doubt.ts). */
   doubt: Doubt | undefined;
   /** Target of the leadership transfer in progress (Raft thesis, 3.10), else NONE. */
   leadTransferee: bigint;
   /**
-   * No configuration change may be proposed before this index is applied: at or above the last pending change, so that
-   * only one is under way.
+   * An index at or above the last pending configuration change. No other change may be proposed until this index is
+   * applied, so that only one is in progress at a time.
    */
   pendingConfIndex: number;
-  /** Payload bytes of the uncommitted tail, as far as this leader proposed it. Never above the truth. */
+  /**
+   * Payload bytes of the uncommitted entries that this leader has appended. It may underestimate, but never
+   * overestimates.
+   */
   uncommittedSize: number;
   readOnly: ReadOnly;
   /** Reads that wait for the first commit of this leader's term. */
   pendingReadIndexMessages: Message[];
-  /** Ticks since the last election timeout or, on followers, since the leader was heard. */
+  /** Ticks since the last election timeout or, on a follower, since the last message from the leader. */
   electionElapsed: number;
-  /** Ticks since the last heartbeats; leaders only. */
+  /** Ticks since the leader last sent heartbeats. Unused in other roles. */
   heartbeatElapsed: number;
-  /** In [electionTick, 2 * electionTick), redrawn with every change of role or term. */
+  /**
+   * The election timeout in ticks: random in [electionTick, 2 * electionTick), and chosen again on every change of role
+   * or term.
+   */
   randomizedElectionTimeout: number;
-  /** For others; may leave at once. */
+  /** Messages to other nodes that may be sent immediately. */
   messages: Message[];
-  /** For others or for this node; leave when all that is unstable now is durable. */
+  /** Messages to other nodes or to this node that may be delivered only once the current unstable state is durable. */
   messagesAfterAppend: Message[];
   readStates: ReadState[];
 
@@ -88,7 +97,7 @@ export class RaftState {
     this.readStates = [];
   }
 
-  /** This node in log lines. */
+  /** This node's ID in hexadecimal, for log messages. */
   get hexId(): string {
     return this.id.toString(16);
   }
@@ -107,7 +116,7 @@ export class RaftState {
       type === MessageType.MsgPreVote ||
       type === MessageType.MsgPreVoteResp;
     if (isVote) {
-      // A pre-vote is about a term that nobody is in yet, so the campaign names the term itself.
+      // The caller sets the term of vote messages, because a pre-vote uses a future term and not the current one.
       if (message.term === 0) throw new AssertionError(`term should be set when sending ${messageTypeName(type)}`);
     } else {
       if (message.term !== 0)
@@ -115,10 +124,10 @@ export class RaftState {
       // Forwarded proposals and reads count as local to the leader and carry no term.
       if (type !== MessageType.MsgProp && type !== MessageType.MsgReadIndex) message.term = this.term;
     }
-    // DIVERGES: etcd-io/raft lets vote requests leave before the term is durable when storage writes are asynchronous.
-    // A candidate can then win and replicate, crash, come back in the term before, and win the same term a second time,
-    // because its voters repeat their votes: two different entries get one (index, term).
-    // test/raft/async-storage.test.ts shows it.
+    // DIVERGES: with asynchronous storage writes, etcd-io/raft sends vote requests before the term is durable. A
+    // candidate can then win and replicate, crash, restart in the previous term, and win the same term again, because
+    // its voters repeat their votes. Two different entries then have the same (index, term).
+    // test/raft/async-storage.test.ts reproduces this.
     const request = type === MessageType.MsgVote && this.config.asyncStorageWrites && !this.config.earlyVoteRequests;
     if (
       request ||
@@ -126,8 +135,8 @@ export class RaftState {
       type === MessageType.MsgVoteResp ||
       type === MessageType.MsgPreVoteResp
     ) {
-      // Votes and acknowledgements promise what must survive a crash. Rejections wait as well: they are rare, and
-      // whether they may leave early has not been verified.
+      // Votes and acknowledgements must not be sent before the state that they confirm is durable. Rejections also
+      // wait: they are rare, and sending them early has not been proven safe.
       this.messagesAfterAppend.push(message);
       return;
     }
@@ -136,26 +145,28 @@ export class RaftState {
     this.messages.push(message);
   }
 
-  /** True when this node may become leader: a voter that has no snapshot to apply first. */
+  /** True if this node may become leader: it is a voter, has no pending snapshot, and may vote for itself. */
   promotable(): boolean {
     const progress = this.tracker.get(this.id);
     if (progress === undefined || progress.isLearner || this.log.hasUnstableSnapshot()) return false;
     return this.mayElect(this.log.lastIndex(), this.log.lastTerm());
   }
 
-  /** False if this node abstains, or its doubt rules out a candidate whose log ends there. */
+  /**
+   * Whether this node may vote for a candidate whose log ends at (index, term). False if the node abstains, or if the
+   * rules of doubt.ts exclude the candidate.
+   */
   mayElect(index: number, term: number): boolean {
     return !this.abstains && (this.doubt?.allows({ index, term }) ?? true);
   }
 
   /**
-   * Appends proposed entries, giving them term and index. A fresh entry (index 0) is taken over as it is; one that has
-   * been in a log before (a proposal delivered twice within one process) is replaced by another object with the same
-   * payload.
+   * Appends proposed entries and assigns their term and index. A new entry (index 0) is modified in place. An entry
+   * that already has an index (a proposal delivered twice within one process) is copied, sharing its payload.
    */
   appendEntries(entries: readonly Entry[]): RaftError | undefined {
     const size = payloadsSize(entries);
-    // An empty payload is never refused, and neither is anything while the tail is empty.
+    // The limit does not apply to empty payloads, or while there are no uncommitted bytes.
     if (this.uncommittedSize > 0 && size > 0 && this.uncommittedSize + size > this.config.maxUncommittedEntriesSize) {
       this.logger.warn(
         `${this.hexId} appending new entries to log would exceed uncommitted entry size limit; dropping proposal`,
@@ -185,7 +196,10 @@ export class RaftState {
     return undefined;
   }
 
-  /** Commits what a quorum has in this term; true when the commit index moved. Leaders only. */
+  /**
+   * Commits the highest entry of this term that a quorum has stored. Returns true if the commit index advanced. For
+   * leaders only.
+   */
   maybeCommit(): boolean {
     return this.log.maybeCommit(this.tracker.committed(), this.term);
   }

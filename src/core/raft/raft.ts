@@ -1,6 +1,6 @@
 /**
- * One raft node: its state and its two inputs, `step` (a message) and `tick` (time). What a message does is decided by
- * the role that the node has: step-leader, step-follower, step-candidate. Keeps the behaviour of raft.go (etcd-io/raft
+ * One raft node: its state and its two inputs, `step` (a message) and `tick` (time). Messages are dispatched by the
+ * node's role to step-leader.ts, step-follower.ts or step-candidate.ts. Keeps the behaviour of raft.go (etcd-io/raft
  * v3.7.0).
  */
 import { AssertionError } from "../../base/assert.ts";
@@ -57,7 +57,7 @@ export class Raft extends RaftState {
     this.vote = state.vote;
   }
 
-  /** One unit of time. */
+  /** Advances the node's logical clock by one tick. */
   tick(): void {
     if (this.state === StateType.StateLeader) this.#tickHeartbeat();
     else this.#tickElection();
@@ -82,7 +82,7 @@ export class Raft extends RaftState {
     if (this.electionElapsed >= this.config.electionTick) {
       this.electionElapsed = 0;
       if (this.config.checkQuorum) this.#stepSelf(MessageType.MsgCheckQuorum);
-      // A transfer that takes longer has failed; this node keeps leading.
+      // Abort a leadership transfer that has not finished within an election timeout. This node remains leader.
       if (this.state === StateType.StateLeader && this.leadTransferee !== NONE) this.leadTransferee = NONE;
     }
     if (this.state !== StateType.StateLeader) return;
@@ -99,8 +99,8 @@ export class Raft extends RaftState {
   }
 
   /**
-   * Takes a message. Raft owns it from now on (it may be forwarded, and its entries may enter the log).
-   * Returns why a proposal was not taken, else undefined.
+   * Processes a message. Raft takes ownership of it: it may forward the message or append its entries to the log.
+   * Returns an error if a proposal was dropped, otherwise undefined.
    */
   step(message: Message): RaftError | undefined {
     if (this.doubt !== undefined && (message.type === MessageType.MsgVote || message.type === MessageType.MsgPreVote))
@@ -138,7 +138,9 @@ export class Raft extends RaftState {
     }
   }
 
-  /** Deals with a message of another term; false when that was all there was to do. */
+  /**
+   * Handles a message whose term differs from this node's. Returns false if the message needs no further processing.
+   */
   #admitTerm(message: Message): boolean {
     return message.term > this.term ? this.#admitHigherTerm(message) : this.#answerLowerTerm(message);
   }
@@ -149,7 +151,7 @@ export class Raft extends RaftState {
       const forced = equalBytes(message.context, CAMPAIGN_TRANSFER_CONTEXT);
       const inLease = this.config.checkQuorum && this.lead !== NONE && this.electionElapsed < this.config.electionTick;
       if (!forced && inLease) {
-        // Within an election timeout of hearing from a leader nobody else gets a vote (Raft thesis, 4.2.3).
+        // Ignore vote requests within an election timeout of the last message from the leader (Raft thesis, 4.2.3).
         this.logger.info(
           `${this.hexId} [logterm: ${this.log.lastTerm()}, index: ${this.log.lastIndex()}, vote: ${this.vote.toString(16)}] ` +
             `ignored ${messageTypeName(type)} from ${message.from.toString(16)} [logterm: ${message.logTerm}, index: ${message.index}] ` +
@@ -158,8 +160,8 @@ export class Raft extends RaftState {
         return false;
       }
     }
-    // A pre-vote asks about a future term without entering it, and a grant repeats the term asked for. A rejected
-    // pre-vote names the term of the voter, which is one to follow.
+    // A pre-vote request and a granted pre-vote carry a future term, so they do not change this node's term. A rejected
+    // pre-vote carries the voter's actual term, which this node must adopt.
     if (type === MessageType.MsgPreVote || (type === MessageType.MsgPreVoteResp && !message.reject)) return true;
     this.logger.info(
       `${this.hexId} [term: ${this.term}] received a ${messageTypeName(type)} message with higher term from ` +
@@ -168,8 +170,8 @@ export class Raft extends RaftState {
     const fromLeader = type === MessageType.MsgApp || type === MessageType.MsgHeartbeat || type === MessageType.MsgSnap;
     const { electionElapsed } = this;
     becomeFollower(this, message.term, fromLeader ? message.from : NONE);
-    // DIVERGES: only a vote that is granted makes this node wait again. A candidate that nobody can elect would keep it
-    // from its turn.
+    // DIVERGES: only a granted vote resets the election timer. Otherwise a candidate that cannot win could keep this
+    // node from ever campaigning.
     if (type === MessageType.MsgVote) this.electionElapsed = electionElapsed;
     return true;
   }
@@ -180,11 +182,13 @@ export class Raft extends RaftState {
       (this.config.checkQuorum || this.config.preVote) &&
       (type === MessageType.MsgHeartbeat || type === MessageType.MsgApp)
     ) {
-      // A leader of a lower term: either an old message, or we advanced our term while cut off and our vote requests
-      // are ignored. Our higher term in this answer makes it step down, so that we are not stuck.
+      // The sender is a leader of a lower term. Either the message was delayed, or this node advanced its term during a
+      // partition and its vote requests are now ignored. The higher term in this response makes that leader step down,
+      // so that this node can rejoin.
       this.send(newMessage(MessageType.MsgAppResp, message.from));
     } else if (type === MessageType.MsgPreVote) {
-      // Silence could deadlock candidates of different terms when pre-vote was switched on in a running group.
+      // Reject explicitly. Dropping the request could deadlock candidates of different terms after pre-vote is enabled
+      // in a running group.
       this.logger.info(
         `${this.hexId} [logterm: ${this.log.lastTerm()}, index: ${this.log.lastIndex()}, vote: ${this.vote.toString(16)}] ` +
           `rejected ${messageTypeName(type)} from ${message.from.toString(16)} [logterm: ${message.logTerm}, index: ${message.index}] ` +
@@ -195,8 +199,8 @@ export class Raft extends RaftState {
       answer.reject = true;
       this.send(answer);
     } else if (type === MessageType.MsgStorageAppendResp) {
-      // The entries may have been replaced in a later term, so they do not count as stable. A snapshot is committed
-      // state and does.
+      // The written entries may have been replaced in a later term, so they are not marked stable. A snapshot holds
+      // committed state, and is valid in any term.
       if (message.index !== 0)
         this.logger.info(
           `${this.hexId} [term: ${this.term}] ignored entry appends from a ${messageTypeName(type)} message with lower term ` +
@@ -216,8 +220,8 @@ export class Raft extends RaftState {
     const applied = Math.max(index, this.log.applied);
     this.log.appliedTo(applied, size);
     if (this.tracker.config.autoLeave && applied >= this.pendingConfIndex && this.state === StateType.StateLeader) {
-      // The joint configuration is applied: propose to leave it. Only a leadership transfer can drop this proposal;
-      // then the next applied entry tries again, or the next leader does.
+      // The joint configuration is applied, so propose to leave it. Only a leadership transfer can drop this proposal.
+      // It is then retried when the next entry is applied, or by the next leader.
       const proposal = newMessage(MessageType.MsgProp, NONE);
       proposal.entries = [confChangeEntry(undefined)];
       const error = this.step(proposal);

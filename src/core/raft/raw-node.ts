@@ -1,12 +1,12 @@
 /**
- * A raft node as its owner drives it:
+ * The API through which an application drives a raft node:
  *
- *   node.tick() now and then; node.step(message) for what peers send; node.propose(data)
+ *   node.tick() periodically; node.step(message) for each message from a peer; node.propose(data)
  *   while (node.hasReady()) { const ready = node.ready(); save; send; apply; node.advance(); }
  *
- * Invariant: between ready() and advance() the owner handles that Ready; there is never a second one (unless storage
- * writes are asynchronous, where the answers of the storage threads take the place of advance()). Keeps the behaviour
- * of rawnode.go and bootstrap.go (etcd-io/raft v3.7.0).
+ * Invariant: only one Ready is outstanding between ready() and advance(). With asynchronous storage writes there can be
+ * several, and the responses of the storage threads replace advance(). Keeps the behaviour of rawnode.go and
+ * bootstrap.go (etcd-io/raft v3.7.0).
  */
 import { AssertionError, assert } from "../../base/assert.ts";
 import { asConfChangeV2, newConfChange } from "./conf-change.ts";
@@ -53,8 +53,8 @@ import {
 } from "./types.ts";
 
 /**
- * One raft node as a state machine: give it ticks, messages and proposals, take what it has `ready()`, do that, and
- * `advance()`.
+ * One raft node as a state machine. Feed it ticks, messages and proposals, process the work that `ready()` returns,
+ * then call `advance()`.
  */
 export class RawNode {
   readonly #raft: Raft;
@@ -62,7 +62,10 @@ export class RawNode {
   #lastLead: bigint;
   #lastState: StateType;
   #lastHardState: HardState;
-  /** What advance() feeds back: own acknowledgements, then "entries are stable", then "entries are applied". */
+  /**
+   * The messages that advance() steps, in order: this node's own acknowledgements, MsgStorageAppendResp,
+   * MsgStorageApplyResp.
+   */
   #stepsOnAdvance: Message[];
 
   /**
@@ -82,51 +85,58 @@ export class RawNode {
   }
 
   /**
-   * First start of a group: puts one configuration change per peer into the log and commits them. Refused
-   * (NonemptyStorage) when the log has entries. Applications with a storage of their own may store a ConfState instead.
+   * Initializes a new group: appends one configuration change per peer to the log and commits them. Returns
+   * NonemptyStorage if the log has entries. An application with its own storage may store a ConfState instead.
    */
   bootstrap(peers: readonly Peer[]): RaftError | undefined {
     if (peers.length === 0) return NO_PEERS;
     const raft = this.#raft;
     if (raft.log.storage.lastIndex() !== 0) return NONEMPTY_STORAGE;
-    // Nothing of this is saved yet, so the first Ready must carry it all.
+    // Nothing is persisted yet, so the first Ready must include the hard state.
     this.#lastHardState = { term: 0, vote: NONE, commit: 0 };
     becomeFollower(raft, 1, NONE);
     const changes = peers.map((peer) => newConfChange(ConfChangeType.ConfChangeAddNode, peer.id, peer.context));
     const entries = changes.map((change, i): Entry => ({ ...confChangeEntry(change), term: 1, index: i + 1 }));
     raft.log.append(entries);
-    // Applied right away so that the owner can campaign at once; the owner sees and applies the same changes again.
+    // Commit and apply the changes now, so that the application can campaign immediately. The application still
+    // receives them as committed entries and applies them again.
     raft.log.committed = entries.length;
     for (const change of changes) applyConfChange(raft, asConfChangeV2(change));
     return undefined;
   }
 
-  /** While it abstains, the node neither votes nor campaigns. For one whose storage may have lost entries. */
+  /**
+   * Sets whether the node abstains, that is, neither votes nor campaigns. Use it if the node's storage may have lost
+   * entries.
+   */
   abstain(abstains: boolean): void {
     this.#raft.abstains = abstains;
   }
 
-  /** Restricts the elections of a node whose log may lack entries (`doubt.ts`). Undefined ends that. */
+  /**
+   * Restricts voting and campaigning for a node whose log may lack acknowledged entries (see `doubt.ts`). Pass
+   * undefined to lift the restriction.
+   */
   doubt(options: DoubtOptions | undefined): void {
     this.#raft.doubt = options && new Doubt(this.#raft, options);
   }
 
-  /** One unit of time; election and heartbeat timeouts are counted in these. */
+  /** Advances the logical clock by one tick. Election and heartbeat timeouts are measured in ticks. */
   tick(): void {
     this.#raft.tick();
   }
 
-  /** Stands for election now. */
+  /** Starts an election immediately. */
   campaign(): void {
     this.#raft.step(newMessage(MessageType.MsgHup, NONE));
   }
 
-  /** Proposes one entry. ProposalDropped when it was not taken; taken does not mean committed. */
+  /** Proposes one entry. Returns ProposalDropped if it was dropped. An accepted proposal may still never commit. */
   propose(data: Uint8Array): RaftError | undefined {
     return this.proposeEntries([newEntry(data)]);
   }
 
-  /** Proposes several entries at once; raft owns them from now on. All are taken or none. */
+  /** Proposes several entries, which are all accepted or all dropped. Raft takes ownership of them. */
   proposeEntries(entries: Entry[]): RaftError | undefined {
     const message = newMessage(MessageType.MsgProp, NONE);
     message.from = this.#raft.id;
@@ -134,7 +144,7 @@ export class RawNode {
     return this.#raft.step(message);
   }
 
-  /** Proposes a configuration change. One that is refused commits as an empty entry. */
+  /** Proposes a configuration change. If the leader rejects it, an empty entry is committed in its place. */
   proposeConfChange(change: ConfChange | ConfChangeV2): RaftError | undefined {
     const message = newMessage(MessageType.MsgProp, NONE);
     message.entries = [confChangeEntry(change)];
@@ -142,14 +152,15 @@ export class RawNode {
   }
 
   /**
-   * Index of a snapshot that was received and is not applied yet, else 0. Its configuration is active already, so with
-   * asynchronous storage writes the configuration changes up to it that are still waiting to be applied must not be.
+   * The index of a received snapshot that is not applied yet, or 0. The snapshot's configuration is already active.
+   * With asynchronous storage writes, the application must therefore skip queued configuration changes up to this
+   * index.
    */
   get pendingSnapshotIndex(): number {
     return snapshotIndex(this.#raft.log.unstable.snapshot);
   }
 
-  /** The entries behind `index` that the log still has, also those that are neither durable nor committed. */
+  /** Returns the entries after `index` that the log still has, including unstable and uncommitted ones. */
   entriesAfter(index: number): readonly Entry[] {
     const { log } = this.#raft;
     const entries = log.entries(Math.max(index + 1, log.firstIndex()), NO_LIMIT);
@@ -157,30 +168,33 @@ export class RawNode {
     return entries;
   }
 
-  /** Whom this member follows right now, also when no Ready has told of it yet; NONE: nobody. */
+  /** The ID of the current leader, or NONE. It is up to date even before a Ready reports a change. */
   get leader(): bigint {
     return this.#raft.lead;
   }
 
-  /** Of this node's log, stable or not. */
+  /** The last index of this node's log, including unstable entries. */
   get lastIndex(): number {
     return this.#raft.log.lastIndex();
   }
 
-  /** In the configuration that is applied; of a joint one, in its incoming half. */
+  /** The number of voters in the active configuration. For a joint configuration, only the incoming voters count. */
   get voterCount(): number {
     return this.#raft.tracker.voterCount;
   }
 
-  /** This member leads and hands its leadership over: it takes no proposals until that has ended either way. */
+  /**
+   * True while this leader is transferring its leadership. It drops proposals until the transfer succeeds or is
+   * aborted.
+   */
   get isTransferring(): boolean {
     return this.#raft.leadTransferee !== NONE;
   }
 
   /**
-   * Why a change of the configuration that is proposed now commits as an empty entry: this leader has yet to commit or
-   * to apply another one, or no more than entries that it found in its log. Undefined: nothing stands in the way, or
-   * this member does not lead.
+   * The reason why a configuration change proposed now would be replaced by an empty entry. Either another change is
+   * not yet committed or applied, or this leader has not applied the entries from earlier terms ("earlier entries").
+   * Undefined if there is no obstacle, or if this node is not the leader.
    */
   get confChangeObstacle(): "uncommitted change" | "unapplied change" | "earlier entries" | undefined {
     const { state, pendingConfIndex, log } = this.#raft;
@@ -191,14 +205,14 @@ export class RawNode {
   }
 
   /**
-   * To be called for every committed configuration change that the owner does not reject; returns the new
-   * configuration.
+   * Applies a committed configuration change and returns the new configuration. Call it for every such change that the
+   * application does not reject.
    */
   applyConfChange(change: ConfChange | ConfChangeV2): ConfState {
     return applyConfChange(this.#raft, asConfChangeV2(change));
   }
 
-  /** Takes a message from a peer or a storage thread; raft owns it from now on. */
+  /** Processes a message from a peer or a storage thread. Raft takes ownership of the message. */
   step(message: Message): RaftError | undefined {
     if (!isLocalMessageTarget(message.from)) {
       if (isLocalMessage(message.type)) return STEP_LOCAL_MESSAGE;
@@ -229,7 +243,7 @@ export class RawNode {
     return this.#raft.log.committed !== commit || this.#raft.term !== term || this.#raft.vote !== vote;
   }
 
-  /** The outstanding work, which the caller must do; see {@link Ready}. */
+  /** Returns the pending work, which the caller must process. See {@link Ready}. */
   ready(): Ready {
     const raft = this.#raft;
     const { log } = raft;
@@ -257,8 +271,8 @@ export class RawNode {
   }
 
   /**
-   * Without storage threads: others' share of the delayed messages leaves with this Ready, the own share waits for
-   * advance().
+   * For synchronous storage writes: adds the `messagesAfterAppend` for other nodes to this Ready, and keeps those for
+   * this node until advance().
    */
   #planAdvance(ready: Ready): void {
     assert(this.#stepsOnAdvance.length === 0, "two accepted Ready structs without call to Advance");
@@ -274,7 +288,7 @@ export class RawNode {
     this.#lastLead = raft.lead;
     this.#lastState = raft.state;
     if (ready.hardState !== undefined && !isEmptyHardState(ready.hardState)) this.#lastHardState = ready.hardState;
-    // Even the empty ones: they were handed out.
+    // Replace the arrays even if they are empty, because the Ready owns them.
     raft.readStates = [];
     raft.messages = [];
     raft.messagesAfterAppend = [];
@@ -286,7 +300,9 @@ export class RawNode {
     }
   }
 
-  /** The last Ready is saved and applied. Not with asynchronous storage writes. */
+  /**
+   * Reports that the last Ready has been persisted and applied. Must not be called with asynchronous storage writes.
+   */
   advance(): void {
     if (this.#asyncStorageWrites) throw new AssertionError("Advance must not be called when using AsyncStorageWrites");
     const steps = this.#stepsOnAdvance;
@@ -294,34 +310,40 @@ export class RawNode {
     steps.length = 0;
   }
 
-  /** Everything, copied. */
+  /** Returns a copy of the node's full status, including its configuration and the members' progress. */
   status(): Status {
     return status(this.#raft);
   }
 
-  /** The cheap part of {@link status}. */
+  /** Like {@link status}, but cheaper: it omits the configuration and the progress. */
   basicStatus(): BasicStatus {
     return basicStatus(this.#raft);
   }
 
-  /** Visits the members in the order of their IDs. The Progress is live: look, but neither change nor keep it. */
+  /** Calls `visit` for each member in ID order. The Progress is not a copy: do not modify or retain it. */
   withProgress(visit: (progress: Readonly<Progress>) => void): void {
     for (const progress of this.#raft.tracker.members) visit(progress);
   }
 
-  /** The last message to this node could not be delivered. */
+  /** Reports that the last message to the given node could not be delivered. */
   reportUnreachable(id: bigint): void {
     const message = newMessage(MessageType.MsgUnreachable, NONE);
     message.from = id;
     this.#raft.step(message);
   }
 
-  /** `Config.olderEntries` has loaded something, or has found that it cannot. */
+  /**
+   * Resumes replication to lagging followers. Call it when `Config.olderEntries` has finished loading entries, or has
+   * failed to.
+   */
   resumeReplication(): void {
     if (this.#raft.state === StateType.StateLeader) resumeReplication(this.#raft);
   }
 
-  /** What became of the snapshot sent to this node. Without a report its replication may stay paused. */
+  /**
+   * Reports the outcome of sending a snapshot to the given node. Without this report, replication to that node may stay
+   * paused.
+   */
   reportSnapshot(id: bigint, outcome: "finish" | "failure"): void {
     const message = newMessage(MessageType.MsgSnapStatus, NONE);
     message.from = id;
@@ -329,7 +351,10 @@ export class RawNode {
     this.#raft.step(message);
   }
 
-  /** Asks to hand leadership to a voter; gives up after an election timeout. Followers pass it on to the leader. */
+  /**
+   * Starts a leadership transfer to a voter. It is aborted after an election timeout. A follower forwards the request
+   * to the leader.
+   */
   transferLeader(transferee: bigint): void {
     const message = newMessage(MessageType.MsgTransferLeader, NONE);
     message.from = transferee;
@@ -337,7 +362,7 @@ export class RawNode {
   }
 
   /**
-   * A follower stops regarding its leader as one, so that it votes for others before the lease ends. Nothing with
+   * Makes a follower forget its leader, so that it can vote before the leader lease expires. Has no effect with
    * lease-based reads.
    */
   forgetLeader(): void {
@@ -345,8 +370,8 @@ export class RawNode {
   }
 
   /**
-   * Asks for an index at which a read is linearizable; it comes as a ReadState with this context, or gets lost: ask
-   * again.
+   * Requests the index at which a read is linearizable. The result arrives in a Ready, as a ReadState with this
+   * context. The request can be lost, so the caller must retry.
    */
   readIndex(requestCtx: Uint8Array): void {
     const message = newMessage(MessageType.MsgReadIndex, NONE);
@@ -354,20 +379,23 @@ export class RawNode {
     this.#raft.step(message);
   }
 
-  /** Index at which a read is linearizable now, without the round that `readIndex` begins; -1 when one is needed. */
+  /**
+   * Returns the index at which a read is linearizable now, if this node is the leader and the only voter. Returns -1 if
+   * the caller must use `readIndex()`.
+   */
   ownReadIndex(): number {
     return ownReadIndex(this.#raft);
   }
 
   /**
-   * Makes a candidate campaign again within half an election timeout after `graceTicks`, if that is sooner. False when
-   * this node is no candidate.
+   * Shortens a candidate's wait: it campaigns again no later than `graceTicks` plus half an election timeout from now.
+   * Returns false if this node is not a candidate.
    */
   standAgainSoon(graceTicks = 0): boolean {
     const raft = this.#raft;
     if (raft.state !== StateType.StateCandidate) return false;
     const ticks = graceTicks + 1 + raft.config.randomInt(Math.max(1, raft.config.electionTick >> 1));
-    // Not by a shorter timeout, which a pre-candidate would keep.
+    // Advance the timer instead of shortening the timeout, because a pre-candidate would keep the shorter timeout.
     raft.electionElapsed += Math.max(0, raft.randomizedElectionTimeout - ticks);
     return true;
   }

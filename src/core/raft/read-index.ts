@@ -9,21 +9,25 @@ import { StateType } from "./state-type.ts";
 import { type Message, MessageType, NONE, newMessage } from "./types.ts";
 
 /**
- * Takes a read: answers it, or has a quorum confirm this leader first, or waits for the first commit of the term.
- * DIVERGES: etcd-io/raft answers in a group of one at once (ADR 0035).
+ * Handles MsgReadIndex. The request is queued until the leader has committed an entry in its term. It is then served,
+ * after a quorum has confirmed the leadership if necessary.
+ * DIVERGES: in a single-node group, etcd-io/raft responds without waiting for that commit (ADR 0035).
  */
 export function handleReadIndex(raft: RaftState, message: Message): void {
   if (raft.committedEntryInCurrentTerm()) confirmOrAnswer(raft, message);
   else raft.pendingReadIndexMessages.push(message);
 }
 
-/** Index at which this node may serve a read without asking anybody, as the only voter; -1 where others have a say. */
+/**
+ * Returns the commit index if this node is the leader and only voter and has committed an entry in its term. It can
+ * then serve a read without contacting other nodes. Otherwise returns -1.
+ */
 export function ownReadIndex(raft: RaftState): number {
   const isAlone = raft.state === StateType.StateLeader && raft.tracker.isOnlyVoter(raft.id);
   return isAlone && raft.committedEntryInCurrentTerm() ? raft.log.committed : -1;
 }
 
-/** Takes up the reads that waited for the first commit of the term. */
+/** Processes the reads that were queued until the first commit of the term. */
 export function releasePendingReadIndexMessages(raft: RaftState): void {
   if (raft.pendingReadIndexMessages.length === 0) return;
   if (!raft.committedEntryInCurrentTerm()) {
@@ -56,10 +60,12 @@ function confirmOrAnswer(raft: RaftState, message: Message): void {
 }
 
 /**
- * Whether this leader and the voter that asks are a quorum, as in a group of three. Then nobody else has to confirm the
- * leader. DIVERGES: etcd-io/raft asks all the same (ADR 0037). When the voter sent its request, after the read began,
- * its term was at most ours, since it took us for its leader. So a newer leader did not have its vote by then, nor ours
- * by now, and whatever was acknowledged before the read began is in our log, up to our commit index.
+ * Whether this leader and the requesting voter form a quorum, as in a group of three. No heartbeat round is needed
+ * then. DIVERGES: etcd-io/raft always sends one (ADR 0037).
+ *
+ * Why this is safe: the voter sent its request after the read started, and regarded this node as its leader, so its
+ * term was at most this leader's. A newer leader therefore had neither that voter's vote then, nor this node's vote
+ * now. So every write acknowledged before the read started is in this node's log, at or below its commit index.
  */
 function isQuorumWithAsker(raft: RaftState, asker: bigint): boolean {
   if (asker === NONE || asker === raft.id) return false;
@@ -70,7 +76,10 @@ function isQuorumWithAsker(raft: RaftState, asker: bigint): boolean {
   return raft.tracker.config.voters.voteResult(votes) === VoteResult.VoteWon;
 }
 
-/** A read may be served at `index`: tell this node's owner or the follower that asked. */
+/**
+ * Reports that a read may be served at `index`: as a ReadState for a local request, or as MsgReadIndexResp to the
+ * requesting follower.
+ */
 export function answerReadIndex(raft: RaftState, request: Message, index: number): void {
   if (request.from === NONE || request.from === raft.id) {
     raft.readStates.push({ index, requestCtx: request.entries[0]?.data ?? EMPTY_BYTES });

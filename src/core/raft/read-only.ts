@@ -1,9 +1,9 @@
 /**
  * Reads that wait until a quorum has confirmed the leader (Raft thesis, 6.4).
  *
- * Reads are numbered in the order in which they come. A heartbeat carries the number of the newest read; whoever
- * answers it confirms the leader for all reads up to that number. So the confirmed reads are a prefix of the waiting
- * ones, and their count is found like a committed index.
+ * Reads are numbered in arrival order. A heartbeat carries the number of the newest read, and a response to it confirms
+ * the leader for all reads up to that number. So the confirmed reads are a prefix of the waiting ones, and their count
+ * is computed like a commit index.
  *
  *   heartbeat context: number of the newest read, 8 bytes little endian; empty when no read waits
  */
@@ -20,7 +20,7 @@ export interface ReadState {
   readonly requestCtx: Uint8Array;
 }
 
-/** A request with the commit index at the time it came. */
+/** A ReadIndex request and the commit index at the time of its arrival. */
 export interface ReadIndexRequest {
   readonly request: Message;
   readonly index: number;
@@ -43,7 +43,7 @@ export class ReadOnly {
     this.#waiting.push({ request, index: commitIndex });
   }
 
-  /** A member answered a heartbeat that carried this context. */
+  /** Records a member's response to a heartbeat that carried this context. */
   receiveAck(from: bigint, context: Uint8Array): void {
     if (context.length < 8) return;
     let number = 0;
@@ -56,7 +56,7 @@ export class ReadOnly {
     return this.#acks.get(voter);
   }
 
-  /** The reads that a quorum has confirmed since the last call. */
+  /** Removes and returns the reads that a quorum has confirmed since the last call. */
   advance(voters: JointConfig): ReadIndexRequest[] {
     const count = Math.min(voters.committedIndex(this) - this.#confirmed, this.#waiting.length);
     if (count <= 0) return [];
@@ -66,7 +66,7 @@ export class ReadOnly {
     return confirmed;
   }
 
-  /** What the next heartbeats carry. */
+  /** Returns the context for the next heartbeats: the number of the newest waiting read. */
   heartbeatContext(): Uint8Array {
     if (this.#waiting.length === 0) return EMPTY_BYTES;
     const context = new Uint8Array(8);

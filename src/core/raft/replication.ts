@@ -1,4 +1,4 @@
-/** What a leader sends to its members: appends, snapshots and heartbeats (Raft paper, 5.3 and 7). */
+/** The messages that a leader sends to its followers: appends, snapshots and heartbeats (Raft paper, 5.3 and 7). */
 import { AssertionError, assert } from "../../base/assert.ts";
 import { payloadsSize } from "./entry-size.ts";
 import { StaleLeaderLogError } from "./lost-entries-error.ts";
@@ -9,14 +9,14 @@ import type { RaftState } from "./raft-state.ts";
 import { type Progress, ProgressState } from "./tracker/progress.ts";
 import { type Entry, isEmptySnapshot, MessageType, newMessage, snapshotIndex, snapshotTerm } from "./types.ts";
 
-/** Sends what the member lacks and the commit index, even when there are no entries. */
+/** Sends a follower its missing entries and the commit index. The append is sent even if it has no entries. */
 export function sendAppend(raft: RaftState, progress: Progress): void {
   maybeSendAppend(raft, progress, true);
 }
 
 /**
- * Sends an append (or a snapshot, when the entries are gone) if the member's flow allows it. Without sendIfEmpty only
- * when there are entries. True when something was sent.
+ * Sends an append, or a snapshot if the entries were compacted, unless replication to the follower is paused. An append
+ * without entries is sent only with sendIfEmpty. Returns true if a message was sent.
  */
 export function maybeSendAppend(raft: RaftState, progress: Progress, sendIfEmpty: boolean): boolean {
   if (progress.isPaused()) return false;
@@ -28,8 +28,8 @@ export function maybeSendAppend(raft: RaftState, progress: Progress, sendIfEmpty
   if (prevTerm < 0) return maybeSendSnapshot(raft, progress);
 
   let entries: Entry[] = [];
-  // With a full window an append without entries still goes out: if everything in flight was lost, its answer is what
-  // empties the window.
+  // If the inflight window is full, still send an empty append. If all in-flight messages were lost, the response to it
+  // clears the window.
   if (progress.state !== ProgressState.StateReplicate || !progress.inflights.full()) {
     const found = log.entries(progress.next, raft.config.maxSizePerMsg);
     if (found instanceof RaftError) return sendIfEmpty && maybeSendSnapshot(raft, progress);
@@ -40,9 +40,9 @@ export function maybeSendAppend(raft: RaftState, progress: Progress, sendIfEmpty
   return true;
 }
 
-/** As {@link maybeSendAppend}, for a member that needs entries from before the storage's first. */
+/** Like {@link maybeSendAppend}, for a follower that needs entries before the storage's first index. */
 function maybeSendOlder(raft: RaftState, progress: Progress, older: OlderEntries, sendIfEmpty: boolean): boolean {
-  // Nothing is loaded for a member that is down.
+  // Do not load entries for a follower that is down.
   if (!progress.recentActive) return false;
   const { id, next, inflights } = progress;
   const prevTerm = older.termBefore(id, next);
@@ -69,7 +69,7 @@ function send(raft: RaftState, progress: Progress, prevTerm: number, entries: En
   progress.sentCommit = log.committed;
 }
 
-/** Goes on with the members that have waited for older entries to be loaded. */
+/** Resumes replication to the followers that were waiting for older entries to be loaded. */
 export function resumeReplication(raft: RaftState): void {
   const firstIndex = raft.log.firstIndex();
   for (const progress of raft.tracker.members)
@@ -78,8 +78,9 @@ export function resumeReplication(raft: RaftState): void {
 
 function maybeSendSnapshot(raft: RaftState, progress: Progress): boolean {
   const to = progress.id.toString(16);
-  // DIVERGES: etcd panics with "need non-empty snapshot". If it has a snapshot it goes on, and counts the follower as
-  // holding new entries that the follower ignores.
+  // The follower has acknowledged more entries than this leader has. DIVERGES: etcd panics with "need non-empty
+  // snapshot". If etcd has a snapshot it continues, and counts the follower as having stored new entries that the
+  // follower ignores.
   if (progress.match > raft.log.lastIndex())
     throw new StaleLeaderLogError(to, { committed: progress.match, lastIndex: raft.log.lastIndex() });
   if (!progress.recentActive) {
@@ -106,7 +107,7 @@ function maybeSendSnapshot(raft: RaftState, progress: Progress): boolean {
   return true;
 }
 
-/** Appends to every other member. */
+/** Sends an append to every other member. */
 export function broadcastAppend(raft: RaftState): void {
   const { members } = raft.tracker;
   for (let i = 0; i < members.length; i++) {
@@ -115,13 +116,13 @@ export function broadcastAppend(raft: RaftState): void {
   }
 }
 
-/** Heartbeats to every other member, with the number of the newest waiting read. */
+/** Sends a heartbeat to every other member. Its context is the number of the newest waiting read. */
 export function broadcastHeartbeat(raft: RaftState): void {
   const context = raft.readOnly.heartbeatContext();
   for (const progress of raft.tracker.members) {
     if (progress.id === raft.id) continue;
     const message = newMessage(MessageType.MsgHeartbeat, progress.id);
-    // Not beyond what the member is known to have: what lies there may differ from our log.
+    // Cap the commit index at the follower's match index, because its later entries may differ from the leader's.
     message.commit = Math.min(progress.match, raft.log.committed);
     message.context = context;
     raft.send(message);

@@ -4,7 +4,7 @@ export type StateType = (typeof StateType)[keyof typeof StateType];
 
 const NAMES = ["StateFollower", "StateCandidate", "StateLeader", "StatePreCandidate"] as const;
 
-/** Name as etcd prints it. */
+/** Returns the name of the role as etcd prints it. */
 export function stateTypeName(state: StateType): string {
   return NAMES[state];
 }

@@ -1,4 +1,4 @@
-/** A look into a node, for status requests, metrics and tests. */
+/** The status of a raft node, for status requests, metrics and tests. */
 import type { RaftState } from "./raft-state.ts";
 import type { SoftState } from "./ready.ts";
 import { StateType, stateTypeName } from "./state-type.ts";
@@ -17,7 +17,7 @@ export interface BasicStatus {
 
 export interface Status extends BasicStatus {
   readonly config: TrackerConfig;
-  /** Copies of the members' progress; empty unless this node leads. */
+  /** Copies of the members' progress. Empty unless this node is the leader. */
   readonly progress: ProgressMap;
 }
 

@@ -1,4 +1,4 @@
-/** Messages to a candidate or pre-candidate. */
+/** Message handling for a candidate or pre-candidate. */
 import { CampaignType, campaign, poll } from "./election.ts";
 import { messageTypeName } from "./names.ts";
 import { VoteResult } from "./quorum/vote-result.ts";
@@ -15,7 +15,7 @@ export function stepCandidate(raft: RaftState, message: Message): RaftError | un
     case MessageType.MsgProp:
       raft.logger.info(`${raft.hexId} no leader at term ${raft.term}; dropping proposal`);
       return PROPOSAL_DROPPED;
-    // Somebody else leads this term.
+    // An append, heartbeat or snapshot shows that another node is the leader of this term.
     case MessageType.MsgApp:
       becomeFollower(raft, message.term, message.from);
       handleAppend(raft, message);
@@ -45,7 +45,7 @@ export function stepCandidate(raft: RaftState, message: Message): RaftError | un
 
 function countVote(raft: RaftState, message: Message): void {
   const preCandidate = raft.state === StateType.StatePreCandidate;
-  // A candidate may still get answers from its time as a pre-candidate.
+  // Ignore responses from the other phase: a candidate may still receive late pre-vote responses.
   if ((message.type === MessageType.MsgPreVoteResp) !== preCandidate) return;
   const result = poll(raft, message);
   if (result === VoteResult.VoteWon) {

@@ -1,4 +1,6 @@
-/** Messages to a follower, and what every role does with the leader's appends, heartbeats and snapshots. */
+/**
+ * Message handling for a follower. Candidates share its handlers for the leader's appends, heartbeats and snapshots.
+ */
 import { ReadOnlyOption } from "./config.ts";
 import { describeConfState } from "./describe.ts";
 import { CampaignType, hup } from "./election.ts";
@@ -69,7 +71,7 @@ export function stepFollower(raft: RaftState, message: Message): RaftError | und
         `${raft.hexId} [term ${raft.term}] received MsgTimeoutNow from ${message.from.toString(16)} and starts an election ` +
           "to get leadership.",
       );
-      // No pre-vote: the leader itself wants this, so nobody is disrupted.
+      // A leadership transfer skips the pre-vote: the leader requested the election, so it is no disruption.
       hup(raft, CampaignType.Transfer);
       return undefined;
     case MessageType.MsgReadIndex:
@@ -97,8 +99,7 @@ export function stepFollower(raft: RaftState, message: Message): RaftError | und
 }
 
 /**
- * Passes on what only a leader can do. What a peer forwarded before carries that peer's term, which is not for the
- * leader.
+ * Forwards a request to the leader. Clears the term, which is set if another peer has already forwarded the message.
  */
 function forwardToLeader(raft: RaftState, message: Message): void {
   message.to = raft.lead;
@@ -106,7 +107,7 @@ function forwardToLeader(raft: RaftState, message: Message): void {
   raft.send(message);
 }
 
-/** Appends what the leader sent, or tells it where the logs may match. */
+/** Appends the leader's entries, or rejects them with a hint of where the logs may match. */
 export function handleAppend(raft: RaftState, message: Message): void {
   const { log } = raft;
   const answer = newMessage(MessageType.MsgAppResp, message.from);
@@ -125,7 +126,7 @@ export function handleAppend(raft: RaftState, message: Message): void {
     `${raft.hexId} [logterm: ${log.termOrZero(message.index)}, index: ${message.index}] rejected MsgApp ` +
       `[logterm: ${message.logTerm}, index: ${message.index}] from ${message.from.toString(16)}`,
   );
-  // Everything of ours above the leader's term at that position cannot match, so hint at what is below it.
+  // Entries with a term above the leader's `logTerm` cannot match, so the hint is the last entry before them.
   const hint = log.findConflictByTerm(Math.min(message.index, log.lastIndex()), message.logTerm);
   answer.index = message.index;
   answer.reject = true;
@@ -137,7 +138,8 @@ export function handleAppend(raft: RaftState, message: Message): void {
 export function handleHeartbeat(raft: RaftState, message: Message): void {
   const { doubt, log } = raft;
   if (doubt?.isCopy !== true) log.commitTo(message.commit);
-  // The leader takes for granted that the logs match up to its commit index. A copy may hold other entries there.
+  // The leader assumes that the logs match up to the commit index it sends. Storage that is an older copy may have
+  // other entries there, so check the term.
   else if (message.commit <= log.lastIndex()) log.maybeCommit(message.commit, message.term);
   else if (doubt.replaceLeader(message.from)) return;
   else log.commitTo(message.commit);
@@ -158,20 +160,23 @@ export function handleSnapshot(raft: RaftState, message: Message): void {
   raft.send(answer);
 }
 
-/** Replaces log and configuration by a snapshot's; false when it is outdated or not for this node. */
+/**
+ * Replaces the log and the configuration with those of a snapshot. Returns false if the snapshot is not needed, or if
+ * its configuration lacks this node.
+ */
 function restoreSnapshot(raft: RaftState, snapshot: Snapshot): boolean {
   const { log } = raft;
   const index = snapshotIndex(snapshot);
   const term = snapshotTerm(snapshot);
   if (index <= log.committed) return false;
   if (raft.state !== StateType.StateFollower) {
-    // Cannot happen, but a leader with a foreign snapshot would be worse than a warning.
+    // This should be unreachable. Step down anyway, because a leader must never install another node's snapshot.
     raft.logger.warn(`${raft.hexId} attempted to restore snapshot as leader; should never happen`);
     becomeFollower(raft, raft.term + 1, NONE);
     return false;
   }
   const state = snapshot.metadata?.confState ?? emptyConfState();
-  // learnersNext is a part of votersOutgoing.
+  // learnersNext needs no check, because it is a subset of votersOutgoing.
   const member = [state.voters, state.learners, state.votersOutgoing].some((ids) => ids.includes(raft.id));
   if (!member) {
     raft.logger.warn(

@@ -1,4 +1,4 @@
-/** Messages to a leader. */
+/** Message handling for a leader. */
 import { AssertionError } from "../../base/assert.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { asConfChangeV2, describeConfChange } from "./conf-change.ts";
@@ -48,7 +48,7 @@ export function stepLeader(raft: RaftState, message: Message): RaftError | undef
       handleSnapshotStatus(raft, progress, message.reject);
       return undefined;
     case MessageType.MsgUnreachable:
-      // What is in flight is probably lost.
+      // The in-flight appends are probably lost, so go back to probing.
       if (progress.state === ProgressState.StateReplicate) progress.becomeProbe();
       raft.logger.debug(
         `${raft.hexId} failed to send message to ${message.from.toString(16)} because it is unreachable [${progress.toString()}]`,
@@ -62,7 +62,7 @@ export function stepLeader(raft: RaftState, message: Message): RaftError | undef
   }
 }
 
-/** Steps down when a quorum was silent for an election timeout (Raft thesis, 6.2). */
+/** Steps down if the leader has not heard from a quorum for an election timeout (Raft thesis, 6.2). */
 function checkQuorum(raft: RaftState): void {
   if (!raft.tracker.quorumActive()) {
     raft.logger.warn(`${raft.hexId} stepped down to follower since quorum is not active`);
@@ -74,7 +74,7 @@ function checkQuorum(raft: RaftState): void {
 function handleProposal(raft: RaftState, message: Message): RaftError | undefined {
   const { entries } = message;
   if (entries.length === 0) throw new AssertionError(`${raft.hexId} stepped empty MsgProp`);
-  // Removed while leading: lead on, but take nothing new.
+  // A leader that was removed from the configuration keeps leading, but accepts no new proposals.
   if (raft.tracker.get(raft.id) === undefined) return PROPOSAL_DROPPED;
   if (raft.leadTransferee !== NONE) {
     raft.logger.debug(
@@ -91,13 +91,14 @@ function handleProposal(raft: RaftState, message: Message): RaftError | undefine
 }
 
 /**
- * Checks a proposed configuration change against the active configuration; a refused one becomes an empty entry. The
- * check is a best effort: the active configuration may lag behind the log. False when the bytes are malformed.
+ * Checks a proposed configuration change against the active configuration, and replaces a rejected change with an empty
+ * entry. The check is best effort, because the active configuration may lag behind the log. Returns false if the entry
+ * is malformed.
  */
 function admitConfChange(raft: RaftState, message: Message, position: number): boolean {
   const change = entryConfChange(message.entries[position]!);
   if (change === undefined) {
-    // Peers forward proposals, so these bytes may come from outside.
+    // Peers forward proposals, so these bytes are untrusted input.
     raft.logger.warn(`${raft.hexId} dropping proposal with a malformed conf change`);
     return false;
   }
@@ -124,15 +125,16 @@ function admitConfChange(raft: RaftState, message: Message, position: number): b
 }
 
 /**
- * The member's log does not contain the position before our append. It hints at its own position (rejectHint, logTerm)
- * below which the logs may match. Example:
+ * Handles a rejected append: the follower's log lacks the entry that precedes the appended ones. The follower's hint
+ * (rejectHint, logTerm) is the last position at which the logs may match. Example:
  *
  *   index     1 2 3 4 5 6 7 8 9
  *   leader    1 3 3 3 5 5 5 5 5
- *   member    1 1 1 1 2 2            hint: index 6, term 2
+ *   follower  1 1 1 1 2 2            hint: index 6, term 2
  *
- * At 6 down to 2 our terms exceed 2, and terms never fall within a log, so none of these can match: the next probe goes
- * to 1. Together with the member's own search this takes one probe per term instead of one per entry.
+ * At indexes 2 to 6 the leader's terms exceed 2. Terms never decrease within a log, so none of these can match, and the
+ * next probe is at index 1. Together with the follower's own search, this takes one probe per term instead of one per
+ * entry.
  */
 function handleRejection(raft: RaftState, progress: Progress, message: Message): void {
   const from = message.from.toString(16);
@@ -152,16 +154,17 @@ function handleRejection(raft: RaftState, progress: Progress, message: Message):
   sendAppend(raft, progress);
 }
 
-/** A member (or this node itself, once its entries are durable) has our log up to an index. */
+/** Handles a successful MsgAppResp: a follower, or the leader itself, has durably stored the log up to `index`. */
 function handleAcknowledgement(raft: RaftState, progress: Progress, index: number): void {
-  // An old acknowledgement still ends probing when it confirms the known position. Not so while a snapshot is under
-  // way: the member lacks what comes next.
+  // An acknowledgement of the known match index still moves a follower out of StateProbe. It does not in StateSnapshot,
+  // where the follower needs the snapshot to continue.
   const confirmsProbe = progress.match === index && progress.state === ProgressState.StateProbe;
   if (!progress.maybeUpdate(index) && !confirmsProbe) return;
   if (progress.state === ProgressState.StateProbe) {
     progress.becomeReplicate();
   } else if (progress.state === ProgressState.StateSnapshot) {
-    // Wherever the member got its snapshot from and whatever its index: if our log continues it, replicate.
+    // Resume replication as soon as the leader's log continues the follower's, whichever snapshot the follower
+    // installed.
     if (progress.match + 1 >= raft.log.firstIndex()) {
       raft.logger.debug(
         `${raft.hexId} recovered from needing snapshot, resumed sending replication messages to ${progress.id.toString(16)} [${progress.toString()}]`,
@@ -178,11 +181,11 @@ function handleAcknowledgement(raft: RaftState, progress: Progress, index: numbe
     releasePendingReadIndexMessages(raft);
     broadcastAppend(raft);
   } else if (!self && progress.canBumpCommit(raft.log.committed)) {
-    // Heartbeats carry the commit index as well; this one is sooner.
+    // Send the commit index now, instead of with the next heartbeat.
     sendAppend(raft, progress);
   }
   if (self) return;
-  // There may be room in the window for several messages now.
+  // The acknowledgement may have freed space in the inflight window for several messages.
   while (maybeSendAppend(raft, progress, false));
   if (progress.id === raft.leadTransferee && progress.match === raft.log.lastIndex()) {
     const to = progress.id.toString(16);
@@ -194,8 +197,8 @@ function handleAcknowledgement(raft: RaftState, progress: Progress, index: numbe
 function handleHeartbeatResponse(raft: RaftState, progress: Progress, message: Message): void {
   progress.recentActive = true;
   progress.appendFlowPaused = false;
-  // With a full window this is an empty append, whose answer tells whether what filled it was lost. A member that has
-  // everything but is still probed gets one to return to replication.
+  // If the inflight window is full, this sends an empty append, whose response shows whether the in-flight messages
+  // were lost. A follower that is up to date but in StateProbe also gets one, to return it to StateReplicate.
   if (progress.match < raft.log.lastIndex() || progress.state === ProgressState.StateProbe) sendAppend(raft, progress);
   if (raft.readOnly.option !== ReadOnlyOption.ReadOnlySafe || message.context.length === 0) return;
   raft.readOnly.receiveAck(message.from, message.context);
@@ -205,18 +208,18 @@ function handleHeartbeatResponse(raft: RaftState, progress: Progress, message: M
 
 function handleSnapshotStatus(raft: RaftState, progress: Progress, failed: boolean): void {
   if (progress.state !== ProgressState.StateSnapshot) return;
-  // After a failure the snapshot's index means nothing: probe from what the member is known to have.
+  // After a failure, probe from the follower's match index and not from the snapshot's index.
   if (failed) progress.pendingSnapshot = 0;
   progress.becomeProbe();
   raft.logger.debug(
     `${raft.hexId} snapshot ${failed ? "failed" : "succeeded"}, resumed sending replication messages to ` +
       `${progress.id.toString(16)} [${progress.toString()}]`,
   );
-  // The member's own answer comes next; after a failure, wait for a heartbeat.
+  // Pause appends until the follower's MsgAppResp or, after a failure, until its next heartbeat response.
   progress.appendFlowPaused = true;
 }
 
-/** Hands leadership over (Raft thesis, 3.10): the target stands for election as soon as it has the whole log. */
+/** Starts a leadership transfer (Raft thesis, 3.10). The target campaigns as soon as it has the whole log. */
 function transferLeader(raft: RaftState, progress: Progress): void {
   if (progress.isLearner) {
     raft.logger.debug(`${raft.hexId} is learner. Ignored transferring leadership`);
@@ -242,7 +245,7 @@ function transferLeader(raft: RaftState, progress: Progress): void {
     return;
   }
   raft.logger.info(`${raft.hexId} [term ${raft.term}] starts to transfer leadership to ${to}`);
-  // It has one election timeout.
+  // The transfer has one election timeout to finish.
   raft.electionElapsed = 0;
   raft.leadTransferee = transferee;
   if (progress.match === raft.log.lastIndex()) {

@@ -1,7 +1,7 @@
 /**
- * What a node asks of its storage, as messages, and the answers that it wants back when the work is done. Without
- * storage threads there are only the answers, which advance() gives. Keeps the behaviour of rawnode.go (etcd-io/raft
- * v3.7.0).
+ * Builds the messages for the local storage threads (MsgStorageAppend, MsgStorageApply), and the responses to deliver
+ * when their work is done. With synchronous storage writes only the responses are used, and advance() steps them. Keeps
+ * the behaviour of rawnode.go (etcd-io/raft v3.7.0).
  */
 import type { RaftState } from "./raft-state.ts";
 import type { Ready } from "./ready.ts";
@@ -16,7 +16,7 @@ import {
   newMessage,
 } from "./types.ts";
 
-/** With storage threads: adds to the messages of the Ready what each of them has to do for it. */
+/** For asynchronous storage writes: adds this Ready's MsgStorageAppend and MsgStorageApply to its messages. */
 export function addStorageMessages(raft: RaftState, ready: Ready): void {
   const needsAppend =
     ready.entries.length > 0 ||
@@ -37,33 +37,38 @@ function storageAppend(raft: RaftState, ready: Ready): Message {
   const message = newMessage(MessageType.MsgStorageAppend, LOCAL_APPEND_THREAD);
   message.from = raft.id;
   message.entries = ready.entries;
-  // All three or none: a hard state that reads as empty is not to be saved.
+  // Set term, vote and commit together or not at all. If all three are zero, the append thread saves no hard state.
   if (ready.hardState !== undefined && !isEmptyHardState(ready.hardState)) {
     message.term = ready.hardState.term;
     message.vote = ready.hardState.vote;
     message.commit = ready.hardState.commit;
   }
   if (!isEmptySnapshot(ready.snapshot)) message.snapshot = ready.snapshot;
-  // The acknowledgement of our own entries precedes "stable": that way the terms are still found in the unstable log.
+  // The leader's own MsgAppResp precedes MsgStorageAppendResp, so that it still finds the entries' terms in the
+  // unstable log.
   message.responses = raft.messagesAfterAppend;
   if (needsAppendResponse(raft, ready)) message.responses.push(storageAppendResponse(raft, ready));
   return message;
 }
 
-/** Any unstable entries, not just those of this Ready; see {@link storageAppendResponse}. */
+/**
+ * Whether the Ready needs a MsgStorageAppendResp. Any unstable entry counts, not only those in this Ready; see
+ * {@link storageAppendResponse}.
+ */
 export function needsAppendResponse(raft: RaftState, ready: Ready): boolean {
   return raft.log.hasUnstableEntries() || !isEmptySnapshot(ready.snapshot);
 }
 
 /**
- * Tells raft that all appends so far are durable, by the (index, term) of the last entry.
+ * Builds the message that reports all appends so far as durable, identified by the (index, term) of the last entry.
  *
- * That pair alone is not enough: entries may be replaced by others and come back while writes are under way (A writes
- * x, then y over it, then x again; the first write's answer would vouch for x although y is still to be written over
- * it). Each replacement comes with a new term, so the answer carries the term, and one of a lower term is ignored.
+ * That pair alone is ambiguous (the ABA problem). A node can write x, overwrite it with y, then write x again. The
+ * response to the first write would mark x as stable while the write of y is still pending. Each overwrite happens in a
+ * new term, so the response also carries the node's term, and a response with a lower term is ignored.
  *
- * An ignored answer must not leave entries unstable for ever. A new term causes a write of the hard state, and its
- * answer vouches for the last entry again, although that write has no entries itself; hence "any unstable entries".
+ * An ignored response must not leave entries unstable forever. A new term causes a write of the hard state, and the
+ * response to that write confirms the last entry again, even though the write has no entries. This is why
+ * {@link needsAppendResponse} checks for any unstable entry.
  */
 export function storageAppendResponse(raft: RaftState, ready: Ready): Message {
   const message = newMessage(MessageType.MsgStorageAppendResp, raft.id);
@@ -77,7 +82,9 @@ export function storageAppendResponse(raft: RaftState, ready: Ready): Message {
   return message;
 }
 
-/** Committed entries do not depend on the term, so it stays 0. */
+/**
+ * Builds the message that reports entries as applied. Its term is 0, because committed entries are valid in every term.
+ */
 export function storageApplyResponse(raft: RaftState, entries: Entry[]): Message {
   const message = newMessage(MessageType.MsgStorageApplyResp, raft.id);
   message.from = LOCAL_APPLY_THREAD;

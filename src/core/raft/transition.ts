@@ -1,4 +1,4 @@
-/** Changes of role. Every one of them but the pre-candidacy starts from a clean slate (`reset`). */
+/** Role transitions. All of them except becomePreCandidate() first reset the timers, votes and progress. */
 import { assert } from "../../base/assert.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { RaftState } from "./raft-state.ts";
@@ -21,7 +21,7 @@ export function becomeCandidate(raft: RaftState): void {
   raft.logger.info(`${raft.hexId} became candidate at term ${raft.term}`);
 }
 
-/** Asks around without touching term or vote. */
+/** Becomes a pre-candidate. The term and the vote do not change. */
 export function becomePreCandidate(raft: RaftState): void {
   assert(raft.state !== StateType.StateLeader, "invalid transition [leader -> pre-candidate]");
   raft.tracker.resetVotes();
@@ -39,7 +39,8 @@ export function becomeLeader(raft: RaftState): void {
   assert(progress !== undefined, "a leader is not in its own configuration");
   progress.becomeReplicate();
   progress.recentActive = true;
-  // There may be a configuration change in the tail; rather than to search for it, wait until all of it is applied.
+  // The unapplied entries may contain a configuration change. Instead of searching them, block new changes until all
+  // are applied.
   raft.pendingConfIndex = raft.log.lastIndex();
   const dropped = raft.appendEntries([newEntry(EMPTY_BYTES)]);
   assert(dropped === undefined, "empty entry was dropped");

@@ -1,10 +1,10 @@
 /**
- * The raftpb vocabulary: entries, messages, snapshots and configurations as plain objects of one shape each, generated
- * from proto/raft.proto together with their codecs; here with the constants and questions that raft adds. Node IDs are
- * bigint, terms and indexes are numbers (whoever decodes them from disk or peers asserts that they are safe integers).
+ * The raftpb types (entries, messages, snapshots, configurations), with the constants and predicates that raft adds.
+ * The types are plain objects with a fixed shape, generated with their codecs from proto/raft.proto. Node IDs are
+ * bigint. Terms and indexes are numbers, and the decoders for disk and peer data assert that they are safe integers.
  *
- * Objects of these types are immutable once raft has seen them. Payloads (`Entry.data`, `Snapshot.data`) are shared,
- * never copied.
+ * Objects of these types must not be modified after they are passed to raft. Payloads (`Entry.data`, `Snapshot.data`)
+ * are shared, never copied.
  * Source: raftpb/raft.proto of etcd-io/raft v3.7.0 (names and numbers).
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -30,7 +30,7 @@ export const NONE = 0n;
 export const LOCAL_APPEND_THREAD = 0xffffffffffffffffn;
 /** Target of MsgStorageApply when storage writes are asynchronous. */
 export const LOCAL_APPLY_THREAD = 0xfffffffffffffffen;
-/** A size limit that never limits, in bytes. */
+/** The value of a byte limit that means "unlimited". */
 export const NO_LIMIT: number = Number.MAX_SAFE_INTEGER;
 
 export {
@@ -49,14 +49,14 @@ export {
   SnapshotMetadata,
 };
 
-/** A member of a group that is bootstrapped. */
+/** An initial member of a group, for `RawNode.bootstrap()`. */
 export interface Peer {
   id: bigint;
-  /** Context of the ConfChange that adds it. */
+  /** The context of the ConfChange that adds this peer. */
   context: Uint8Array;
 }
 
-/** A message with every field set, in the shape of those that the codec decodes. */
+/** Creates a message with every field set, so that it has the same object shape as a decoded message. */
 export function newMessage(type: MessageType, to: bigint): Message {
   return {
     type,
@@ -125,12 +125,12 @@ const RESPONSE_MESSAGES: ReadonlySet<number> = new Set([
   MessageType.MsgStorageApplyResp,
 ]);
 
-/** Messages that never come from another node. */
+/** True for message types that are local to a node and never sent over the network. */
 export function isLocalMessage(type: number): boolean {
   return LOCAL_MESSAGES.has(type);
 }
 
-/** Answers, which only a known member may give. */
+/** True for response message types, which are accepted only from members of the configuration. */
 export function isResponseMessage(type: number): boolean {
   return RESPONSE_MESSAGES.has(type);
 }

@@ -1,20 +1,20 @@
 /**
- * The end of the log that is not yet known to be in stable storage: an optional snapshot and the entries behind it.
- * Some of it may be in progress (handed out for writing) and some not.
+ * The tail of the Raft log that is not yet known to be in stable storage: an optional snapshot and the entries after
+ * it. A part is "in progress" once it has been passed to the application for writing.
  *
  *        offset          offsetInProgress
- *          |  in progress  |   not handed out   |
- *   -------+---------------+--------------------+   index
+ *          |  in progress  |  not yet in a Ready |
+ *   -------+---------------+---------------------+   index
  *
- * Invariants: entries[i].index === offset + i; offset <= offsetInProgress <= offset + entries.length. `offset` may lie
- * below the last stable index: then the next write replaces the stable tail. Arrays that leave this class are copies;
- * entries are shared. Keeps the behaviour of log_unstable.go (etcd-io/raft v3.7.0).
+ * Invariants: entries[i].index === offset + i; offset <= offsetInProgress <= offset + entries.length. `offset` may be
+ * below the last stable index, in which case the next write replaces the stable tail. Returned arrays are copies, but
+ * their entries are shared. Keeps the behaviour of log_unstable.go (etcd-io/raft v3.7.0).
  */
 import { assert } from "../../base/assert.ts";
 import type { RaftLogger } from "./raft-logger.ts";
 import { type Entry, type Snapshot, snapshotIndex, snapshotTerm } from "./types.ts";
 
-/** Answer of the numeric queries when the unstable part does not know. */
+/** Returned for an index or term that the unstable log does not have. */
 export const UNKNOWN = -1;
 
 export class UnstableLog {
@@ -36,7 +36,7 @@ export class UnstableLog {
     this.#logger = logger;
   }
 
-  /** First index behind the snapshot, or {@link UNKNOWN} without one. */
+  /** The first index after the snapshot, or {@link UNKNOWN} if there is no snapshot. */
   firstIndex(): number {
     return this.snapshot === undefined ? UNKNOWN : snapshotIndex(this.snapshot) + 1;
   }
@@ -61,26 +61,26 @@ export class UnstableLog {
     return this.offset + this.entries.length > this.offsetInProgress;
   }
 
-  /** The entries that are not handed out yet. */
+  /** Returns the entries that have not been passed to the application for writing. */
   nextEntries(): Entry[] {
     return this.entries.slice(this.offsetInProgress - this.offset);
   }
 
-  /** The snapshot unless it is handed out already. */
+  /** Returns the snapshot, unless it is already being written. */
   nextSnapshot(): Snapshot | undefined {
     return this.snapshotInProgress ? undefined : this.snapshot;
   }
 
-  /** Marks all that is here as handed out for writing. */
+  /** Marks all entries and the snapshot as being written. */
   acceptInProgress(): void {
     if (this.entries.length > 0) this.offsetInProgress = this.offset + this.entries.length;
     if (this.snapshot !== undefined) this.snapshotInProgress = true;
   }
 
   /**
-   * Drops the entries up to an index: they are stable. Only the (index, term) that is still here counts; a write of
-   * entries that were replaced meanwhile changes nothing. The caller vouches that no write in progress can overwrite
-   * them.
+   * Drops the entries up to `index`, because they are stable. Does nothing unless the entry at `index` still has
+   * `term`, since it may have been replaced during the write. The caller guarantees that no write in progress can
+   * overwrite these entries.
    */
   stableTo(index: number, term: number): void {
     const ourTerm = this.term(index);
@@ -104,7 +104,7 @@ export class UnstableLog {
     if (this.offsetInProgress < this.offset) this.offsetInProgress = this.offset;
   }
 
-  /** Drops the snapshot when it is the one that became stable. */
+  /** Drops the snapshot if it has the given index, because it is stable. */
   stableSnapshotTo(index: number): void {
     if (this.snapshot !== undefined && snapshotIndex(this.snapshot) === index) {
       this.snapshot = undefined;
@@ -112,7 +112,7 @@ export class UnstableLog {
     }
   }
 
-  /** Replaces everything by a snapshot. */
+  /** Discards all entries, and makes `snapshot` the unstable snapshot. */
   restore(snapshot: Snapshot): void {
     this.offset = snapshotIndex(snapshot) + 1;
     this.offsetInProgress = this.offset;
@@ -121,7 +121,10 @@ export class UnstableLog {
     this.snapshotInProgress = false;
   }
 
-  /** Appends consecutive entries from position `from` of the array on, cutting off what they replace. */
+  /**
+   * Appends the consecutive entries from `entries[from]` on, after truncating the existing entries at those indexes or
+   * later.
+   */
   truncateAndAppend(entries: readonly Entry[], from = 0): void {
     const first = entries[from]!.index;
     if (first === this.offset + this.entries.length) {

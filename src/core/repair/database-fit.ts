@@ -1,6 +1,7 @@
 /**
- * Whether a database can replace a member's damaged one (ADR 0060). The member keeps its WAL, and so its votes and the
- * entries that it acknowledged. The database must be a state of that same log, from which the log leads on.
+ * Decides whether a database can replace a member's damaged one (ADR 0060). The member keeps its WAL, and with it its
+ * votes and the entries that it acknowledged. So the replacement must be the result of applying a prefix of the same
+ * Raft log, and the WAL must continue from there.
  */
 import type { ConfState } from "../../proto/generated/raft.ts";
 import { rolesAfter, rolesOf } from "../membership/logged-roles.ts";
@@ -10,7 +11,7 @@ import { RESTORE_TERM } from "../start/findings.ts";
 import { isNormalEntry, type LogOutline, loggedTerm } from "../start/log-outline.ts";
 import type { DatabaseSource } from "./repair-plan.ts";
 
-/** A member's WAL from one of its snapshot records on. */
+/** The contents of a member's WAL, starting at one of its snapshot records. */
 export interface OwnLog {
   readonly memberId: bigint;
   readonly clusterId: bigint;
@@ -21,13 +22,16 @@ export interface OwnLog {
   readonly commit: number;
 }
 
-/** Undefined if the database fits. `log.start` must not be after the database's index. */
+/**
+ * Returns the reason why the database cannot be used with this WAL, or undefined if it can. `log.start` must not be
+ * after the database's applied index.
+ */
 export function databaseRefusal(log: OwnLog, database: DatabaseContents, source: DatabaseSource): string | undefined {
   const { start, outline, memberId } = log;
   const { index, term } = database;
   const termAt = (at: number): number | undefined => (at === start.index ? start.term : loggedTerm(outline, at));
   for (const snapshot of log.snapshots) {
-    // A snapshot from the leader stands for entries that this log never had.
+    // A snapshot received from the leader replaces entries that this WAL never had, so they cannot be replayed.
     if (termAt(snapshot.index) !== snapshot.term) return `the WAL lacks entries before index ${snapshot.index}`;
     if (snapshot.term === RESTORE_TERM && snapshot.index > index)
       return "the cluster was restored, so the WAL does not hold its first keys";
@@ -36,7 +40,8 @@ export function databaseRefusal(log: OwnLog, database: DatabaseContents, source:
   if (source === "peer") {
     const isKnown = database.members.some(({ id }) => id === memberId) || database.removedIds.has(memberId);
     if (!isKnown) return "it does not know this member";
-    // The peer has applied committed entries only. The leader sends them here too, in place of any that conflict.
+    // A peer's database may be ahead of this WAL. The peer has applied only committed entries, and the leader will also
+    // send those to this member, replacing any that conflict.
     if (index > log.commit) return undefined;
   }
   const ownTerm = termAt(index);
@@ -46,7 +51,8 @@ export function databaseRefusal(log: OwnLog, database: DatabaseContents, source:
   const applied = outline.changes.filter((entry) => entry.index <= index);
   const roles = rolesAfter(rolesOf(start.confState), applied);
   if (roles.size > 0 && !members.some(({ id }) => roles.has(id))) return "it is of another cluster";
-  // The replay of an archive follows the members only as far as a restore needs them.
+  // Replaying a backup archive tracks the membership only as far as a restore needs it, so check that the result is
+  // current.
   const fits = (member: Member): boolean => isStarted(member) && roles.get(member.id) === member.isLearner;
   const isCurrent = roles.size === members.length && members.every(fits);
   return source === "backup" && !isCurrent ? "the members have changed since its base" : undefined;

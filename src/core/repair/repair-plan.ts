@@ -1,43 +1,52 @@
-/** What a member with damaged files tries, how often, and when it may stop for that (ADR 0060). */
+/**
+ * The policy for repairing a member with damaged files: which sources it tries, how often, and when it may stop serving
+ * for a repair (ADR 0060).
+ */
 import { quorumOf } from "../membership/reconfig-check.ts";
 
 /**
- * - `outdated`: its own database, which is intact but older than the newest snapshot.
- * - `log`: an empty database, if the WAL still begins with the first entry.
+ * Where a replacement database comes from.
+ * - `outdated`: the member's own database, which is intact but older than the newest snapshot.
+ * - `log`: an empty database, if the WAL still starts with the first entry.
  * - `peer`: another voter's database.
- * - `previous-transaction`: the tree of its own database's older meta page.
- * - `backup`: the newest state of the archive.
+ * - `previous-transaction`: the tree of the older meta page in the member's own database.
+ * - `backup`: the newest state of the backup archive.
  */
 export type DatabaseSource = "outdated" | "log" | "peer" | "previous-transaction" | "backup";
 
 /**
- * - `memory`: a running member has written the damaged part again.
- * - `rejoin`, `restore`: all files were set aside, and the member has a new ID.
+ * How a member was repaired: with a replacement database, or in one of these ways.
+ * - `memory`: the running member rewrote the damaged part from memory.
+ * - `rejoin`, `restore`: all files were moved aside, and the member has a new ID.
  * - `first-start`: there was no data yet.
  */
 export type RepairMethod = DatabaseSource | "memory" | "rejoin" | "restore" | "first-start";
 
 export interface Repair {
-  /** Unix time. */
+  /** The Unix time of the repair. */
   readonly timeMs: number;
   readonly method: RepairMethod;
 }
 
 export const REPAIRS_MAX = 3;
 const WINDOW_MS = 24 * 3_600_000;
-/** A member that stays away or stays a learner for this long is not in the middle of a repair. */
+/** A member that has been disconnected for this long is no longer assumed to be repairing itself. */
 const ABSENCE_MS_MAX = 120_000;
 const TURN_MS = 2000;
 
 /**
- * Local sources come before the archive, which may be slow. `own` is `unusable` if it is absent, in use or outvoted.
+ * Returns the sources to try, in order. The backup archive comes last, because it may be slow. `own` is the state of
+ * the member's own database: `unusable` if it is missing or in use, or if its hash differs from the majority's.
  */
 export function databaseSources(own: "outdated" | "damaged" | "unusable"): DatabaseSource[] {
   if (own === "outdated") return ["outdated", "log", "peer", "backup"];
   return own === "damaged" ? ["log", "peer", "previous-transaction", "backup"] : ["log", "peer", "backup"];
 }
 
-/** Those of the last 24 hours. A clock that has jumped further, in either direction, forgets them. */
+/**
+ * Returns the repairs within 24 hours of now. If the clock jumps further than that in either direction, earlier repairs
+ * no longer count.
+ */
 export function recentRepairs(repairs: readonly Repair[], nowMs: number): Repair[] {
   return repairs.filter(({ timeMs }) => Math.abs(nowMs - timeMs) < WINDOW_MS);
 }
@@ -50,10 +59,11 @@ export function repeatRefusal(repairs: readonly Repair[], nowMs: number): string
 export interface OtherMember {
   readonly id: bigint;
   readonly isLearner: boolean;
-  /** For how long it has been connected without a break; undefined if it is not. */
+  /** How long the member has been continuously connected, or undefined if it is not connected. */
   readonly connectedMs: number | undefined;
   /**
-   * False if its files have vanished, or it has yet to say. Without them it stays connected, but acknowledges nothing.
+   * False if the member's data files have vanished, or it has not reported on them yet. Without its files a member
+   * stays connected, but acknowledges nothing.
    */
   readonly keepsFiles: boolean;
 }
@@ -62,15 +72,16 @@ export interface StopRequest {
   readonly memberId: bigint;
   readonly isLearner: boolean;
   readonly others: readonly OtherMember[];
-  /** Since the damage was found. */
+  /** The time since the damage was found. */
   readonly waitedMs: number;
-  /** It comes back with its WAL and needs no quorum for that. */
+  /** True if the member keeps its ID and its WAL, so that it needs no quorum to come back. */
   readonly keepsId: boolean;
 }
 
 /**
- * Why a running member must not stop for its repair now. Members that are damaged together take turns in the order of
- * their IDs: the later one sees that the earlier one has gone, and waits for its return.
+ * Returns the reason why a running member must not stop for its repair now, or undefined if it may. Members that are
+ * damaged at the same time take turns in ID order: a later member sees that an earlier one has disconnected, and waits
+ * for it to return.
  */
 export function stopRefusal({ memberId, isLearner, others, waitedMs, keepsId }: StopRequest): string | undefined {
   const voters = others.filter((other) => !other.isLearner);
@@ -78,9 +89,10 @@ export function stopRefusal({ memberId, isLearner, others, waitedMs, keepsId }: 
   if (isLearner) return undefined;
   const turnMs = TURN_MS * voters.filter(({ id }) => id < memberId).length;
   const connected = voters.filter(({ connectedMs }) => connectedMs !== undefined && connectedMs >= turnMs + TURN_MS);
-  // One of two voters can never stop without a pause in the writes.
+  // With two voters, stopping one always pauses writes. Allow it if the member keeps its ID.
   const needed = Math.min(quorumOf(voters.length + 1), keepsId ? voters.length : Number.POSITIVE_INFINITY);
-  // A member that gives up its ID closes its copy for good, and comes back only through a quorum that takes writes.
+  // A member that gives up its ID discards its data for good, and can rejoin only through a quorum that can write. So
+  // count only voters that have their files.
   const counted = keepsId ? connected : connected.filter(({ keepsFiles }) => keepsFiles);
   if (counted.length < needed) return "the other voters would have no quorum";
   if (connected.length < others.length && waitedMs < ABSENCE_MS_MAX) return "another member may be repairing itself";

@@ -1,8 +1,8 @@
-/** Whether a restore of the backup would lose writes that a member's damaged files still hold (ADR 0060). */
+/** Decides whether restoring the backup would lose writes that a member's damaged files still hold (ADR 0060). */
 import { RaftRequestReader, RequestField } from "../apply/raft-request.ts";
 import { type Entry, EntryType } from "../raft/types.ts";
 
-/** Reads, and what a restored member discards or records again by itself. */
+/** Requests that may be lost: reads, and changes that a restored member discards or repeats by itself. */
 const DISPENSABLE: ReadonlySet<number> = new Set([
   RequestField.Range,
   RequestField.Alarm,
@@ -14,17 +14,20 @@ const DISPENSABLE: ReadonlySet<number> = new Set([
 ]);
 
 export interface ReadableFiles {
-  /** The last entry that the database has applied; 0 if that cannot be read. */
+  /** The index of the last entry that the database has applied, or 0 if it cannot be read. */
   readonly appliedIndex: number;
-  /** The WAL's intact entries, with any gaps. */
+  /** The WAL's intact entries. There may be gaps between them. */
   readonly entries: readonly Entry[];
 }
 
-/** The last entry after `shippedIndex` that is, or may be, a write that the files hold. Undefined if there is none. */
+/**
+ * Returns the index of the last write (or possible write) that the files hold after `shippedIndex`, the last entry in
+ * the backup. Undefined if there is none.
+ */
 export function lastUnshippedWrite({ appliedIndex, entries }: ReadableFiles, shippedIndex: number): number | undefined {
   const later = entries.filter(({ index }) => index > shippedIndex);
   const logged = new Set(later.map(({ index }) => index));
-  // An applied entry that the WAL has lost may have been anything.
+  // An applied entry that is missing from the WAL may have been a write.
   let unknown = appliedIndex;
   while (logged.has(unknown)) unknown--;
   const last = later.filter(isWrite).reduce((highest, { index }) => Math.max(highest, index), unknown);

@@ -1,6 +1,7 @@
 /**
- * The one decision that a write passes before it is proposed: may this caller grow these keys? It covers gRPC, the
- * gateway, locks and elections. Applying never asks it, so members with different views or settings cannot diverge.
+ * Admission control: checks a write against the quota guard and the prefix quotas before it is proposed. It covers
+ * gRPC, the gateway, locks and elections. The apply path never calls it, so members with different views or settings
+ * cannot diverge.
  */
 import { latin1 } from "../../base/bytes.ts";
 import { ETCD_ERRORS, EtcdError, etcdError } from "../../base/errors/etcd-error.ts";
@@ -13,14 +14,14 @@ import { keyUpdate } from "./key-update.ts";
 import type { PrefixQuota } from "./prefix-quota.ts";
 import type { QuotaGuard } from "./quota-guard.ts";
 
-/** The shortest put within an encoded transaction. */
+/** The size of the shortest put within an encoded transaction. */
 const PUT_BYTES_MIN = 7;
 
 export interface AdmissionParts {
   readonly store: Store;
   readonly guard: QuotaGuard | undefined;
   readonly prefixQuotas: readonly PrefixQuota[];
-  /** If false, writes beyond a prefix quota are only counted. */
+  /** If false, writes that exceed a prefix quota are counted but not rejected. */
   readonly enforcesPrefixQuotas: boolean;
   readonly inflate: Inflate;
 }
@@ -28,7 +29,10 @@ export interface AdmissionParts {
 export interface Write {
   readonly field: RequestField;
   readonly request: Uint8Array;
-  /** Whether the caller may make the request. Others learn no sizes, and use up no allowance. */
+  /**
+   * Whether auth permits the caller to make the request. An unauthorized caller must not learn sizes from the error, or
+   * use up a {@link CureAllowance}.
+   */
   isPermitted(txn: TxnRequest): boolean;
 }
 
@@ -43,7 +47,10 @@ export class Admission {
     this.prefixQuotas = parts.prefixQuotas;
   }
 
-  /** False for nearly all writes: they are far from every limit, and need no {@link refusal}. Allocates nothing. */
+  /**
+   * A fast check whether a write could reach a limit. Returns false for nearly all writes, which can then skip
+   * {@link refusal}. Does not allocate.
+   */
   concerns(field: RequestField, requestBytes: number): boolean {
     if (field !== RequestField.Put && field !== RequestField.Txn) return false;
     const { guard, prefixQuotas } = this;
@@ -55,14 +62,18 @@ export class Admission {
     return false;
   }
 
-  /** Undefined if the write is admitted. The request is a well-formed put or transaction. */
+  /**
+   * Returns the error with which to reject a write, or undefined to admit it. The request must be a well-formed put or
+   * transaction.
+   */
   refusal({ field, request, isPermitted }: Write, nowMs: number): EtcdError | undefined {
     const { store, guard, prefixQuotas, enforcesPrefixQuotas } = this.#parts;
     const txn = field === RequestField.Put ? txnOf(PutRequest.decode(request)) : TxnRequest.decode(request);
     const costBytes = txnCostBytes(txn);
     if (costBytes === 0) return undefined;
     const puts = [txn.success, txn.failure].map(putsOf);
-    // The API server sends one put at a time. Inflating many would let a small request hold the event loop.
+    // Decompress the value only for a single put, which is what kube-apiserver sends. Decompressing many would let a
+    // small request block the event loop.
     const inflate = puts.flat().length === 1 ? this.#parts.inflate : undefined;
     const branches = puts.map((branch) => branch.map((put) => keyUpdate(store, put, inflate)));
     const updates = branches.flat();
@@ -78,7 +89,10 @@ export class Admission {
     return reason === undefined ? undefined : new EtcdError("NoSpace", code, `${message}: ${reason}`);
   }
 
-  /** Whether {@link refusal} will refuse a write that exceeds even the reserve, which then must not raise the alarm. */
+  /**
+   * Whether {@link refusal} will reject this write. Called for a write that exceeds even the reserve above the quota:
+   * if it is rejected here, it must not raise the NOSPACE alarm.
+   */
   willRefuse(txn: TxnRequest, nowMs: number): boolean {
     const { guard } = this;
     if (guard === undefined) return false;
@@ -88,12 +102,12 @@ export class Admission {
   }
 }
 
-/** The transaction that does just this put. */
+/** Wraps a put in a transaction with that one operation. */
 export function txnOf(requestPut: PutRequest): TxnRequest {
   return TxnRequest.create({ success: [RequestOp.create({ requestPut })] });
 }
 
-/** Both branches of a nested transaction count. */
+/** Collects the puts in `ops`, including those in both branches of nested transactions. */
 function putsOf(ops: readonly RequestOp[]): PutRequest[] {
   return ops.flatMap(({ requestPut, requestTxn }) => {
     if (requestTxn !== undefined) return putsOf([...requestTxn.success, ...requestTxn.failure]);

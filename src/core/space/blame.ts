@@ -1,17 +1,21 @@
 /**
- * Whom a restriction blames. A blame is immutable plain data, so that a member can keep
- * it across restarts and snapshots. Resources are named by prefix, since a resource is forgotten with its last entry.
+ * A `Blame` lists the culprits: the resources (key prefixes) whose writes the quota guard rejects while the database is
+ * at its quota (`quota-guard.ts`). It is immutable plain data, so that a member can keep it across restarts and
+ * snapshots. Resources are identified by prefix, because a Resource object is discarded with its last entry.
  */
 import { culpritsAtQuota, drainsReserve, type Growth, outweighsSize } from "./culprits.ts";
 import { overlaps } from "./key-layout.ts";
 import type { Resource } from "./resource-usage.ts";
 
-/** Keeps the encoded blame small. */
+/** The maximum number of resources in `Blame.start`, which keeps the encoded blame small. */
 const LISTED_MAX = 100;
-/** Below this share of the quota, a resource that is regrouped does not change the blame. */
+/**
+ * When a new API server root splits a resource, the culprits are recomputed only if that resource had at least this
+ * share of the quota.
+ */
 const REGROUPED_QUOTA_SHARE_MIN = 0.01;
 
-/** Without a prefix it stands for `(other)`. */
+/** The stored bytes of one resource. Without a prefix it stands for `(other)`, the sum of the untracked resources. */
 interface Amount {
   readonly prefix?: string | undefined;
   readonly bytes: number;
@@ -19,15 +23,18 @@ interface Amount {
 
 export interface Blame {
   readonly quotaBytes: number;
-  /** Culprits by their growth. */
+  /** The resources that are culprits because they grew recently. */
   readonly grown: readonly Amount[];
-  /** Culprits by size alone. */
+  /** The resources that are culprits only because of their size. */
   readonly large: readonly Amount[];
-  /** The largest resources when the restriction began. */
+  /** The largest resources, with their sizes, at the time when the quota was reached. */
   readonly start: readonly Amount[];
-  /** No other resource held more then. */
+  /** An upper bound on the size, at that time, of every resource that `start` does not list. */
   readonly unlistedBytes: number;
-  /** Absent in the files of releases that took all keys below a deep root for one resource. */
+  /**
+   * Absent if the blame was saved by a release that counted all keys below a deep root (`key-layout.ts`) as one
+   * resource.
+   */
   readonly knowsDeepRoots?: boolean;
 }
 
@@ -54,7 +61,10 @@ export function blameAtQuota(resources: readonly Resource[], growth: Growth): Bl
   };
 }
 
-/** Adds the resources that drain the reserve. Returns the same object if there is none. */
+/**
+ * Adds to the culprits the resources that are using up the reserve above the quota. Returns the same object if there
+ * are none.
+ */
 export function widenBlame(
   blame: Blame,
   resources: readonly Resource[],
@@ -73,7 +83,10 @@ export function widenBlame(
   return grown === blame.grown ? blame : { ...blame, grown, large };
 }
 
-/** Whether these roots, unknown when the blame was laid, have regrouped a sizeable resource that it lists. */
+/**
+ * Whether any of these API server roots, found after the blame was computed, overlaps a large resource in
+ * `Blame.start`. That resource's keys then belong to other resources.
+ */
 export function isRegrouped({ start, quotaBytes }: Blame, roots: readonly string[]): boolean {
   return start.some(
     ({ prefix, bytes }) =>
@@ -83,7 +96,7 @@ export function isRegrouped({ start, quotaBytes }: Blame, roots: readonly string
   );
 }
 
-/** Undefined unless the text is the JSON of a blame. */
+/** Parses the JSON form of a blame. Returns undefined if the text is malformed. */
 export function parseBlame(text: string): Blame | undefined {
   let blame: Blame | null;
   try {

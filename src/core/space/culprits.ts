@@ -1,13 +1,23 @@
-/** Which resources have filled the quota, by live data or by churn. */
+/**
+ * Finds the culprits: the resources (key prefixes) that have filled the quota, with live data or with the history of
+ * frequent updates.
+ */
 import type { Resource } from "./resource-usage.ts";
 
-/** If the store has lately gained this share of the quota, that gain is to blame. Otherwise size is. */
+/**
+ * If the store has recently grown by this share of the quota, resources are ranked by their growth. Otherwise they are
+ * ranked by size.
+ */
 const RECENT_QUOTA_SHARE_MIN = 0.1;
-/** Below this share of the quota a resource is never a culprit: free pages or many others have filled the file. */
+/**
+ * A resource below this share of the quota is never a culprit: free pages or many other resources have filled the file.
+ */
 const CULPRIT_QUOTA_SHARE_MIN = 0.05;
-/** The first in rank is a culprit, and so is each with this share of the blame. */
+/**
+ * The top-ranked resource is a culprit, and so is each resource with at least this share of the total growth or size.
+ */
 const BLAME_SHARE_MIN = 0.25;
-/** A resource that gains this share of the reserve becomes a culprit too. */
+/** A resource also becomes a culprit if it grows by this share of the reserve above the quota. */
 const RESERVE_SHARE_MAX = 1 / 3;
 
 export interface Growth {
@@ -15,7 +25,10 @@ export interface Growth {
   readonly recentBytes: (resource: Resource) => number;
 }
 
-/** Unless `isRecent`, size alone has decided. */
+/**
+ * Picks the culprits when the quota is reached. `isRecent` is true if they were picked by recent growth, and false if
+ * by size.
+ */
 export function culpritsAtQuota(
   resources: readonly Resource[],
   { quotaBytes, recentBytes }: Growth,
@@ -32,7 +45,10 @@ export function culpritsAtQuota(
   return { culprits, isRecent };
 }
 
-/** Whether this growth explains the full quota, so that no resource is blamed for its size. */
+/**
+ * Whether a resource's growth is large enough to explain the full quota. If so, no resource is a culprit merely for its
+ * size.
+ */
 export function outweighsSize(resource: Resource, growth: { grownBytes: number; quotaBytes: number }): boolean {
   return weight(resource) * growth.grownBytes >= RECENT_QUOTA_SHARE_MIN * growth.quotaBytes;
 }
@@ -41,7 +57,7 @@ export function drainsReserve(resource: Resource, gain: { gainedBytes: number; r
   return weight(resource) * gain.gainedBytes >= RESERVE_SHARE_MAX * gain.reserveBytes;
 }
 
-/** The cluster stops without its heartbeats, but they can run away too. */
+/** Heartbeats (Kubernetes leases) count half: the cluster stops without them, but they can also grow out of control. */
 function weight({ role }: Resource): number {
   return role === "heartbeats" ? 0.5 : 1;
 }

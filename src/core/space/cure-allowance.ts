@@ -1,19 +1,27 @@
 /**
- * The updates that a refused resource may still make, so that its objects can be deleted. An object with finalizers is
- * first marked, and then each finalizer is removed; all of that is puts, which add history until a compaction.
+ * Allows a limited number of "cures": updates to a resource that the quota guard rejects, which are needed to delete
+ * its objects. Kubernetes first marks an object with finalizers as deleted, and then removes each finalizer. These are
+ * all puts, which add history until the next compaction.
  *
- * Two kinds of updates have separate allowances, so that a runaway writer of one cannot starve the other.
+ * Updates of terminating objects and updates that shrink an object have separate allowances, so that a runaway writer
+ * of one kind cannot starve the other.
  */
 import { isSmallUnreadableUpdate, isTerminating, type KeyUpdate } from "./key-update.ts";
 
-/** Each member grants this share of the reserve to each kind, however much of the reserve is in use. */
+/**
+ * Each member grants this share of the reserve (the space above the quota) to each kind of update, even if the reserve
+ * is mostly used.
+ */
 const ASSURED_SHARE = 1 / 32;
-/** Beyond that, counting starts again: it only serves to stop a writer of a few keys. */
+/**
+ * The per-key counters are reset beyond this many keys. They only need to stop a client that keeps rewriting a few
+ * keys.
+ */
 const COUNTED_KEYS_MAX = 10_000;
 
 export interface ReserveState {
   readonly reserveBytes: number;
-  /** The data beyond the quota; negative below it. */
+  /** The bytes of data above the quota. Negative if the data is below the quota. */
   readonly usedBytes: number;
   readonly revision: number;
   readonly compactRevision: number;
@@ -22,7 +30,7 @@ export interface ReserveState {
 class Allowance {
   readonly #reserveShare: number;
   readonly #updatesPerKey: number;
-  /** These two count the updates whose history is not compacted yet. */
+  /** `#updates` (per key) and `#spentBytes` count the admitted updates whose history is not compacted yet. */
   readonly #updates = new Map<string, number>();
   #spentBytes = 0;
   #lastRevision = 0;
@@ -51,7 +59,7 @@ export class CureAllowance {
   readonly #terminating = new Allowance({ reserveShare: 1 / 2, updatesPerKey: 8 });
   readonly #shrinking = new Allowance({ reserveShare: 1 / 4, updatesPerKey: 4 });
 
-  /** Whether the update is admitted; it is then counted. */
+  /** Returns true if the update is admitted, and charges it to the allowance. */
   take(update: KeyUpdate, reserve: ReserveState): boolean {
     if (isTerminating(update)) return this.#terminating.take(update, reserve);
     const mayCure = update.growthBytes < 0 || isSmallUnreadableUpdate(update);

@@ -1,10 +1,12 @@
 /**
- * The roots (values of `--etcd-prefix`) of the API servers that use a store, and the resource of a key below them.
+ * Tracks the roots of the Kubernetes API servers that use a store, and maps a key below them to its resource. A root is
+ * a value of `--etcd-prefix`.
  *
- * A root shows in the key `ROOT/namespaces/kube-system`, which every cluster has and cannot delete. Most roots need no
- * more than the rule of `resource-prefix.ts`. Below a deep root, such as `/registry/prod/`, resources begin further
- * down, so the keys that were counted already must move (`root-discovery.ts`). They do so in key order, and a key has
- * its new resource once the cursor has passed it. Each key is thus counted in exactly one resource at all times.
+ * A root is detected by its "landmark", the key `ROOT/namespaces/kube-system`, which every cluster has and cannot
+ * delete. For most roots, the rule in `resource-prefix.ts` is enough. Below a "deep" root such as `/registry/prod/`,
+ * resource prefixes have more segments, so keys that were already counted must be moved to their new resources
+ * (`root-discovery.ts`). A move proceeds in key order, and a key belongs to its new resource once the cursor has passed
+ * it. Each key is thus counted in exactly one resource at all times.
  */
 import { hashOfPrefix, isEvents, isHeartbeats, isInnermost, resourcePrefixLength } from "./resource-prefix.ts";
 
@@ -14,24 +16,27 @@ const LANDMARK = "/namespaces/kube-system";
 const LANDMARK_END = LANDMARK.charCodeAt(LANDMARK.length - 1);
 const SLASH = 0x2f;
 
-/** Events are refused first. Without heartbeats (leases) a cluster stops. */
+/**
+ * The quota guard rejects Kubernetes events first. It spares heartbeats (leases) where it can, because a cluster stops
+ * without them.
+ */
 export type ResourceRole = "events" | "heartbeats" | undefined;
 
 export interface Move {
   readonly root: string;
-  /** The keys before it have moved. */
+  /** The keys before this one have been moved to their new resources. */
   cursor: string;
 }
 
 export class KeyLayout {
-  /** Roots whose landmark exists, and that `root-discovery.ts` has yet to accept. Each ends with a slash. */
+  /** Roots whose landmark key exists, but that `root-discovery.ts` has not accepted yet. Each ends with a slash. */
   readonly candidates: Set<string> = new Set();
-  /** Accepted roots whose landmark exists. */
+  /** Accepted roots whose landmark key exists. */
   readonly roots: Set<string> = new Set();
-  /** Those whose keys have all moved, oldest first. They stay until the store is closed. */
+  /** The deep roots whose keys have all been moved, oldest first. They stay until the store is closed. */
   readonly deepRoots: string[] = [];
   #move: Move | undefined = undefined;
-  /** Deep roots, and the one that moves. */
+  /** The deep roots, including the one whose keys are being moved, indexed by hash. */
   readonly #byHash = new Map<number, string[]>();
   #rootBytesMax = 0;
 
@@ -43,12 +48,18 @@ export class KeyLayout {
     return this.#move === undefined && this.candidates.size === 0;
   }
 
-  /** False during a move, and after a deep root has lost its landmark: a restore would not find that root. */
+  /**
+   * Whether a restart would rebuild this same layout from the keys. False during a move, and after a deep root's
+   * landmark key was deleted.
+   */
   get isRestorable(): boolean {
     return this.#move === undefined && this.deepRoots.every((root) => this.roots.has(root));
   }
 
-  /** Call it for each key that is created. Allocates nothing, except for a landmark. */
+  /**
+   * Records a new candidate root if `key` is a landmark. Call it for each created key. Does not allocate for other
+   * keys.
+   */
   noteCreated(key: string): void {
     if (!isLandmark(key) || this.candidates.size + this.roots.size >= ROOTS_MAX) return;
     this.candidates.add(rootOf(key));
@@ -60,7 +71,7 @@ export class KeyLayout {
     this.roots.delete(rootOf(key));
   }
 
-  /** Accepts a candidate. Begins a move if it is deep. */
+  /** Accepts a candidate root. For a deep root, also starts moving its keys to their new resources. */
   accept(root: string): void {
     this.candidates.delete(root);
     this.roots.add(root);
@@ -77,12 +88,15 @@ export class KeyLayout {
     this.#move = undefined;
   }
 
-  /** The length of the key's resource prefix. Allocates nothing. */
+  /** Returns the length of the key's resource prefix. Does not allocate. */
   prefixLength(key: string): number {
     return resourcePrefixLength(key, this.#rootBytesMax === 0 ? 0 : this.#deepRootLength(key));
   }
 
-  /** Whether every key that starts with this resource prefix has it as its own. Not valid during a move. */
+  /**
+   * Whether every key that starts with this resource prefix belongs to that resource, and not to a nested one. Not
+   * valid during a move.
+   */
   isInnermost(prefix: string): boolean {
     return isInnermost(prefix, this.#deepRootLength(prefix)) && !this.deepRoots.some((root) => root.startsWith(prefix));
   }
@@ -93,7 +107,7 @@ export class KeyLayout {
     return isEvents(usual) ? "events" : isHeartbeats(usual) ? "heartbeats" : undefined;
   }
 
-  /** Of the longest deep root of the key; 0 if it has none. */
+  /** Returns the length of the longest deep root that `key` starts with, or 0 if there is none. */
   #deepRootLength(key: string): number {
     const move = this.#move;
     for (let length = Math.min(key.length, this.#rootBytesMax); length > 0; length--) {
@@ -109,7 +123,7 @@ export class KeyLayout {
   }
 }
 
-/** Whether a key can start with both. */
+/** Whether one of the two prefixes starts with the other, so that a key can match both. */
 export function overlaps(prefix: string, root: string): boolean {
   return root.startsWith(prefix) || prefix.startsWith(root);
 }

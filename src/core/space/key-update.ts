@@ -1,4 +1,7 @@
-/** What a put would do to its key, as far as quotas care: its growth, and whether it is part of deleting an object. */
+/**
+ * Describes the effect of a put for the quota checks: how much it grows its key, and whether it is part of deleting a
+ * Kubernetes object.
+ */
 import { latin1, latin1Between } from "../../base/bytes.ts";
 import { type Inflate, isFrame, unframe } from "../../codec/kubernetes-frame.ts";
 import { fieldEnd, tagAt, varintLengthAt } from "../../proto/field.ts";
@@ -10,24 +13,30 @@ import type { Store } from "../mvcc/store.ts";
 export interface KeyUpdate {
   readonly key: string;
   readonly value: Uint8Array;
-  /** The value without its compression frame, inflated on first use. Undefined if it is encrypted or unreadable. */
+  /**
+   * Returns the value, decompressed on first use if it has a compression frame. Undefined if it is encrypted or
+   * unreadable.
+   */
   readonly contents: () => Uint8Array | undefined;
   readonly isNew: boolean;
-  /** Of the live bytes. */
+  /** The change in the key's live bytes. Negative if the value shrinks. */
   readonly growthBytes: number;
 }
 
-/** A deletion timestamp, a condition and their entries in managedFields fit. */
+/** Enough growth for a deletion timestamp, a status condition and their entries in managedFields. */
 const DELETION_GROWTH_BYTES_MAX = 1024;
 const SMALL_GROWTH_BYTES_MAX = 256;
-/** In JSON and CBOR. Kubernetes omits the field unless it is set. */
+/** Matches the deletion timestamp in a JSON or CBOR object. Kubernetes omits the field unless it is set. */
 const DELETION_FIELD = /deletionTimestamp(?!":(?:null|\{))/;
-/** In protobuf: Unknown.raw, the object's metadata, ObjectMeta.deletionTimestamp. */
+/**
+ * The field numbers that lead to the deletion timestamp in protobuf: Unknown.raw, the object's metadata,
+ * ObjectMeta.deletionTimestamp.
+ */
 const DELETION_PATH = [2, 1, 9];
 const PROTOBUF_MAGIC = "k8s\0";
 const ENCRYPTED_MAGIC = "k8s:enc:";
 
-/** Without `inflate`, a compressed value counts as unreadable. */
+/** Computes the effect of a put on its key. Without `inflate`, a compressed value counts as unreadable. */
 export function keyUpdate(store: Pick<Store, "index" | "revision">, put: PutRequest, inflate?: Inflate): KeyUpdate {
   const { value, lease } = put;
   let read: { readonly bytes: Uint8Array | undefined } | undefined;
@@ -47,7 +56,7 @@ export function keyUpdate(store: Pick<Store, "index" | "revision">, put: PutRequ
       growthBytes: keyValueSize(key.length, next, next, 1, value.length, lease),
     };
   }
-  // With the old revisions, so that a value of the same length never counts as growth.
+  // Compute the size with the key's old revision numbers, so that a value of the same length never counts as growth.
   const bytes = keyValueSize(key.length, entry.created, entry.modMain, entry.version, value.length, lease);
   return { key, value, contents, isNew: false, growthBytes: put.ignoreValue ? 0 : bytes - entry.newestBytes };
 }
@@ -58,7 +67,10 @@ function contentsOf(value: Uint8Array, inflate: Inflate | undefined): Uint8Array
   return unframed?.ok ? unframed.bytes : undefined;
 }
 
-/** Whether it marks a Kubernetes object for deletion, or updates one that is marked, without adding much. */
+/**
+ * Whether the update marks a Kubernetes object for deletion, or changes an object that is already marked, and adds few
+ * bytes.
+ */
 export function isTerminating({ contents, isNew, growthBytes }: KeyUpdate): boolean {
   if (isNew || growthBytes > DELETION_GROWTH_BYTES_MAX) return false;
   const value = contents();
@@ -73,13 +85,17 @@ export function isTerminating({ contents, isNew, growthBytes }: KeyUpdate): bool
 }
 
 /**
- * Whether it may be part of a deletion that cannot be seen, because the object is encrypted or otherwise unreadable.
+ * Whether this is a small update of an encrypted or otherwise unreadable object. It could be part of a deletion, which
+ * cannot be checked.
  */
 export function isSmallUnreadableUpdate(update: KeyUpdate): boolean {
   return isSmall(update) && update.contents() === undefined;
 }
 
-/** Whether it adds little to a built-in Kubernetes object. The size of a Lease varies with its renewal time. */
+/**
+ * Whether the update adds few bytes to a built-in Kubernetes object. Even renewing a Lease can do so, because the
+ * encoded time varies in size.
+ */
 export function isSmallObjectUpdate(update: KeyUpdate): boolean {
   if (!isSmall(update)) return false;
   const value = update.contents();

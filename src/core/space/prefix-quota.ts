@@ -1,4 +1,4 @@
-/** `--prefix-quota`: limits on the live bytes under key prefixes that the operator names. */
+/** `--prefix-quota`: limits on the live bytes under key prefixes that the operator specifies. */
 import { latin1, utf8 } from "../../base/bytes.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { parseSize } from "../../base/text/quantities.ts";
@@ -7,17 +7,20 @@ import { isSmallObjectUpdate, isTerminating, type KeyUpdate } from "./key-update
 import { prefixText } from "./resource-prefix.ts";
 import type { WatchedPrefix } from "./resource-usage.ts";
 
-/** Small updates of Kubernetes objects may pass a limit by this factor, so that a full tenant keeps its leases. */
+/**
+ * Small updates of Kubernetes objects may exceed a limit by this factor, so that a tenant at its limit can still renew
+ * its leases.
+ */
 const SMALL_UPDATE_FACTOR = 1.05;
 
 /**
- * Within a prefix: a size with a unit, a number before a separator, or a separator before another path. A prefix such
- * as `/shard=1/` is none of these.
+ * Detects several limits that were joined without commas. It matches a prefix that contains a size with a unit, a
+ * number before a separator, or a separator before another path. A valid prefix such as `/shard=1/` does not match.
  */
 const SEVERAL_LIMITS = /=\s*[\d.]+\s*[kmgt]i?b(?![a-z])|=\s*[\d.]+\s*[a-z]*[\s;|&:+]|[\s;|]\//i;
 
 export interface PrefixLimit {
-  /** One character per byte. */
+  /** The key prefix, as a string with one character per byte. */
   readonly prefix: string;
   readonly limitBytes: number;
 }
@@ -26,7 +29,9 @@ export type ParsedLimits =
   | { readonly ok: true; readonly limits: readonly PrefixLimit[] }
   | { readonly ok: false; readonly reason: string };
 
-/** Parses items of the form `PREFIX=SIZE`. A reason continues a sentence that begins with the flag's name. */
+/**
+ * Parses items of the form `PREFIX=SIZE`. On failure, `reason` is worded to follow the flag's name in an error message.
+ */
 export function parsePrefixLimits(
   items: readonly string[],
   quotaBytes: number = Number.POSITIVE_INFINITY,
@@ -54,7 +59,10 @@ export function parsePrefixLimits(
   return { ok: true, limits };
 }
 
-/** Any bytes make a prefix, so a mistyped one would silently limit nothing. */
+/**
+ * Describes a likely typo in a prefix. Any byte string is a valid prefix, so a mistyped one would silently limit
+ * nothing.
+ */
 function prefixMistake(prefix: string): string | undefined {
   if (/^\s|\s$/.test(prefix)) return "has a space around its prefix";
   if (SEVERAL_LIMITS.test(prefix)) return "looks like several limits; separate them with commas: /a/=5MB,/b/=3MB";
@@ -66,7 +74,7 @@ function prefixMistake(prefix: string): string | undefined {
 
 export class PrefixQuota {
   readonly limitBytes: number;
-  /** Writes that were refused, or would have been. */
+  /** The number of writes that exceeded this quota, whether or not it is enforced. */
   exceededWrites = 0;
   readonly #watched: WatchedPrefix;
 
@@ -83,7 +91,10 @@ export class PrefixQuota {
     return this.#watched.liveBytes;
   }
 
-  /** Whether the puts of one branch would take the prefix past its limit. Deletions beside them are not credited. */
+  /**
+   * Whether the puts of one transaction branch would take the prefix over its limit. Deletions in the same branch are
+   * not subtracted.
+   */
   isExceededBy(updates: readonly KeyUpdate[]): boolean {
     const own = updates.filter(({ key }) => key.startsWith(this.#watched.prefix));
     const growthBytes = own.reduce((sum, update) => sum + update.growthBytes, 0);

@@ -1,10 +1,11 @@
 /**
- * At the quota, refuses the resources that filled it and lets all others write in a reserve above it.
- * DIVERGES: etcd raises NOSPACE, which refuses every write (ADR 0058).
+ * The quota guard. When the database reaches its quota, the guard rejects writes to the "culprits", the resources (key
+ * prefixes) that filled it. All other resources can still write into the "reserve", extra space above the quota.
+ * DIVERGES: etcd raises NOSPACE, which rejects every write (ADR 0058).
  *
- * A write that fits below the quota is never refused, as in etcd. A restriction begins with the first that does not,
- * and ends when the data is below the quota. It is this member's own state: nothing of it is in the log or the
- * database.
+ * A write that fits below the quota is never rejected, as in etcd. A "restriction" starts with the first write that
+ * does not fit, and lasts until the data is below the quota again. It is local to this member, and is stored in neither
+ * the Raft log nor the database.
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { countedBytes } from "../apply/quota-cost.ts";
@@ -18,9 +19,9 @@ import type { Resource } from "./resource-usage.ts";
 import { ALARM_MS_MIN, hasRoom, type SpaceUsage } from "./space-policy.ts";
 import type { UsageTrend } from "./usage-trend.ts";
 
-/** Between two periodic reviews, the culprits are reviewed whenever the store gains this share of the reserve. */
+/** Between periodic reviews, the culprits are also recomputed whenever the store grows by this share of the reserve. */
 const REVIEW_RESERVE_SHARE = 1 / 16;
-/** Once the file has half the quota, one commit of a compaction copies at most this share of the reserve. */
+/** Once the file has reached half the quota, one commit of a compaction may copy at most this share of the reserve. */
 const COMPACTION_RESERVE_SHARE = 1 / 16;
 const UNCOMMITTED_RESERVE_SHARE = 1 / 8;
 
@@ -30,23 +31,28 @@ export interface GuardSettings {
   readonly reserveBytes: number;
 }
 
-/** What the shell has found out about the machine and the other members. */
+/** Facts about the disk and the other members, which the server supplies. */
 export interface GuardConditions {
-  /** How far the disk lets the file grow beyond the quota. */
+  /** How many bytes the file can grow beyond the quota, given the free disk space. */
   readonly diskBytes: number;
-  /** A member may be etcd, which would raise an alarm of its own that nobody clears. */
+  /**
+   * True if another member may be stock etcd. It would raise NOSPACE at the quota and never clear it, so the reserve is
+   * not used.
+   */
   readonly hasForeignMember: boolean;
 }
 
 interface Restriction {
-  /** When it began, or a write last failed to fit into a file that is below the quota. */
+  /**
+   * The time when the restriction started, or when a write last failed to fit although the file was below the quota.
+   */
   sinceMs: number;
   blame: Blame;
   readonly allowance: CureAllowance;
   reviewedBytes: number;
-  /** How many of the layout's deep roots the blame takes into account. */
+  /** How many entries of `KeyLayout.deepRoots` were known when the culprits were last checked. */
   deepRoots: number;
-  /** The largest sizes since the file last shrank. */
+  /** The peak file size and stored bytes since the file last shrank. */
   peak: { readonly sizeBytes: number; readonly storedBytes: number };
 }
 
@@ -64,7 +70,7 @@ export class QuotaGuard {
     this.#settings = settings;
   }
 
-  /** Whether the mode covers this cluster. */
+  /** Whether the guard is enabled for this cluster: the mode is "always", or the store holds Kubernetes data. */
   get applies(): boolean {
     const { index, usage } = this.#store;
     return (
@@ -72,7 +78,7 @@ export class QuotaGuard {
     );
   }
 
-  /** 0 while the guard is off. */
+  /** The usable space above the quota, in bytes. 0 while the guard is off. */
   get reserveBytes(): number {
     const { diskBytes, hasForeignMember } = this.conditions;
     return this.applies && !hasForeignMember ? Math.max(0, Math.min(this.#settings.reserveBytes, diskBytes)) : 0;
@@ -82,12 +88,15 @@ export class QuotaGuard {
     return this.#restriction !== undefined;
   }
 
-  /** Undefined outside a restriction. A new object whenever it changes. */
+  /** The current list of culprits, or undefined if there is no restriction. Every change produces a new object. */
   get blame(): Blame | undefined {
     return this.#restriction?.blame;
   }
 
-  /** Largest first. Events are refused too, but listed only if they are a culprit. */
+  /**
+   * The culprits, largest first. Writes of Kubernetes events are always rejected, but events are listed only if they
+   * are a culprit.
+   */
   get culprits(): Resource[] {
     const { blame } = this;
     if (blame === undefined) return [];
@@ -95,43 +104,44 @@ export class QuotaGuard {
     return all.filter(({ prefix }) => blames(blame, prefix)).sort((a, b) => b.storedBytes - a.storedBytes);
   }
 
-  /** Whether the resource is a culprit although this member has not seen it grow. */
+  /** Whether the resource is a culprit only because of its size, without this member having seen it grow. */
   blamesBySize({ prefix }: Resource): boolean {
     return lists(this.blame?.large ?? [], prefix);
   }
 
   /**
-   * Continues the restriction from before a restart or a snapshot, unless the file has room or the quota was raised.
+   * Resumes the restriction from before a restart or a snapshot, unless the file is well below the quota or the quota
+   * was raised.
    */
   resume(blame: Blame, nowMs: number): void {
     const sizeBytes = countedBytes(this.#store.backend);
     const { quotaBytes } = this.#settings;
-    // A file just below the quota may pass it when the log is replayed.
+    // Resume even if the file is just below the quota, because replaying the Raft log may take it over.
     if (hasRoom({ sizeBytes, quotaBytes }) || (quotaBytes > blame.quotaBytes && !this.exceedsQuota(0))) return;
     this.#restrict(blame, nowMs);
     if (blame.knowsDeepRoots !== true) this.#restriction!.deepRoots = 0;
     this.#followLayout(this.#restriction!);
   }
 
-  /** Undefined outside a restriction. */
+  /** The figures that the defragmentation policy needs during a restriction. Undefined if there is no restriction. */
   get restrictedSpace(): SpaceUsage["restriction"] {
     if (this.#restriction === undefined) return undefined;
     const { backend, usage } = this.#store;
     const { sizeBytes, storedBytes } = this.#restriction.peak;
-    // A compaction may leave pages half empty and none free.
+    // Also estimate from the drop in stored bytes, because a compaction may leave pages half empty without freeing any.
     const packedBytes = Math.min(backend.dataBytes, (sizeBytes * usage.storedBytes) / Math.max(1, storedBytes));
     return { packedBytes, reserveBytes: this.reserveBytes };
   }
 
-  /** Whether a write fits into the reserve. */
+  /** Whether a write fits within the quota plus the reserve. */
   hasRoom(costBytes: number): boolean {
     const { reserveBytes } = this;
     return reserveBytes > 0 && countedBytes(this.#store.backend) + costBytes < this.#settings.quotaBytes + reserveBytes;
   }
 
   /**
-   * Whether a write would raise the alarm without the guard. The file grows only with its next commit, so data that is
-   * far beyond the quota already counts too.
+   * Whether a write would raise the NOSPACE alarm if there were no guard. The file grows only at the next commit, so
+   * this is also true if the stored data is already far above the quota.
    */
   exceedsQuota(costBytes: number): boolean {
     const { quotaBytes, reserveBytes } = this.#settings;
@@ -139,7 +149,7 @@ export class QuotaGuard {
     return this.#store.usage.storedBytes >= quotaBytes + UNCOMMITTED_RESERVE_SHARE * reserveBytes;
   }
 
-  /** Call it every few seconds. Begins, widens or ends the restriction. */
+  /** Starts or ends the restriction, or adds culprits to it. Call it every few seconds. */
   review(nowMs: number): void {
     this.prepare(0, nowMs);
     const { sizeBytes } = this.#store.backend;
@@ -152,7 +162,7 @@ export class QuotaGuard {
     else this.#widen(restriction);
   }
 
-  /** Call it before {@link refuses} or {@link refusal}, with the cost of the write. */
+  /** Updates the restriction for a write of `costBytes`. Call it before {@link refuses} or {@link refusal}. */
   prepare(costBytes: number, nowMs: number): void {
     const { usage } = this.#store;
     const { reserveBytes } = this;
@@ -168,7 +178,7 @@ export class QuotaGuard {
       this.#widen(restriction);
   }
 
-  /** Whether a write of this cost may not grow the key's resource. */
+  /** Whether the current restriction forbids a write of `costBytes` to this key's resource. */
   refuses(key: string, costBytes: number): boolean {
     if (this.#restriction === undefined || key === COMPACT_REV_KEY || !this.exceedsQuota(costBytes)) return false;
     const { layout } = this.#store.usage;
@@ -178,14 +188,14 @@ export class QuotaGuard {
     return blames(this.#restriction.blame, resource === undefined ? prefix : resource.prefix);
   }
 
-  /** Why a write with these puts is refused; undefined if it is admitted. */
+  /** Returns the reason for rejecting a write with these puts, or undefined if it is admitted. */
   refusal(updates: readonly KeyUpdate[], costBytes: number): string | undefined {
     const { backend, usage, revision, compactRevision } = this.#store;
     const { quotaBytes } = this.#settings;
     const { reserveBytes } = this;
     const usedBytes = Math.max(backend.dataBytes, usage.storedBytes) - quotaBytes;
     const reserve = { reserveBytes, usedBytes, revision, compactRevision };
-    // A cure never raises the alarm.
+    // An update admitted by the {@link CureAllowance} must fit in the reserve, so that it never raises the alarm.
     const fits = this.hasRoom(costBytes);
     const refused = updates.find(
       (update) => this.refuses(update.key, costBytes) && !(fits && this.#restriction!.allowance.take(update, reserve)),
@@ -200,7 +210,10 @@ export class QuotaGuard {
     return `this resource is refused until the database has room${cause}`;
   }
 
-  /** As in `/registry/pods/ holds 81% of the data (1.2 GB live, 300 MB history; quota 2.1 GB)`. */
+  /**
+   * Describes a resource for error messages, as in `/registry/pods/ holds 81% of the data (1.2 GB live, 300 MB history;
+   * quota 2.1 GB)`.
+   */
   describe(resource: Resource): string {
     const { name, storedBytes, liveBytes, historyBytes } = resource;
     const basis = this.blamesBySize(resource) ? " and is blamed for its size alone, so it may not be the cause" : "";
@@ -225,7 +238,7 @@ export class QuotaGuard {
     };
   }
 
-  /** Blames anew if a root was found within a resource that the blame lists. */
+  /** Recomputes the culprits if a newly found API server root splits a large resource that the blame lists. */
   #followLayout(restriction: Restriction): void {
     const { usage } = this.#store;
     const { deepRoots } = usage.layout;

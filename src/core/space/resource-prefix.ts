@@ -1,7 +1,7 @@
 /**
- * The resource that a key belongs to: its first two path segments, which for Kubernetes are the storage prefix and the
- * resource. A segment more counts after an API group (it has a dot), after `services`, and after a second segment
- * `registry`.
+ * Maps a key to its "resource": its first two path segments, which for Kubernetes are the storage prefix and the
+ * resource type. One more segment is included after an API group (a segment with a dot), after `services`, and after a
+ * second segment `registry`.
  *
  *   /registry/pods/default/web             /registry/pods/
  *   /registry/example.com/widgets/ns/a     /registry/example.com/widgets/
@@ -9,14 +9,14 @@
  *   app/config                             app/
  *   compact_rev_key                        (empty)
  *
- * Below a longer storage prefix that `key-layout.ts` has found, that prefix counts as the first segment.
+ * If `key-layout.ts` has found a longer storage prefix, that whole prefix counts as the first segment.
  *
- * Keys and prefixes have one character per byte.
+ * Keys and prefixes are strings with one character per byte.
  */
 import { latin1Bytes } from "../../base/bytes.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 
-/** Enough for the longest API group and plural. */
+/** The maximum length of a resource prefix. It fits the longest API group name plus the longest resource name. */
 const PREFIX_BYTES_MAX = 384;
 const SLASH = 0x2f;
 const DOT = 0x2e;
@@ -25,11 +25,15 @@ const KUBERNETES_ROOT = /^(?:(?:\/[^/]{1,253})?\/registry|\/kubernetes\.io|\/ope
 const EVENTS = /^\/[^/]+\/(?:registry\/)?events\/$/;
 const HEARTBEATS = /^\/[^/]+\/(?:registry\/)?(?:master)?leases\/$/;
 
-/** kube-apiserver records its compactions in this key, which shows that history is disposable. Never write it. */
+/**
+ * kube-apiserver records its compactions in this key. Its presence shows that old revisions may be compacted. The
+ * server must never write it.
+ */
 export const COMPACT_REV_KEY = "compact_rev_key";
 
 /**
- * The length of the key's resource prefix. `rootLength`: of its storage prefix, if that is known. Allocates nothing.
+ * Returns the length of the key's resource prefix. `rootLength` is the length of its storage prefix, if known. Does not
+ * allocate.
  */
 export function resourcePrefixLength(key: string, rootLength: number = 0): number {
   const limit = Math.min(key.length, rootLength + PREFIX_BYTES_MAX);
@@ -52,7 +56,8 @@ export function resourcePrefixLength(key: string, rootLength: number = 0): numbe
 }
 
 /**
- * Whether every key that starts with this resource prefix has it as its own. `/registry/` is not: it has deeper ones.
+ * Whether every key that starts with this resource prefix belongs to that resource. False for `/registry/`, which has
+ * nested resources.
  */
 export function isInnermost(prefix: string, rootLength: number): boolean {
   const isShort = prefix.length + 2 <= rootLength + PREFIX_BYTES_MAX;
@@ -68,17 +73,19 @@ export function isEvents(prefix: string): boolean {
   return EVENTS.test(prefix);
 }
 
-/** Node heartbeats, leader elections and the API servers' own leases. */
+/** Whether the prefix holds Kubernetes leases: node heartbeats, leader elections and the API servers' own leases. */
 export function isHeartbeats(prefix: string): boolean {
   return HEARTBEATS.test(prefix);
 }
 
-/** A prefix as text that is safe in errors, logs and metric labels. Different prefixes give different texts. */
+/**
+ * Formats a prefix so that it is safe in errors, logs and metric labels. Different prefixes produce different texts.
+ */
 export function prefixText(prefix: string): string {
   return prefix === "" ? "(no prefix)" : terminalText(latin1Bytes(prefix.replaceAll("\\", "\\\\")));
 }
 
-/** FNV-1a, cut to 30 bits so that V8 never boxes it. */
+/** Hashes the first `length` characters with FNV-1a, truncated to 30 bits so that V8 never boxes the result. */
 export function hashOfPrefix(key: string, length: number): number {
   let hash = 0x811c9dc5 | 0;
   for (let i = 0; i < length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);

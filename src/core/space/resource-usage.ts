@@ -1,10 +1,11 @@
 /**
- * Counts what each resource (`resource-prefix.ts`) holds in the store. The store reports every put, deletion and
- * compacted entry, so the counts equal a scan of the `key` bucket. Bytes are those of the stored KeyValue messages.
+ * Counts the keys and bytes of each resource (a key prefix, see `resource-prefix.ts`) in the store. The store reports
+ * every put, deletion and compacted entry, so the counts equal a scan of the `key` bucket. Sizes are those of the
+ * stored KeyValue messages.
  *
- * Nothing is kept per key, and a put to a known resource allocates nothing. At most {@link RESOURCES_MAX} resources of
- * Kubernetes and as many others are tracked, and more with each API server; further ones count as
- * {@link ResourceUsage.other}. A resource is forgotten with its last entry.
+ * Nothing is kept per key, and a put to a known resource does not allocate. At most {@link RESOURCES_MAX} Kubernetes
+ * resources and as many non-Kubernetes ones are tracked, plus some for each API server. Any further resources are
+ * summed in {@link ResourceUsage.other}. A resource is dropped when its last entry is deleted.
  */
 import { KeyLayout, overlaps, type ResourceRole } from "./key-layout.ts";
 import { hashOfPrefix, isKubernetesPrefix, prefixText } from "./resource-prefix.ts";
@@ -15,18 +16,18 @@ const RESOURCES_PER_ROOT = 64;
 const UNTRACKED_BUCKETS = 1024;
 
 export class Resource {
-  /** Undefined for the sum of the untracked resources. */
+  /** The resource's key prefix. Undefined for the sum of the untracked resources. */
   readonly prefix: string | undefined;
   isInnermost = false;
   role: ResourceRole = undefined;
   liveKeys = 0;
   liveBytes = 0;
-  /** Revisions and tombstones, live ones included. */
+  /** The number of stored revisions and tombstones, including the live revisions. */
   storedEntries = 0;
   storedBytes = 0;
-  /** By puts since the store was opened. */
+  /** Bytes written by puts since the store was opened. */
   writtenBytes = 0;
-  /** The next resource with the same hash. */
+  /** The next resource in the hash collision chain. */
   next: Resource | undefined = undefined;
 
   constructor(prefix: string | undefined) {
@@ -42,18 +43,18 @@ export class Resource {
   }
 }
 
-/** The live bytes under a prefix that the operator has named. */
+/** The live bytes under a prefix that the operator has listed in `--prefix-quota`. */
 export interface WatchedPrefix {
   readonly prefix: string;
   liveBytes: number;
 }
 
-/** All counts that follow from the stored entries, as JSON values. */
+/** The JSON form of all counts that are derived from the stored entries. */
 export interface SavedUsage {
-  /** Deep ones first, in their order. */
+  /** The API servers' roots. Deep roots (`key-layout.ts`) come first, in the order in which they were found. */
   readonly roots: readonly string[];
   readonly candidates: readonly string[];
-  /** The prefix is null for `other`. */
+  /** One tuple per resource. The prefix is null for the sum of the untracked resources. */
   readonly resources: readonly [
     prefix: string | null,
     liveKeys: number,
@@ -65,29 +66,32 @@ export interface SavedUsage {
   readonly watched: readonly WatchedPrefix[];
 }
 
-/** In place of the previous size of a key that did not exist. */
+/** The value of `previousBytes` for a key that did not exist. */
 export const NOT_LIVE = -1;
 
 export class ResourceUsage {
   readonly other: Resource = new Resource(undefined);
   readonly layout: KeyLayout = new KeyLayout();
-  /** In the order of the constructor's prefixes. */
+  /** The counters for the prefixes passed to the constructor, in the same order. */
   readonly watched: readonly WatchedPrefix[];
   liveBytes = 0;
   storedBytes = 0;
-  /** By compactions since the store was opened. */
+  /** Bytes deleted by compactions since the store was opened. */
   droppedBytes = 0;
   readonly #byHash = new Map<number, Resource>();
-  /** Tracked resources: others, and those of Kubernetes. */
+  /** The number of tracked resources: non-Kubernetes at index 0, Kubernetes at index 1. */
   readonly #tracked = [0, 0];
   /**
-   * The entries in `other`, by the hash of their prefix. A prefix is tracked only from a moment at which its bucket is
-   * empty, so all entries of a resource are always counted in one place.
+   * Counts the entries in `other`, bucketed by the hash of their prefix. Tracking of a prefix can only start while its
+   * bucket is empty, so all entries of a resource are always counted in one place.
    */
   readonly #untracked = new Float64Array(2 * UNTRACKED_BUCKETS);
-  /** Of the last key that was found to be untracked. */
+  /** The `#untracked` bucket of the last key for which `#find` found no tracked resource. */
   #bucket = 0;
-  /** The innermost resource that was found last. Neighbouring revisions often share it, which saves the hash. */
+  /**
+   * A cache of the last resource found that has no nested resources. Consecutive revisions often share it, which saves
+   * hashing.
+   */
   #last: Resource | undefined = undefined;
 
   constructor(watchedPrefixes: readonly string[] = []) {
@@ -98,7 +102,7 @@ export class ResourceUsage {
     return this.storedBytes - this.liveBytes;
   }
 
-  /** All that hold an entry. */
+  /** Returns all resources that have at least one stored entry. */
   resources(): Resource[] {
     const all = this.other.storedEntries > 0 ? [this.other] : [];
     for (const first of this.#byHash.values())
@@ -106,7 +110,7 @@ export class ResourceUsage {
     return all;
   }
 
-  /** The layout must be {@link KeyLayout.isRestorable}. */
+  /** Exports the counts for {@link load}. Requires {@link KeyLayout.isRestorable}. */
   save(): SavedUsage {
     const { deepRoots, roots, candidates } = this.layout;
     return {
@@ -120,7 +124,10 @@ export class ResourceUsage {
     };
   }
 
-  /** Fills a new instance. False if it watches a prefix that was not counted. */
+  /**
+   * Loads saved counts into a new instance. Returns false if this instance watches a prefix for which no count was
+   * saved.
+   */
   load(saved: SavedUsage): boolean {
     const { layout } = this;
     for (const each of this.watched) {
@@ -153,17 +160,19 @@ export class ResourceUsage {
     return resource;
   }
 
-  /** The resource in which a put of the key would count; undefined if the put would create it. */
+  /**
+   * Returns the resource that a put of `key` would count towards, or undefined if the put would create a new resource.
+   */
   resourceOf(key: string): Resource | undefined {
     return this.#find(key, false);
   }
 
-  /** A put. `previousBytes`: of the revision that it replaces, or {@link NOT_LIVE}. */
+  /** Counts a put. `previousBytes` is the size of the revision that it replaces, or {@link NOT_LIVE}. */
   put(key: string, bytes: number, previousBytes: number): void {
     this.restore(key, bytes, previousBytes).writtenBytes += bytes;
   }
 
-  /** A put that was found in the database. */
+  /** Counts a put that was read from the database while restoring the store. It does not add to `writtenBytes`. */
   restore(key: string, bytes: number, previousBytes: number): Resource {
     const resource = this.#store(key, bytes);
     if (previousBytes === NOT_LIVE) {
@@ -182,19 +191,22 @@ export class ResourceUsage {
     this.#changeLive(resource, key, -previousBytes);
   }
 
-  /** A compaction deletes an entry. */
+  /** Subtracts an entry that a compaction has deleted. */
   drop(key: string, bytes: number): void {
     this.droppedBytes += bytes;
     this.#unstore(key, bytes);
   }
 
-  /** As {@link KeyLayout.accept}. */
+  /** Calls {@link KeyLayout.accept}, and clears the cache of the last resource. */
   acceptRoot(root: string): void {
     this.layout.accept(root);
     this.#last = undefined;
   }
 
-  /** Takes the layout's move past a key, given the sizes of all its entries. */
+  /**
+   * Moves one key's counts to its new resource, and advances the move's cursor past the key. `sizes` covers all of the
+   * key's entries.
+   */
   moveKey(key: string, sizes: { liveBytes: number | undefined; historyBytes: readonly number[] }): void {
     const { liveBytes, historyBytes } = sizes;
     const entries = liveBytes === undefined ? historyBytes : [...historyBytes, liveBytes];
@@ -264,7 +276,7 @@ export class ResourceUsage {
     const trackedMax = RESOURCES_MAX + RESOURCES_PER_ROOT * (layout.roots.size + layout.candidates.size);
     if (this.#tracked[pool]! >= trackedMax || this.#untracked[this.#bucket]! > 0) return this.other;
     if (!creates) return undefined;
-    // Not a slice, which would keep the whole key in memory.
+    // Copy the prefix. A string slice would keep the whole key in memory.
     const resource = new Resource(Array.from(key.slice(0, length)).join(""));
     this.#classify(resource);
     resource.next = first;

@@ -1,4 +1,7 @@
-/** Samples of the store's revision, which tell what is older than a retention period. Revisions carry no time. */
+/**
+ * Samples the store's revision over time, to find the revisions that are older than a retention period. Revisions have
+ * no timestamps.
+ */
 
 const SAMPLES_PER_RETENTION = 100;
 

@@ -1,4 +1,7 @@
-/** Accepts the roots that a store's layout has noticed (`key-layout.ts`), and moves their keys to their resources. */
+/**
+ * Verifies the API server roots (`--etcd-prefix` values) that `key-layout.ts` has detected, and moves the counts of
+ * their keys to the right resources.
+ */
 import { assert } from "../../base/assert.ts";
 import { Bucket } from "../mvcc/backend.ts";
 import { TOMBSTONE } from "../mvcc/block-revisions.ts";
@@ -8,12 +11,13 @@ import type { Store } from "../mvcc/store.ts";
 import type { Move } from "./key-layout.ts";
 
 const STEP_WEIGHT_MAX = 1000;
-/** Every API server stores namespaced objects of these. */
+/** Resources in which every API server stores namespaced objects. */
 const WITNESSES = ["leases/", "configmaps/", "services/specs/"];
 
 /**
- * Does a short step. False if there is nothing to do now. No compaction may have begun to change the index: the counts
- * would still include revisions that it has lost.
+ * Runs one short step of the discovery. Returns false if there is nothing to do now. Must not be called once a
+ * compaction has started to change the index, because the counts would still include revisions that the index has
+ * dropped.
  */
 export function discoverRoots(store: Store): boolean {
   const { layout } = store.usage;
@@ -23,14 +27,15 @@ export function discoverRoots(store: Store): boolean {
   return root !== undefined;
 }
 
-/** All steps, for a store that has just been restored. */
+/** Runs the discovery to completion for a store that has just been restored, and yields after each step. */
 export function* discoverAllRoots(store: Store): Generator<void, void, void> {
   while (discoverRoots(store)) yield;
 }
 
 /**
- * Below another root, a ConfigMap `kube-system` in a namespace `namespaces` looks like a landmark too. A true root also
- * has keys that are deeper than the outer API server's.
+ * Whether a candidate really is an API server's root. Below another root, a ConfigMap named `kube-system` in a
+ * namespace named `namespaces` also looks like a root's landmark key. So a nested root must also have namespaced
+ * objects, whose keys are deeper than any of the outer API server's.
  */
 function isRoot({ index, usage }: Store, root: string): boolean {
   if (![...usage.layout.roots].some((outer) => root.startsWith(outer))) return true;
@@ -46,7 +51,7 @@ function moveSome(store: Store, move: Move): boolean {
   let weight = 0;
   let isBlocked = false;
   const rest = store.index.scan(move.cursor, endOf(move.root), STEP_WEIGHT_MAX, (entry) => {
-    // A staged write has changed the index, but not the backend yet.
+    // Wait if a staged (multi-step) write has changed this key in the index, but not yet in the backend.
     isBlocked = entry.modMain > store.revision;
     if (isBlocked) return false;
     const historyBytes = historySizes(store, entry);
@@ -71,7 +76,7 @@ function historySizes(store: Store, entry: KeyEntry): number[] {
   });
 }
 
-/** The end of the range of a prefix that ends with a slash. */
+/** Returns the range end for a prefix that ends with a slash. */
 function endOf(prefix: string): string {
   return `${prefix.slice(0, -1)}0`;
 }

@@ -1,57 +1,66 @@
-/** When a member defragments, compacts as a rescue, and clears its quota alarm (docs/guide/self-repair.md). */
+/**
+ * Decides when a member defragments, runs an emergency compaction, and clears its NOSPACE alarm
+ * (docs/guide/self-repair.md). A "restriction" is a period in which the quota guard rejects some resources, and the
+ * "reserve" is the space above the quota that the others may use (`quota-guard.ts`).
+ */
 
-/** Below this share of the quota the file has room. */
+/** Below this share of the quota, the file counts as having enough free space. */
 const ROOM_RATIO = 0.9;
 const NEAR_QUOTA_RATIO = 0.8;
 const NEAR_QUOTA_FREE_RATIO = 0.1;
 const ROUTINE_FREE_RATIO = 0.45;
 const ROUTINE_BYTES_MIN = 100 * 1024 * 1024;
 const ADVICE_RATIO = 0.7;
-/** During a restriction, less expired history than this share of the quota is left to the next regular compaction. */
+/**
+ * During a restriction, an emergency compaction runs only if the expired history is at least this share of the quota.
+ * Less is left to the next regular compaction.
+ */
 const RESCUE_RATIO = 0.025;
 /**
- * A defragmentation that leaves this share of the quota free ends a restriction. A runaway would refill less at once.
+ * A defragmentation is worthwhile if it frees this share of the quota, which ends the restriction. A runaway writer
+ * would refill a smaller amount immediately.
  */
 const CURE_ROOM_RATIO = 0.02;
 /**
- * Of the reserve: the room that is kept for a compaction's next commit, and the least growth between two urgent runs.
+ * A share of the reserve. It is both the space kept free for a compaction's next commit, and the minimum growth between
+ * two urgent defragmentations.
  */
 const RESERVE_MARGIN_SHARE = 1 / 4;
 
 /**
- * The least duration of an alarm or a restriction. It limits the flapping that a request larger than the remaining room
- * causes, and lets monitoring see it.
+ * The minimum duration of an alarm or a restriction. It limits the flapping caused by a request that is larger than the
+ * free space, and gives monitoring time to notice.
  */
 export const ALARM_MS_MIN = 15_000;
 
 export interface SpaceUsage {
   readonly sizeBytes: number;
   readonly inUseBytes: number;
-  /** Infinity without a quota. */
+  /** The backend quota. Infinity if there is none. */
   readonly quotaBytes: number;
-  /** Set while the quota guard refuses resources. */
+  /** Set while the quota guard rejects writes to some resources. */
   readonly restriction?: RestrictedSpace | undefined;
 }
 
 interface RestrictedSpace {
-  /** An estimate of the size after a defragmentation. */
+  /** An estimate of the file size after a defragmentation. */
   readonly packedBytes: number;
   readonly reserveBytes: number;
 }
 
 export interface DefragmentationNeed {
   readonly reason: string;
-  /** The wait for each member that goes earlier. */
+  /** The delay per member that defragments before this one, so that members do not all pause at once. */
   readonly staggerMs: number;
-  /** The least time since the last run, or since the member started. */
+  /** The minimum time since the last defragmentation, or since the member started. */
   readonly pauseMs: number;
 }
 
 export interface DefragmentationContext {
-  /** Some member has raised NOSPACE. */
+  /** True if any member has raised NOSPACE. */
   readonly isAlarmed: boolean;
   readonly isCompactedSinceLastRun: boolean;
-  /** There is a leader, and every voter is connected. */
+  /** True if there is a leader and every voter is connected. */
   readonly isHealthy: boolean;
 }
 
@@ -59,22 +68,31 @@ export function hasRoom({ sizeBytes, quotaBytes }: Pick<SpaceUsage, "sizeBytes" 
   return sizeBytes < ROOM_RATIO * quotaBytes;
 }
 
-/** With a reserve the alarm stands for its end, and the guard goes on refusing the culprits. */
+/**
+ * Whether the NOSPACE alarm may be cleared. With a reserve, the alarm means that the reserve is used up. It is cleared
+ * once half the reserve is free, while the quota guard keeps rejecting the resources that filled the quota.
+ */
 export function mayEndAlarm(usage: SpaceUsage, reserveBytes: number): boolean {
   return reserveBytes > 0 ? usage.sizeBytes < usage.quotaBytes + reserveBytes / 2 : hasRoom(usage);
 }
 
-/** Whether the operator should hear what fills the database. */
+/** Whether the database is full enough to report to the operator what fills it. */
 export function needsAdvice({ inUseBytes, quotaBytes }: SpaceUsage): boolean {
   return inUseBytes >= ADVICE_RATIO * quotaBytes;
 }
 
-/** Under an alarm: whether a defragmentation alone would leave the file close to the quota. */
+/**
+ * Whether a compaction is needed under a NOSPACE alarm, because a defragmentation alone would leave the file close to
+ * the quota.
+ */
 export function needsCompaction({ inUseBytes, quotaBytes }: SpaceUsage): boolean {
   return inUseBytes >= NEAR_QUOTA_RATIO * quotaBytes;
 }
 
-/** During a restriction writes go on, so some history always expires. Each compaction reads the whole database. */
+/**
+ * Whether enough history has expired to justify an emergency compaction, which reads the whole database. Writes
+ * continue during a restriction, so a little history is always expiring.
+ */
 export function isWorthRescue({ quotaBytes }: SpaceUsage, expiredBytes: number): boolean {
   return expiredBytes >= RESCUE_RATIO * quotaBytes;
 }
@@ -92,7 +110,7 @@ export function defragmentationNeed(
   context: DefragmentationContext,
 ): DefragmentationNeed | undefined {
   const { sizeBytes, inUseBytes, quotaBytes } = usage;
-  // A compaction may leave pages half empty and none free, so each one earns a run.
+  // A compaction may leave pages half empty without freeing any, so every compaction justifies one defragmentation.
   const mayMakeRoom = context.isCompactedSinceLastRun || hasRoom({ ...usage, sizeBytes: inUseBytes });
   if (context.isAlarmed && (hasFreePages(usage) || (!hasRoom(usage) && mayMakeRoom)) && sizeBytes >= quotaBytes / 2)
     return { reason: "the NOSPACE alarm is raised", staggerMs: 0, pauseMs: 10_000 };
@@ -106,7 +124,10 @@ export function defragmentationNeed(
   return undefined;
 }
 
-/** The cluster is still serving, so a defragmentation must promise more than under an alarm. */
+/**
+ * Whether a defragmentation would help during a restriction. The cluster is still serving, so the required gain is
+ * higher than under an alarm.
+ */
 function relievesRestriction(usage: SpaceUsage): boolean {
   const { sizeBytes, quotaBytes, restriction } = usage;
   if (restriction === undefined) return false;
@@ -117,11 +138,13 @@ function relievesRestriction(usage: SpaceUsage): boolean {
 }
 
 /**
- * During a restriction: whether the file is about to pass the reserve, so that a defragmentation cannot wait. A
- * compaction joins leaves of large values into longer ones, which fit none of the runs that it frees.
+ * Whether the file is about to outgrow the reserve during a restriction, so that a defragmentation cannot wait. A
+ * compaction can grow the file: it merges leaves with large values into longer leaves, which do not fit into the page
+ * runs that it frees.
  *
- * `smallestBytes` is the file's least size since the last defragmentation. Growth since then counts, not free pages,
- * since pages that a reader pins are in use. That also rules out a series of runs that gain nothing.
+ * `smallestBytes` is the file's minimum size since the last defragmentation. The test uses the growth since then and
+ * not the free pages, because pages pinned by a reader count as in use. This also prevents repeated defragmentations
+ * that gain nothing.
  */
 export function threatensReserve(
   { sizeBytes, smallestBytes }: { sizeBytes: number; smallestBytes: number },
@@ -132,7 +155,10 @@ export function threatensReserve(
   return sizeBytes >= quotaBytes + reserveBytes - marginBytes;
 }
 
-/** How many members go before this one: by ID, and the leader last. All see the same compaction at the same time. */
+/**
+ * Returns how many members defragment before this one. They go in ID order, with the leader last. Without staggering,
+ * all would start together after the same compaction.
+ */
 export function staggerRank(
   memberIds: readonly bigint[],
   { memberId, leader }: { memberId: bigint; leader: bigint },

@@ -2,7 +2,7 @@
 import type { Resource, ResourceUsage } from "./resource-usage.ts";
 import type { SpaceUsage } from "./space-policy.ts";
 
-/** Two of kube-apiserver's compaction intervals, so that steady churn shows no growth. */
+/** The window for growth rates: two of kube-apiserver's compaction intervals, so that steady churn shows no growth. */
 const WINDOW_MS = 600_000;
 const SAMPLE_MS = 20_000;
 /** The time constant of the moving average against which {@link UsageTrend.recentBytes} is measured. */
@@ -15,7 +15,7 @@ interface Sample {
 }
 
 export interface Forecast {
-  /** Until the data in use reaches the quota. */
+  /** The estimated time until the data in use reaches the quota. */
   readonly seconds: number;
   /** The resource that grows fastest. */
   readonly resource: Resource;
@@ -23,7 +23,7 @@ export interface Forecast {
 
 export class UsageTrend {
   readonly #usage: ResourceUsage;
-  /** Oldest first. */
+  /** The samples within the window, oldest first. */
   readonly #samples: Sample[] = [];
   #settled: ReadonlyMap<Resource, number>;
 
@@ -32,7 +32,7 @@ export class UsageTrend {
     this.#settled = this.#byResource(({ storedBytes }) => storedBytes);
   }
 
-  /** Call it every few seconds. */
+  /** Takes a sample if one is due. Call it every few seconds. */
   sample(nowMs: number): void {
     const samples = this.#samples;
     const sinceMs = nowMs - (samples.at(-1)?.atMs ?? nowMs);
@@ -44,17 +44,25 @@ export class UsageTrend {
     while (samples.length > 1 && nowMs - samples[1]!.atMs >= WINDOW_MS) samples.shift();
   }
 
-  /** What the resource has gained in about the last hour, and since the store was opened. */
+  /**
+   * Returns how many bytes the resource has grown in roughly the last hour, counting only the time since the store was
+   * opened.
+   */
   recentBytes(resource: Resource): number {
     return Math.max(0, resource.storedBytes - (this.#settled.get(resource) ?? 0));
   }
 
-  /** Over the last ten minutes; negative if it shrank, and 0 in the first seconds. */
+  /**
+   * Returns the resource's growth rate over the last ten minutes. Negative if it shrank, and 0 in the first seconds.
+   */
   bytesPerSecond(resource: Resource, nowMs: number): number {
     return this.#rate(resource.storedBytes - (this.#samples[0]?.byResource.get(resource) ?? 0), nowMs);
   }
 
-  /** Undefined without growth or a quota. Less than ten minutes of samples count only once half the quota is in use. */
+  /**
+   * Predicts when the quota will be reached. Undefined if there is no growth or no quota. With less than ten minutes of
+   * samples, it predicts only if half the quota is in use.
+   */
   forecast({ inUseBytes, quotaBytes }: SpaceUsage, nowMs: number): Forecast | undefined {
     const [oldest] = this.#samples;
     if (oldest === undefined || (nowMs - oldest.atMs < WINDOW_MS && inUseBytes < quotaBytes / 2)) return undefined;
@@ -63,7 +71,7 @@ export class UsageTrend {
     const resource = this.#usage
       .resources()
       .reduce((a, b) => (this.bytesPerSecond(b, nowMs) > this.bytesPerSecond(a, nowMs) ? b : a));
-    // Pages hold more than the stored bytes. In a small database that is mostly fixed overhead, hence the bound.
+    // Scale the rate by the page overhead. In a small database most overhead is fixed, so the factor is capped at 2.
     const overhead = Math.min(2, Math.max(1, inUseBytes / this.#usage.storedBytes));
     return { seconds: Math.max(0, quotaBytes - inUseBytes) / (rate * overhead), resource };
   }

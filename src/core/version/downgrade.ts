@@ -1,5 +1,5 @@
 /**
- * Downgrade jobs and which cluster versions may follow one another.
+ * Downgrade jobs, and the rules for changing the cluster version.
  * Source of behaviour: etcd server/etcdserver/version/downgrade.go and version.go, etcdserver/cluster_util.go
  * (convertToClusterVersion).
  */
@@ -14,7 +14,7 @@ import {
 } from "../../base/text/semver.ts";
 
 export interface DowngradeInfo {
-  /** "3.6.0"; empty when no downgrade is under way. */
+  /** The version to downgrade to, such as "3.6.0". Empty if no downgrade is in progress. */
   readonly targetVersion: string;
   readonly enabled: boolean;
 }
@@ -37,18 +37,27 @@ export function isValidClusterVersionChange(from: Version, to: Version): boolean
   return isValidDowngrade(a, b) || (a.major === b.major && versionLessThan(a, b));
 }
 
-/** True when a server of this version must not run in a cluster of that version. */
+/**
+ * True if the server's minor version is lower than the cluster version, so that the server must not run in that
+ * cluster.
+ */
 export function isServerTooOld(server: Version, cluster: Version | undefined): boolean {
   return cluster !== undefined && versionLessThan(minorVersion(server), cluster);
 }
 
-/** The target of a Downgrade request ("3.6" or "3.6.0", patch dropped); undefined means WrongDowngradeVersionFormat. */
+/**
+ * Parses the target of a Downgrade request ("3.6" or "3.6.0") and drops the patch version. Undefined means
+ * WrongDowngradeVersionFormat.
+ */
 export function parseDowngradeTarget(text: string): Version | undefined {
   const parsed = parseVersion(text) ?? parseVersion(`${text}.0`);
   return parsed === undefined ? undefined : minorVersion(parsed);
 }
 
-/** What speaks against starting a downgrade to the target; undefined when nothing does. Judge on linearized state. */
+/**
+ * Returns the error that forbids starting a downgrade to `target`, or undefined if it is allowed. Call it after a
+ * linearizable read.
+ */
 export function refuseDowngrade(
   target: Version,
   clusterVersion: Version | undefined,
@@ -59,7 +68,10 @@ export function refuseDowngrade(
   return info.enabled ? "DowngradeInProcess" : undefined;
 }
 
-/** What speaks against cancelling; undefined when nothing does. Judge on linearized state. */
+/**
+ * Returns the error that forbids cancelling a downgrade, or undefined if it is allowed. Call it after a linearizable
+ * read.
+ */
 export function refuseDowngradeCancel(info: DowngradeInfo): EtcdErrorName | undefined {
   return info.enabled ? undefined : "NoInflightDowngrade";
 }

@@ -1,9 +1,9 @@
 /**
- * The lowest etcd version that can read entries of the log: what a downgrade of the storage version is held against
- * (etcd server/storage/wal/version.go, which looks at version marks in the proto files).
+ * Finds the lowest etcd version that can read given Raft entries. The storage version must not be downgraded below it
+ * (etcd server/storage/wal/version.go, which uses the version annotations in the proto files).
  *
- * The requests of this version hold nothing newer than 3.5, but for one: a test request, new in 3.6, that claims a
- * version of its own.
+ * Only one request type is newer than 3.5: DowngradeVersionTest, added in 3.6, which also states a required version of
+ * its own.
  */
 import { compareVersions, parseVersion, type Version } from "../../base/text/semver.ts";
 import { EntryType } from "../../proto/generated/raft.ts";
@@ -12,8 +12,8 @@ import { RaftRequestReader, RequestField } from "../apply/raft-request.ts";
 import { V3_6 } from "./server-version.ts";
 
 /**
- * Highest version above 3.5 that one of the entries since the last snapshot needs; undefined when 3.5 can read them
- * all.
+ * Returns the highest version above 3.5 that any of the entries requires, or undefined if 3.5 can read them all.
+ * `ofEarlierEntries` is the result for the earlier entries since the last snapshot.
  */
 export function entriesMinimumVersion(
   entries: Iterable<{ readonly type: EntryType; readonly data: Uint8Array }>,

@@ -1,10 +1,11 @@
 /**
- * The storage version of a backend: key `storageVersion` in bucket `meta`, "3.7.0". It exists since 3.6; a file without
- * it is 3.5 when it has a raft term, and of unknown version before the first entry was applied by a 3.5 server.
+ * The storage version of a backend: key `storageVersion` in bucket `meta`, such as "3.7.0". The key exists since 3.6. A
+ * file without it has version 3.5 if it records a raft term. Its version is unknown until a 3.5 server has applied an
+ * entry.
  *
- * Each member follows the cluster version: within MONITOR_VERSION_INTERVAL_MS of a change (or at once when told) it
- * migrates its own file, step by step through the minor versions. 3.6 added the key, 3.7 changed nothing; a downgrade
- * below 3.6 removes it.
+ * The storage version follows the cluster version. Within MONITOR_VERSION_INTERVAL_MS of a change (or immediately when
+ * notified), each member migrates its own file, one minor version at a time. 3.6 added the key and 3.7 changed nothing.
+ * A downgrade below 3.6 removes the key.
  * Source of behaviour: etcd server/storage/schema/schema.go, migration.go, version.go; etcdserver/version/monitor.go.
  */
 import { utf8, utf8Text } from "../../base/bytes.ts";
@@ -24,7 +25,7 @@ const TERM = utf8("term");
 
 export type MigrationResult = { readonly ok: true } | { readonly ok: false; readonly reason: string };
 
-/** The value of the key; undefined when it is absent or malformed. */
+/** Reads the `storageVersion` key. Returns undefined if it is absent or malformed. */
 export function loadStorageVersion(reader: BackendReader): Version | undefined {
   const value = reader.get(Bucket.Meta, STORAGE_VERSION);
   return value === undefined ? undefined : parseVersion(utf8Text(value));
@@ -34,7 +35,10 @@ export function saveStorageVersion(backend: Backend, to: Version): void {
   backend.put(Bucket.Meta, STORAGE_VERSION.slice(), utf8(versionText(minorVersion(to))));
 }
 
-/** The version of the file: its key, or 3.5 when it has none but a term; undefined when it cannot be told. */
+/**
+ * Returns the file's storage version: the `storageVersion` key, or 3.5 if the file only records a term. Undefined if it
+ * has neither.
+ */
 export function detectStorageVersion(reader: BackendReader): Version | undefined {
   const stored = loadStorageVersion(reader);
   if (stored !== undefined) return stored;
@@ -42,15 +46,13 @@ export function detectStorageVersion(reader: BackendReader): Version | undefined
   return term?.some((byte) => byte !== 0) ? V3_5 : undefined;
 }
 
-/** At start: whether this server can open the file. A file whose version cannot be told passes. */
+/** Checks at startup that this server can open the file. A file with an unknown version is accepted. */
 export function validateStorageVersion(reader: BackendReader): MigrationResult {
   const current = detectStorageVersion(reader);
   return current === undefined ? { ok: true } : checkPlan(minorVersion(current), SERVER_MINOR_VERSION);
 }
 
-/**
- * The version that the file should be migrated to now, by the cluster version; undefined when nothing is to be done.
- */
+/** Returns the version to migrate the file to, given the cluster version, or undefined if no migration is needed. */
 export function storageVersionToSet(
   clusterVersion: Version | undefined,
   current: Version | undefined,
@@ -61,8 +63,8 @@ export function storageVersionToSet(
 }
 
 /**
- * Migrates the file. `walMinimum` is the lowest etcd version that can read the entries still in the WAL (undefined:
- * any): a downgrade below it is refused, and succeeds later, when a snapshot has released those entries.
+ * Migrates the file to `target`. `walMinimum` is the lowest etcd version that can read the entries still in the WAL
+ * (undefined: any). A downgrade below it fails until a snapshot has released those entries.
  */
 export function migrateStorage(backend: Backend, target: Version, walMinimum: Version | undefined): MigrationResult {
   const current = detectStorageVersion(backend);
@@ -86,12 +88,15 @@ export function migrateStorage(backend: Backend, target: Version, walMinimum: Ve
   return { ok: true };
 }
 
-/** Every step between the two versions must be one whose changes are known: 3.5 to 3.6 and 3.6 to 3.7. */
+/**
+ * Checks that every migration step between the two versions is supported. The known steps are 3.5 to 3.6 and 3.6 to
+ * 3.7.
+ */
 function checkPlan(from: Version, to: Version): MigrationResult {
   if (from.major !== to.major) return { ok: false, reason: "changing major storage version is not supported" };
   const step = from.minor < to.minor ? 1 : -1;
   for (let minor = from.minor; minor !== to.minor; minor += step) {
-    // The changes belong to the higher version of a step.
+    // A step's schema changes are defined by the higher of its two versions.
     const changed = step > 0 ? minor + 1 : minor;
     if (from.major !== 3 || changed < 6 || changed > 7) {
       return { ok: false, reason: `version "${from.major}.${changed}.0" is not supported` };

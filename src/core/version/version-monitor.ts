@@ -1,6 +1,6 @@
 /**
- * How the leader decides the cluster version, ends downgrades, and what versions a joining server accepts: pure
- * functions over the versions that members report (`/version` of each peer; undefined for one that did not answer).
+ * Decides the cluster version, when a downgrade is complete, and whether a server may join a cluster. These are pure
+ * functions of the versions that the members report at `/version` (undefined for a member that did not respond).
  * Source of behaviour: etcd server/etcdserver/version/monitor.go, etcdserver/cluster_util.go (isCompatibleWithVers).
  */
 import {
@@ -14,7 +14,7 @@ import {
 import { type DowngradeInfo, isValidClusterVersionChange, isValidDowngrade } from "./downgrade.ts";
 import { MIN_CLUSTER_VERSION, SERVER_MINOR_VERSION } from "./server-version.ts";
 
-/** How often the leader looks (etcd monitorVersionInterval: what raft's ticks need, less a second). */
+/** How often the leader checks the members' versions (etcd's monitorVersionInterval: five seconds less one). */
 export const MONITOR_VERSION_INTERVAL_MS = 4000;
 
 /** The reply of `/version`: `{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}`. */
@@ -26,12 +26,12 @@ export interface MemberVersions {
 export type ClusterVersionDecision =
   | { readonly kind: "keep" }
   | { readonly kind: "set"; readonly version: Version }
-  /** The running downgrade cannot be carried out from these versions. */
+  /** The downgrade in progress is not possible from the current cluster and server versions. */
   | { readonly kind: "invalid downgrade target" };
 
 const KEEP: ClusterVersionDecision = { kind: "keep" };
 
-/** What the leader should set the cluster version to (major and minor only). */
+/** Decides which cluster version the leader should set (major and minor only). */
 export function decideClusterVersion(
   current: Version | undefined,
   members: readonly (MemberVersions | undefined)[],
@@ -52,7 +52,9 @@ export function decideClusterVersion(
   return versionLessThan(current, lowest) && isValidClusterVersionChange(current, lowest) ? set(lowest) : KEEP;
 }
 
-/** True when every member runs the target's minor version: the downgrade is done and gets cancelled. */
+/**
+ * True if every member runs the target's minor version. The downgrade is then complete, and the leader cancels the job.
+ */
 export function isDowngradeComplete(
   downgrade: DowngradeInfo,
   members: readonly (MemberVersions | undefined)[],
@@ -65,7 +67,7 @@ export function isDowngradeComplete(
   });
 }
 
-/** The lowest server version; undefined when a member did not answer or said nonsense. */
+/** Returns the lowest server version, or undefined if a member did not respond or reported a malformed version. */
 export function lowestServerVersion(members: readonly (MemberVersions | undefined)[]): Version | undefined {
   let lowest: Version | undefined;
   for (const member of members) {
@@ -77,9 +79,9 @@ export function lowestServerVersion(members: readonly (MemberVersions | undefine
 }
 
 /**
- * True when this server may join a cluster whose other members reported these versions: at least one must have answered
- * with a cluster version in the window, none with one outside. While a downgrade runs, the window is exactly one minor
- * version above this server.
+ * True if this server may join a cluster whose other members reported these versions. At least one must report a
+ * cluster version in the supported range, and none may report one outside it. During a downgrade, the only supported
+ * cluster version is one minor version above this server's.
  */
 export function isCompatibleWithCluster(
   others: readonly (MemberVersions | undefined)[],

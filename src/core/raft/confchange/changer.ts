@@ -1,10 +1,10 @@
 /**
- * Computes the configuration and progress that follow from a configuration change, or says why the change is refused.
- * Nothing active is touched: the caller switches to the result.
+ * Computes the configuration and progress that result from a configuration change, or the reason for rejecting it. The
+ * active configuration is not modified: the caller switches to the result.
  *
  *   simple      at most one voter changes, not while joint           (1 2 3)           -> (1 2 3 4)
  *   enterJoint  old voters are kept as the outgoing half             (1 2 3)           -> (1 2 4)&&(1 2 3)
- *   leaveJoint  the outgoing half goes, staged learners become such  (1 2 4)&&(1 2 3)  -> (1 2 4)
+ *   leaveJoint  drops the outgoing half, demotes learnersNext        (1 2 4)&&(1 2 3)  -> (1 2 4)
  *
  * Source: Raft thesis, 4.2.1 and 4.3; keeps the behaviour of confchange/confchange.go (etcd-io/raft v3.7.0).
  */
@@ -18,7 +18,7 @@ export type ConfChangeResult =
   | { readonly ok: true; readonly config: TrackerConfig; readonly progress: ProgressMap }
   | { readonly ok: false; readonly error: string };
 
-/** What a change starts from. */
+/** The current configuration and progress, to which a change is applied. */
 export interface ChangerBase {
   readonly config: TrackerConfig;
   readonly progress: ProgressMap;
@@ -30,7 +30,10 @@ export interface ChangerBase {
 
 const refuse = (error: string): ConfChangeResult => ({ ok: false, error });
 
-/** Enters a joint configuration: the changes apply to the incoming half, the voters so far become the outgoing half. */
+/**
+ * Enters a joint configuration. The current voters become the outgoing half, and the changes apply to the incoming
+ * half.
+ */
 export function enterJoint(
   base: ChangerBase,
   autoLeave: boolean,
@@ -48,7 +51,7 @@ export function enterJoint(
   return draft.finish();
 }
 
-/** Leaves the joint configuration: the incoming voters decide alone. */
+/** Leaves the joint configuration, so that only the incoming voters count for a quorum. */
 export function leaveJoint(base: ChangerBase): ConfChangeResult {
   const invalid = brokenInvariant(base.config, base.progress);
   if (invalid !== undefined) return refuse(invalid);
@@ -78,7 +81,7 @@ export function simple(base: ChangerBase, changes: readonly ConfChangeSingle[]):
   return draft.finish();
 }
 
-/** A copy of the base on which changes are made. */
+/** A mutable copy of the current configuration and progress, to which the changes are applied. */
 class Draft {
   readonly config: TrackerConfig;
   readonly progress: ProgressMap;
@@ -86,7 +89,7 @@ class Draft {
 
   constructor(base: ChangerBase) {
     this.config = base.config.clone();
-    // Each change decides this itself.
+    // `autoLeave` is not inherited: only enterJoint() sets it.
     this.config.autoLeave = false;
     this.progress = new ProgressMap(base.progress.list.map((progress) => progress.clone()));
     this.#base = base;
@@ -141,7 +144,7 @@ class Draft {
     if (progress.isLearner) return;
     this.#remove(id);
     this.progress.set(progress);
-    // An outgoing voter stays one until the joint configuration is left.
+    // A demoted voter of the outgoing half remains a voter until the joint configuration is left.
     if (this.config.voters.outgoing.has(id)) {
       this.config.learnersNext.add(id);
     } else {
@@ -161,7 +164,7 @@ class Draft {
   #addMember(id: bigint, isLearner: boolean): void {
     (isLearner ? this.config.learners : this.config.voters.incoming).add(id);
     const { lastIndex, maxInflightCount, maxInflightBytes } = this.#base;
-    // A new member counts as recently active: it could not answer before the next check of the quorum.
+    // A new member counts as recently active, because it may have no chance to respond before the next quorum check.
     this.progress.set(
       new Progress(id, 0, Math.max(lastIndex, 1), new Inflights(maxInflightCount, maxInflightBytes), isLearner, true),
     );

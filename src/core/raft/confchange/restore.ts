@@ -12,7 +12,7 @@ import { type ChangerBase, type ConfChangeResult, enterJoint, simple } from "./c
 const parts = (type: ConfChangeType, ids: readonly bigint[]): ConfChangeSingle[] =>
   ids.map((nodeId) => ({ type, nodeId }));
 
-/** The configuration of a ConfState; the base must be an empty one. */
+/** Builds the configuration that `state` describes. `base` must be an empty configuration. */
 export function restore(base: ChangerBase, state: ConfState): ConfChangeResult {
   const incoming = [
     ...parts(ConfChangeType.ConfChangeRemoveNode, state.votersOutgoing),
@@ -35,7 +35,7 @@ function oneByOne(base: ChangerBase, changes: readonly ConfChangeSingle[]): Conf
   return result;
 }
 
-/** True when both describe the same configuration, in whatever order. */
+/** True if both ConfStates describe the same configuration. The order of the IDs is ignored. */
 export function equivalentConfStates(a: ConfState, b: ConfState): boolean {
   const same = (x: readonly bigint[], y: readonly bigint[]): boolean =>
     x.length === y.length && new IdSet(x).toString() === new IdSet(y).toString();

@@ -2,7 +2,7 @@
  * A small set of node IDs, kept sorted. Groups have a handful of members, so scanning an array beats hashing bigints.
  */
 export class IdSet {
-  /** Ascending, without repetition; not to be changed from outside. */
+  /** The IDs in ascending order, without duplicates. Callers must not modify the array. */
   readonly ids: bigint[];
 
   constructor(ids: Iterable<bigint> = []) {

@@ -1,10 +1,10 @@
-/** Decisions by two majorities at once (Raft thesis, 4.3): what one half refuses, both refuse. */
+/** Joint consensus (Raft thesis, 4.3): a decision needs a majority of both the incoming and the outgoing voters. */
 import { type AckedIndexer, MajorityConfig } from "./majority.ts";
 import { VoteResult } from "./vote-result.ts";
 
 export class JointConfig {
   readonly incoming: MajorityConfig;
-  /** Empty unless the configuration is joint. */
+  /** The voters of the old configuration. Empty unless the configuration is joint. */
   readonly outgoing: MajorityConfig;
 
   constructor(incoming: MajorityConfig = new MajorityConfig(), outgoing: MajorityConfig = new MajorityConfig()) {
@@ -16,7 +16,7 @@ export class JointConfig {
     return new JointConfig(this.incoming.clone(), this.outgoing.clone());
   }
 
-  /** The voters of both halves. */
+  /** Returns the union of the incoming and outgoing voters. */
   ids(): MajorityConfig {
     const all = this.incoming.clone();
     for (const id of this.outgoing.ids) all.add(id);

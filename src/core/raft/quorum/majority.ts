@@ -2,20 +2,24 @@
  * Decisions by a majority of a set of voters.
  *
  * The committed index of n voters is the highest index that floor(n/2)+1 of them have acknowledged: sort the
- * acknowledged indexes ascending (0 for silence) and take the one at position n - (floor(n/2)+1). Example: 2, 5, 7 ->
- * 5. The empty set agrees to everything (index infinity, vote won), so that a joint configuration with an empty half
- * acts like its other half. Keeps the behaviour of quorum/majority.go (etcd-io/raft v3.7.0).
+ * acknowledged indexes in ascending order (0 for a voter that has not responded) and take the one at position n -
+ * (floor(n/2)+1). For example, 2, 5, 7 yields 5. The empty set agrees to everything (infinite index, vote won), so that
+ * a joint configuration with an empty half acts like its other half. Keeps the behaviour of quorum/majority.go
+ * (etcd-io/raft v3.7.0).
  */
 import { IdSet } from "./id-set.ts";
 import { VoteResult } from "./vote-result.ts";
 
-/** Who has acknowledged what. */
+/** Looks up the highest index that a voter has acknowledged. */
 export interface AckedIndexer {
-  /** Undefined when the voter has not answered. */
+  /** Returns undefined if the voter has not responded. */
   ackedIndex(voter: bigint): number | undefined;
 }
 
-/** The committed index of the first n numbers, which are sorted in place; Infinity for n = 0. */
+/**
+ * Returns the highest index that a majority of the first `n` elements of `acked` has reached, or Infinity for n = 0.
+ * Sorts those elements in place.
+ */
 export function majorityIndex(acked: number[], n: number): number {
   if (n === 0) return Number.POSITIVE_INFINITY;
   for (let i = 1; i < n; i++) {

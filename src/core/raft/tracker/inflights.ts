@@ -1,6 +1,6 @@
 /**
- * The window of append messages that a follower has not acknowledged, in a ring that grows on demand.
- * Indexes are added in ascending order. The byte limit is soft: the message that crosses it still goes out.
+ * The window of append messages that a follower has not acknowledged, in a ring buffer that grows on demand. Indexes
+ * are added in ascending order. The byte limit is soft: the message that exceeds it is still sent.
  */
 import { assert } from "../../../base/assert.ts";
 
@@ -14,7 +14,7 @@ export class Inflights {
   #indexes: number[];
   #sizes: number[];
 
-  /** At most maxCount messages of together maxBytes bytes (0: no byte limit). */
+  /** The window holds at most maxCount messages and maxBytes bytes in total (0: no byte limit). */
   constructor(maxCount: number, maxBytes: number) {
     this.#start = 0;
     this.#count = 0;
@@ -33,12 +33,12 @@ export class Inflights {
     return this.#bytes;
   }
 
-  /** True when nothing more may be sent for now. */
+  /** True if the window is full, so that no more entries may be sent. */
   full(): boolean {
     return this.#count === this.#maxCount || (this.#maxBytes !== 0 && this.#bytes >= this.#maxBytes);
   }
 
-  /** A message that ends at this index goes out; not allowed when full. */
+  /** Records a sent message whose last entry has this index. The window must not be full. */
   add(index: number, bytes: number): void {
     assert(!this.full(), "cannot add into a Full inflights");
     if (this.#count === this.#indexes.length) this.#grow();
@@ -50,7 +50,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** The follower has everything up to this index. */
+  /** Removes the messages that the follower has acknowledged: those that end at or before `index`. */
   freeUpTo(index: number): void {
     while (this.#count > 0 && this.#indexes[this.#start]! <= index) {
       this.#bytes -= this.#sizes[this.#start]!;

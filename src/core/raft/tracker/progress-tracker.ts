@@ -1,7 +1,7 @@
 /**
- * Membership, the progress of each member and the votes of the running election.
- * The voters' Progress objects are kept in two arrays beside the map, so that finding the committed index (once per
- * acknowledgement) touches neither bigints nor maps.
+ * Tracks the configuration, the progress of each member and the votes of the current election.
+ * The voters' Progress objects are also kept in two arrays, so that computing the commit index (once per
+ * acknowledgement) needs no bigint comparisons or map lookups.
  */
 import { assert } from "../../../base/assert.ts";
 import { majorityIndex } from "../quorum/majority.ts";
@@ -35,7 +35,7 @@ export class ProgressTracker {
     return this.#config;
   }
 
-  /** Members ascending by ID. */
+  /** The progress of all members, in ascending ID order. */
   get members(): readonly Progress[] {
     return this.#progress.list;
   }
@@ -48,7 +48,7 @@ export class ProgressTracker {
     return this.#progress.get(id);
   }
 
-  /** Switches to another configuration; both objects belong to the tracker from now on. */
+  /** Switches to another configuration. The tracker takes ownership of both arguments. */
   use(config: TrackerConfig, progress: ProgressMap): void {
     const find = (id: bigint): Progress => {
       const found = progress.get(id);
@@ -65,17 +65,20 @@ export class ProgressTracker {
     return new Inflights(this.maxInflightCount, this.maxInflightBytes);
   }
 
-  /** True when this member's own word is a quorum. Not that of a leader which was removed, though one voter be left. */
+  /**
+   * True if `id` is the only voter, and so is a quorum by itself. A count of one voter is not enough, because the
+   * leader may have been removed.
+   */
   isOnlyVoter(id: bigint): boolean {
     return this.#incoming.length === 1 && this.#outgoing.length === 0 && this.#incoming[0]!.id === id;
   }
 
-  /** Of the incoming configuration. */
+  /** The number of voters in the incoming configuration. */
   get voterCount(): number {
     return this.#incoming.length;
   }
 
-  /** Highest index that a quorum has. */
+  /** Highest index that a quorum has acknowledged. */
   committed(): number {
     const incoming = this.#matchOf(this.#incoming);
     if (this.#outgoing.length === 0) return incoming;
@@ -100,7 +103,7 @@ export class ProgressTracker {
     this.votes.clear();
   }
 
-  /** Records a vote; the first one of each member counts. */
+  /** Records a vote. Only the first vote of each member counts. */
   recordVote(id: bigint, granted: boolean): void {
     if (!this.votes.has(id)) this.votes.set(id, granted);
   }

@@ -1,9 +1,9 @@
 /**
- * What the leader knows about one member and how it sends to it.
+ * The leader's view of one follower's log, and the state of replication to that follower.
  *
- *   Probe      position unknown: one append at a time, at most one per heartbeat when unanswered
- *   Replicate  steady: appends are sent ahead of the acknowledgements, as far as the inflights allow
- *   Snapshot   too far behind: a snapshot is under way, appends wait
+ *   Probe      match index unknown: one append at a time, at most one per heartbeat if there is no response
+ *   Replicate  normal operation: appends are pipelined, up to the size of the inflight window
+ *   Snapshot   too far behind: a snapshot is being sent, and appends are paused
  *
  * Invariant: 0 <= match < next. In Snapshot: next === pendingSnapshot + 1.
  * Keeps the behaviour of tracker/progress.go (etcd-io/raft v3.7.0).
@@ -16,25 +16,27 @@ export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState];
 
 const STATE_NAMES = ["StateProbe", "StateReplicate", "StateSnapshot"] as const;
 
-/** Name as etcd prints it. */
+/** Returns the name of the state as etcd prints it. */
 export function progressStateName(state: ProgressState): string {
   return STATE_NAMES[state];
 }
 
 export class Progress {
   readonly id: bigint;
-  /** The member's log equals ours up to here. */
+  /** Highest index up to which the follower's log is known to match the leader's. */
   match: number;
   /** Next index to send. */
   next: number;
-  /** Highest commit index sent; falls back when the member rejects or is probed again. */
+  /**
+   * Highest commit index sent to the follower. It is lowered when the follower rejects an append or is probed again.
+   */
   sentCommit: number;
   state: ProgressState;
-  /** Index of the snapshot under way, else 0. */
+  /** Index of the snapshot that is being sent, or 0. */
   pendingSnapshot: number;
-  /** Heard from since the last check of the quorum. */
+  /** True if the follower has responded since the last quorum check. */
   recentActive: boolean;
-  /** No appends until the next heartbeat answer or acknowledgement. */
+  /** True while appends are paused until the next heartbeat response or acknowledgement. */
   appendFlowPaused: boolean;
   inflights: Inflights;
   isLearner: boolean;
@@ -59,7 +61,7 @@ export class Progress {
     this.isLearner = isLearner;
   }
 
-  /** A copy that shares the inflights with this one, or carries the given ones. */
+  /** Returns a copy. It shares this object's Inflights unless another is passed. */
   clone(inflights: Inflights = this.inflights): Progress {
     const copy = new Progress(this.id, this.match, this.next, inflights, this.isLearner, this.recentActive);
     copy.sentCommit = this.sentCommit;
@@ -69,7 +71,7 @@ export class Progress {
     return copy;
   }
 
-  /** Forgets everything but identity and role: a new term starts. */
+  /** Resets everything except `id` and `isLearner`, on a change of role or term. */
   reset(match: number, next: number, inflights: Inflights): void {
     this.match = match;
     this.next = next;
@@ -88,7 +90,7 @@ export class Progress {
     this.inflights.reset();
   }
 
-  /** Back to probing, from behind the snapshot if one was under way. */
+  /** Switches to StateProbe. If a snapshot was being sent, probing starts after its index. */
   becomeProbe(): void {
     const pendingSnapshot = this.state === ProgressState.StateSnapshot ? this.pendingSnapshot : 0;
     this.#become(ProgressState.StateProbe);
@@ -108,7 +110,7 @@ export class Progress {
     this.sentCommit = snapshotIndex;
   }
 
-  /** An append with this many entries of this many payload bytes goes out. */
+  /** Records that an append with `count` entries and `bytes` payload bytes was sent. */
   sentEntries(count: number, bytes: number): void {
     switch (this.state) {
       case ProgressState.StateReplicate:
@@ -116,7 +118,7 @@ export class Progress {
           this.next += count;
           this.inflights.add(this.next - 1, bytes);
         }
-        // With a full window this append was the probe that keeps the flow alive.
+        // Pause if the inflight window is full. This also applies after the empty append that probes a full window.
         this.appendFlowPaused = this.inflights.full();
         return;
       case ProgressState.StateProbe:
@@ -132,7 +134,7 @@ export class Progress {
     return commit > this.sentCommit && this.sentCommit < this.next - 1;
   }
 
-  /** The member acknowledges an index; false when it told us before. */
+  /** Records the follower's acknowledgement of `index`. Returns false if it had already acknowledged that index. */
   maybeUpdate(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -142,15 +144,15 @@ export class Progress {
   }
 
   /**
-   * The member rejects the append behind `rejected` and hints at the position that may match.
-   * False when the rejection is outdated; else `next` is lowered.
+   * Handles a rejected append. `rejected` is the index that preceded its entries, and `matchHint` is where the
+   * follower's log may match. Lowers `next`, or returns false if the rejection is stale.
    */
   maybeDecreaseTo(rejected: number, matchHint: number): boolean {
     if (this.state === ProgressState.StateReplicate) {
       if (rejected <= this.match) return false;
       this.next = this.match + 1;
     } else {
-      // Probes go out one at a time, so an answer to anything but the last one is old.
+      // Probes are sent one at a time, so a response to any but the last probe is stale.
       if (this.next - 1 !== rejected) return false;
       this.next = Math.max(Math.min(rejected, matchHint + 1), this.match + 1);
       this.appendFlowPaused = false;
@@ -180,7 +182,7 @@ export class Progress {
 
 /** The members' progress, sorted by ID. Lookups scan: groups are small and bigints hash slowly. */
 export class ProgressMap {
-  /** Ascending by ID; not to be changed from outside. */
+  /** The progress objects in ascending ID order. Callers must not modify the array. */
   readonly list: Progress[];
 
   constructor(list: Progress[] = []) {

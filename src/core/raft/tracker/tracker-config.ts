@@ -1,9 +1,10 @@
 /**
- * The active membership. Voters decide, learners only receive; while joint, two sets of voters must agree.
+ * The active configuration: the voters, and the learners, which receive entries but do not count for a quorum. A joint
+ * configuration has two sets of voters that must both agree.
  *
- * Invariants: learners and voters (of either half) do not meet; learnersNext is part of the outgoing voters and empty
- * unless joint: such a member stays a voter until the joint configuration is left (example: demoting 3 of (1 2 3) gives
- * voters=(1 2)&&(1 2 3) learners_next=(3), then voters=(1 2) learners=(3)).
+ * Invariants: no learner is a voter in either half. learnersNext is a subset of the outgoing voters, and is empty
+ * unless the configuration is joint. Its members remain voters until the joint configuration is left. For example,
+ * demoting 3 of (1 2 3) yields voters=(1 2)&&(1 2 3) learners_next=(3), then voters=(1 2) learners=(3).
  */
 import { JointConfig } from "../quorum/joint.ts";
 import { MajorityConfig } from "../quorum/majority.ts";
@@ -11,7 +12,7 @@ import type { ConfState } from "../types.ts";
 
 export class TrackerConfig {
   readonly voters: JointConfig;
-  /** True: raft leaves the joint configuration by itself. */
+  /** True if raft leaves the joint configuration automatically. */
   autoLeave: boolean;
   readonly learners: MajorityConfig;
   readonly learnersNext: MajorityConfig;
