@@ -1,4 +1,4 @@
-/** The Auth and Cluster services over the real state machine, without log and network. */
+/** Tests the Auth and Cluster services against the real state machine, without a Raft log or a network. */
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { FakeCall } from "../../../test/support/fake-call.ts";
@@ -56,7 +56,7 @@ const authServer: AuthServer = {
   hashPassword: async (password) => base64(utf8(`h(${password})`)),
 };
 
-test("a login that takes long is told as any other call is", async () => {
+test("a slow login is reported like any other slow call", async () => {
   let nowMs = 0;
   const slowMs: number[] = [];
   const timing = {
@@ -129,7 +129,7 @@ async function addRoot(): Promise<void> {
   caller = { username: "root", revision: store.revision };
 }
 
-test("names that no bucket takes are refused before they are in the log", async () => {
+test("user and role names that are too long to store are rejected before they are proposed", async () => {
   const tooLarge = "etcdserver: request is too large";
   const name = "n".repeat(32769);
   assert.equal(
@@ -140,12 +140,12 @@ test("names that no bucket takes are refused before they are in the log", async 
   assert.deepEqual(proposals, []);
 });
 
-test("all seventeen methods of the service are there", () => {
+test("the Auth service has all seventeen methods", () => {
   assert.equal(authMethods(gate, authServer).size, 17);
   assert.equal(clusterMethods(gate, clusterServer).size, 5);
 });
 
-test("passwords are proposed as hashes, and not at all for users without one", async () => {
+test("passwords are proposed as hashes, and omitted for no-password users", async () => {
   await addRoot();
   assert.ok(
     proposals.every((text) => !text.includes("pw")),
@@ -161,7 +161,7 @@ test("passwords are proposed as hashes, and not at all for users without one", a
   assert.ok(proposals.every((text) => !text.includes("pw") && !text.includes("sesame")));
 });
 
-test("responses carry the server's header and what was asked for", async () => {
+test("Auth responses carry the server's header and the requested data", async () => {
   await addRoot();
   const add = rpc.AuthRoleAddRequest;
   assert.deepEqual(await call("RoleAdd", add, { name: "r" }, rpc.AuthRoleAddResponse), { header });
@@ -177,7 +177,7 @@ test("responses carry the server's header and what was asked for", async () => {
   assert.deepEqual(user, { header, roles: ["root"] });
 });
 
-test("a login does not identify its caller: an old token sent along does no harm", async () => {
+test("Authenticate ignores an old token that the client sends along", async () => {
   const login = (password: string) =>
     call("Authenticate", rpc.AuthenticateRequest, { name: "a", password }, rpc.AuthenticateResponse);
   assert.deepEqual(await login("right"), { header, token: "token of a" });
@@ -185,7 +185,7 @@ test("a login does not identify its caller: an old token sent along does no harm
   assert.equal(identified, 0);
 });
 
-test("members may see themselves and their roles, the rest is for administrators", async () => {
+test("a user may read its own account and roles, and only administrators may read others", async () => {
   await addRoot();
   await call("UserAdd", rpc.AuthUserAddRequest, { name: "foo" }, rpc.AuthUserAddResponse);
   await call("RoleAdd", rpc.AuthRoleAddRequest, { name: "own" }, rpc.AuthRoleAddResponse);
@@ -207,7 +207,7 @@ test("members may see themselves and their roles, the rest is for administrators
   assert.equal(anonymous, "etcdserver: user name is empty");
 });
 
-test("members are added with the ID that etcd would give, and headers carry no revision", async () => {
+test("MemberAdd assigns the same ID as etcd, and Cluster response headers carry no revision", async () => {
   const added = await call(
     "MemberAdd",
     rpc.MemberAddRequest,
@@ -238,7 +238,7 @@ test("members are added with the ID that etcd would give, and headers carry no r
   assert.deepEqual(clusterCalls.slice(2), ["remove 5", "update 5 as it comes", "promote 5", "read"]);
 });
 
-test("changing members is for administrators, listing them for any user", async () => {
+test("membership changes need an administrator, and MemberList needs any user", async () => {
   await addRoot();
   await call("UserAdd", rpc.AuthUserAddRequest, { name: "foo" }, rpc.AuthUserAddResponse);
   caller = { username: "foo", revision: store.revision };

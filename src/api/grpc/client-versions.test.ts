@@ -18,7 +18,7 @@ test("calls are counted by type and client version", () => {
   );
 });
 
-test("a client that names another version with every call does not fill the memory", () => {
+test("the number of counted versions is bounded if a client sends a new one with every call", () => {
   const versions = new ClientVersions();
   for (let i = 0; i < 10_000; i++) versions.count("unary", `v${i}`);
   const counted = [...versions];
@@ -26,7 +26,7 @@ test("a client that names another version with every call does not fill the memo
   assert.deepEqual(counted.at(-1), { version: "other", type: "unary", calls: 9900 });
 });
 
-test("nor does one whose version is a megabyte long, on this page of metrics and all later ones", () => {
+test("a megabyte-long client version does not become a metric label", () => {
   const versions = new ClientVersions();
   versions.count("unary", "v".repeat(1 << 20));
   assert.deepEqual([...versions], [{ version: "other", type: "unary", calls: 1 }]);

@@ -5,7 +5,7 @@ import { etcdError } from "../../base/errors/etcd-error.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { HealthService } from "./health.ts";
 
-test("a watch that was refused is forgotten", () => {
+test("a rejected health Watch is not retained", () => {
   const service = new HealthService(SILENT_LOGGER);
   const method = service.methods(new OpenGate()).get("/grpc.health.v1.Health/Watch")!;
   assert.ok(method.kind === "stream");
@@ -20,7 +20,7 @@ test("a watch that was refused is forgotten", () => {
   assert.equal(watching.error?.message, "etcdserver: server stopped");
 });
 
-test("a member that refuses its clients, as a learner does, does not tell a load balancer that it serves", () => {
+test("a member that rejects client calls, such as a learner, does not report SERVING", () => {
   const gate = new OpenGate();
   gate.refusal = etcdError("NotSupportedForLearner");
   for (const [path, method] of new HealthService(SILENT_LOGGER).methods(gate)) {

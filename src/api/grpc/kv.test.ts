@@ -20,7 +20,7 @@ const READS: Readonly<Record<string, Uint8Array>> = {
 };
 
 for (const [name, request] of Object.entries(READS)) {
-  test(`${name}: who reads is known as of the time of the answer, also when users change while the read waits`, () => {
+  test(`${name}: the caller is identified after the read's wait, so a user change during the wait is seen`, () => {
     const gate = new OpenGate();
     const waiting: (() => void)[] = [];
     const callers: (AuthInfo | undefined)[] = [];
@@ -51,7 +51,7 @@ for (const [name, request] of Object.entries(READS)) {
   });
 }
 
-test("transactions that wait, for their caller or to be read, are not changed by what arrives next", () => {
+test("transactions that wait for authentication or a read index survive reuse of the receive buffer", () => {
   const waiting: (() => void)[] = [];
   const seen: Uint8Array[] = [];
   const gate = new OpenGate();

@@ -22,10 +22,10 @@ class World {
   readonly streams = new OpenStreams();
   revision = 1;
   nowMs = 0;
-  /** Asked for. */
+  /** The callbacks scheduled for the next event-loop iteration. */
   readonly turns: (() => void)[] = [];
   readonly renewals: { id: bigint; settle: RenewSettle }[] = [];
-  /** Renewals are settled at once with this, or collected. */
+  /** The result with which renewals complete immediately. If undefined, they are collected in `renewals`. */
   ttl: number | EtcdError | undefined = 60;
   readonly server: LeaseServer = {
     header: () => ResponseHeader.create({ clusterId: 1n, memberId: 2n, revision: this.revision, raftTerm: 3 }),
@@ -72,7 +72,7 @@ const replies = (call: FakeCall): string[] =>
     return `${id}:${ttl}@${header!.revision}`;
   });
 
-test("grant and revoke answer what the server says, and only users pass", async () => {
+test("LeaseGrant and LeaseRevoke return the server's response, and require a user", async () => {
   const w = new World();
   const granted = await w.unary("LeaseGrant", LeaseGrantRequest.encode({ id: -5n, ttl: 30 }));
   assert.deepEqual(LeaseGrantResponse.decode(granted.sent[0]!), {
@@ -89,7 +89,7 @@ test("grant and revoke answer what the server says, and only users pass", async 
   }
 });
 
-test("a caller without a token is identified as nobody, and may then neither grant, revoke nor ask for a time", async (t) => {
+test("a caller without a token cannot grant, revoke or query a lease", async (t) => {
   const w = new World();
   t.mock.method(w.gate, "requireUser", () => {
     throw etcdError("UserEmpty");
@@ -98,7 +98,7 @@ test("a caller without a token is identified as nobody, and may then neither gra
     assert.equal((await w.unary(name, EMPTY_BYTES)).error?.message, "etcdserver: user name is empty", name);
 });
 
-test("time to live is -1 for a lease that is not there; other errors go through", async () => {
+test("LeaseTimeToLive returns -1 for a missing lease, and passes other errors on", async () => {
   const w = new World();
   const reply = async (id: bigint) => {
     const call = await w.unary("LeaseTimeToLive", LeaseTimeToLiveRequest.encode({ id }));
@@ -111,7 +111,7 @@ test("time to live is -1 for a lease that is not there; other errors go through"
   assert.equal((await w.unary("LeaseLeases", new Uint8Array(0))).error?.code, 7);
 });
 
-test("keepalives are answered in order, each with the header of its start; a missing lease has ttl 0", () => {
+test("keepalive responses are in order, each has the header from before its renewal, and a missing lease has TTL 0", () => {
   const w = new World();
   const call = w.keepAlive();
   renew(call, 1n);
@@ -132,7 +132,7 @@ test("keepalives are answered in order, each with the header of its start; a mis
   assert.equal(call.error, undefined);
 });
 
-/** A stream whose renewals wait for the test. */
+/** Opens a stream whose renewals stay pending until the test completes them. */
 function waitingCall(ids: readonly bigint[]): { w: World; call: FakeCall } {
   const w = new World();
   w.ttl = undefined;
@@ -141,7 +141,7 @@ function waitingCall(ids: readonly bigint[]): { w: World; call: FakeCall } {
   return { w, call };
 }
 
-test("different leases of a stream are renewed side by side, up to a limit, and answered in order", () => {
+test("a stream's different leases are renewed concurrently, up to a limit, and the responses are in order", () => {
   const { w, call } = waitingCall(Array.from({ length: 200 }, (_, i) => BigInt(i + 1)));
   assert.equal(w.renewals.length, 128);
   w.renewals[1]!.settle(7, undefined);
@@ -153,7 +153,7 @@ test("different leases of a stream are renewed side by side, up to a limit, and 
   assert.deepEqual([replies(call), call.error], [["3:9@1"], etcdError("PermissionDenied")]);
 });
 
-test("answers that have waited long behind another are made anew: clients count a TTL from its arrival", () => {
+test("a lease is renewed again if its response waited long for an earlier one", () => {
   const { w, call } = waitingCall([1n, 2n, 3n]);
   call.onHalfClose!();
   for (const { settle } of w.renewals.splice(1)) settle(5, undefined);
@@ -164,7 +164,7 @@ test("answers that have waited long behind another are made anew: clients count 
   assert.deepEqual([replies(call), call.ended], [["2:0@1", "3:0@1"], true]);
 });
 
-test("an answer that has waited long for the client to read is made anew", () => {
+test("a lease is renewed again if its response waited long for the client to read", () => {
   const { w, call } = waitingCall([1n, 2n]);
   call.room = 1;
   for (const { settle } of w.renewals.splice(0)) settle(5, undefined);
@@ -175,7 +175,7 @@ test("an answer that has waited long for the client to read is made anew", () =>
 
 const HUNDRED = Array.from({ length: 100 }, (_, i) => BigInt(i + 1));
 
-test("a request takes three renewals at most, though each answer waits for a slow one", () => {
+test("a keepalive request causes at most three renewals, even if every response waits for a slow one", () => {
   const { w, call } = waitingCall(HUNDRED);
   let renewals = 0;
   while (w.renewals.length > 0) {
@@ -188,13 +188,13 @@ test("a request takes three renewals at most, though each answer waits for a slo
   assert.deepEqual([call.sent.length, renewals], [100, 100 + 99 + 98]);
 });
 
-test("a member with many renewals under way takes one at a time from each stream", () => {
+test("a member with many pending renewals runs only one at a time per stream", () => {
   const { w } = waitingCall([]);
   for (const call of HUNDRED.map(() => w.keepAlive())) for (const id of HUNDRED) renew(call, id);
   assert.equal(w.renewals.length, 1000 + 90);
 });
 
-test("callers are identified one after the other; nothing is renewed behind a refusal or a cancel", (t) => {
+test("keepalive callers are identified one at a time, and nothing is renewed after a rejection or cancellation", (t) => {
   for (const refusal of [etcdError("InvalidAuthToken"), undefined]) {
     const { w, call } = waitingCall([]);
     const { mock } = t.mock.method(w.gate, "identify", () => undefined);
@@ -206,7 +206,7 @@ test("callers are identified one after the other; nothing is renewed behind a re
   }
 });
 
-test("thousands of keepalives that waited for the client to read are answered over many turns, in order", () => {
+test("thousands of queued keepalives are served in order, over many event-loop iterations", () => {
   const w = new World();
   const call = w.keepAlive();
   call.room = 1;
@@ -236,7 +236,7 @@ test("thousands of keepalives that waited for the client to read are answered ov
   assert.equal(call.ended, true);
 });
 
-test("a keepalive stream fails with what the renewal fails with, and is silent after a cancel", () => {
+test("a keepalive stream fails with the renewal's error, and sends nothing after a cancellation", () => {
   const w = new World();
   w.ttl = etcdError("NotPrimaryLessor");
   const call = w.keepAlive();
@@ -255,7 +255,7 @@ test("a keepalive stream fails with what the renewal fails with, and is silent a
   assert.equal(w.keepAlive().error?.code, 9);
 });
 
-test("a member that stops ends keepalive streams, and those that are opened later; ended ones are not touched", () => {
+test("a stopping member fails current and future keepalive streams, and leaves finished ones alone", () => {
   const w = new World();
   const [open, halfClosed, cancelled] = [w.keepAlive(), w.keepAlive(), w.keepAlive()];
   halfClosed.onHalfClose!();
@@ -271,7 +271,7 @@ test("a member that stops ends keepalive streams, and those that are opened late
   assert.deepEqual(replies(open), []);
 });
 
-test("a client that does not read its keepalives is neither sent to nor read from without bound", () => {
+test("a keepalive stream applies back-pressure in both directions to a client that does not read", () => {
   const w = new World();
   const call = w.keepAlive();
   call.room = 1;
@@ -287,7 +287,7 @@ test("a client that does not read its keepalives is neither sent to nor read fro
   );
 });
 
-test("renewals that wait for a client which does not read count against its memory until they are begun", (t) => {
+test("queued keepalive requests are charged to the client's memory until their renewals start", (t) => {
   const w = new World();
   const call = w.keepAlive();
   const charged = t.mock.method(call.charge, "set").mock;

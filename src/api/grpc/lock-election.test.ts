@@ -35,7 +35,7 @@ import { HubWatch } from "./local-watch.ts";
 import { lockMethods } from "./lock.ts";
 import { WatchService } from "./watch.ts";
 
-/** As much of a key space as the services use, over the history that the hub watches. */
+/** A minimal key space for the lock and election services, backed by the history that the watch hub reads. */
 class World implements LocalKv {
   readonly history = new EventHistory();
   readonly hub = new WatchHub(this.history);
@@ -54,7 +54,7 @@ class World implements LocalKv {
   });
   readonly methods = new Map([...lockMethods(this.gate, this), ...electionMethods(this.gate, this)]);
   failing: EtcdError | undefined;
-  /** What watches are told when they are checked again. */
+  /** The error that watches get when their permissions are checked again. */
   refusal: EtcdError | undefined;
 
   #header(): ResponseHeader {
@@ -128,7 +128,7 @@ class World implements LocalKv {
     }
     return call;
   }
-  /** Everything that can happen has happened. */
+  /** Runs all pending asynchronous work. */
   async settle(): Promise<void> {
     do {
       await new Promise((resolve) => {
@@ -155,7 +155,7 @@ const lockOf = (call: FakeCall): string => {
   return `${latin1(key)}@${header!.revision}`;
 };
 
-test("a lock goes to the waiters in the order in which they came", async () => {
+test("a lock is granted to waiters in arrival order", async () => {
   const w = new World();
   const first = await w.run(LOCK, LockRequest.encode({ name, lease: 0x10n }));
   assert.equal(lockOf(first), "n/10@2");
@@ -171,13 +171,13 @@ test("a lock goes to the waiters in the order in which they came", async () => {
   assert.equal(w.hub.streamCount, 0);
 });
 
-test("one session takes its lock again at once; a negative lease prints as in Go", async () => {
+test("a session reacquires its own lock immediately, and a negative lease ID is formatted as in Go", async () => {
   const w = new World();
   assert.equal(lockOf(await w.run(LOCK, LockRequest.encode({ name, lease: -31n }))), "n/-1f@2");
   assert.equal(lockOf(await w.run(LOCK, LockRequest.encode({ name, lease: -31n }))), "n/-1f@2");
 });
 
-test("a waiter who goes away leaves the line; one whose lease ended is told so", async () => {
+test("a waiter that disconnects loses its key, and one whose lease has expired gets an error", async () => {
   const w = new World();
   await w.run(LOCK, LockRequest.encode({ name, lease: 0x10n }));
   const gone = await w.run(LOCK, LockRequest.encode({ name, lease: 0x20n }));
@@ -192,7 +192,7 @@ test("a waiter who goes away leaves the line; one whose lease ended is told so",
   assert.deepEqual([expired.error?.code, expired.error?.message], [2, "mutex: session is expired"]);
 });
 
-test("a waiter whose key was deleted and written again waits at the new place", async () => {
+test("a waiter whose key was deleted and recreated waits at its new position", async () => {
   const w = new World();
   await w.run(LOCK, LockRequest.encode({ name, lease: 0x10n }));
   const early = await w.run(LOCK, LockRequest.encode({ name, lease: 0x20n }));
@@ -205,7 +205,7 @@ test("a waiter whose key was deleted and written again waits at the new place", 
   assert.deepEqual([lockOf(early), lockOf(late)], ["n/20@8", "n/20@8"]);
 });
 
-test("who goes away while its key is written, and asks again, has its place", async () => {
+test("a client that disconnects while its key is being written keeps its position when it retries", async () => {
   const w = new World();
   const asks: [path: string, request: (lease: bigint) => Uint8Array][] = [
     [LOCK, (lease) => LockRequest.encode({ name, lease })],
@@ -226,7 +226,7 @@ test("who goes away while its key is written, and asks again, has its place", as
   }
 });
 
-test("who stops waiting and asks again at once keeps its place, however the two calls overlap", async () => {
+test("a client that cancels and retries immediately keeps its position, however the two calls overlap", async () => {
   const w = new World();
   const asks: [path: string, request: (lease: bigint) => Uint8Array][] = [
     [LOCK, (lease) => LockRequest.encode({ name, lease })],
@@ -251,7 +251,7 @@ test("who stops waiting and asks again at once keeps its place, however the two 
   }
 });
 
-test("of several calls that wait with one lease the last to go away takes the key along", async () => {
+test("if several calls wait with one lease, the last one to leave deletes the key", async () => {
   for (const path of [LOCK, `${ELECTION}Campaign`]) {
     const w = new World();
     await w.run(path, LockRequest.encode({ name, lease: 0x10n }));
@@ -260,7 +260,7 @@ test("of several calls that wait with one lease the last to go away takes the ke
     waiting[0]!.cancel();
     await w.settle();
     assert.equal(w.keys(), "n/10 n/20");
-    // Its key is found, not written: the duty of the first to leave is now the last one's.
+    // This call finds the existing key instead of writing it. As the last to leave, it must still delete the key.
     const late = w.start(path, request);
     waiting[1]!.cancel();
     late.cancel();
@@ -269,7 +269,7 @@ test("of several calls that wait with one lease the last to go away takes the ke
   }
 });
 
-test("errors below a lock come with code Unknown, and a compaction ends the waiting", async () => {
+test("Lock reports underlying errors with code Unknown, and a compaction aborts the wait", async () => {
   const w = new World();
   const missing = await w.run(LOCK, LockRequest.encode({ name, lease: 0x99n }));
   assert.deepEqual([missing.error?.code, missing.error?.message], [2, "etcdserver: requested lease not found"]);
@@ -280,7 +280,7 @@ test("errors below a lock come with code Unknown, and a compaction ends the wait
   const waiter = w.start(LOCK, LockRequest.encode({ name, lease: 0x20n }));
   for (let i = 0; i < 20; i++) await Promise.resolve();
   assert.equal(w.hub.watcherCount, 1);
-  // A snapshot arrives whose history begins after the watch's.
+  // Install a snapshot whose history starts after the watch's revision.
   for (let i = 0; i < 5; i++) w.history.write([{ key: "z", value: String(i) }]);
   w.history.compact(w.history.revision);
   w.hub.restore();
@@ -297,7 +297,7 @@ const leaderOf = (call: FakeCall): string => {
   return `${latin1(leader!.key)}@${leader!.rev} lease ${leader!.lease} header ${header!.revision}`;
 };
 
-test("campaign, proclaim, leader and resign follow one another as in etcd", async () => {
+test("Campaign, Proclaim, Leader and Resign behave as in etcd", async () => {
   const w = new World();
   const none = await w.run(`${ELECTION}Leader`, LeaderRequest.encode({ name }));
   assert.deepEqual([none.error?.code, none.error?.message], [2, "election: no leader"]);
@@ -330,7 +330,7 @@ test("campaign, proclaim, leader and resign follow one another as in etcd", asyn
   assert.equal(leaderOf(next), "n/20@4 lease 32 header 4");
 });
 
-test("a candidate whose lease ended while it waited is not told that it leads", async () => {
+test("a candidate whose lease expired while it waited is not elected", async () => {
   const w = new World();
   const campaign = (lease: bigint): Promise<FakeCall> =>
     w.run(`${ELECTION}Campaign`, CampaignRequest.encode({ name, lease, value: name }));
@@ -344,7 +344,7 @@ test("a candidate whose lease ended while it waited is not told that it leads", 
   assert.equal(leaderOf(next), "n/30@4 lease 48 header 4");
 });
 
-test("who asks again with the same lease waits behind those that came before its first call, and only for them", async () => {
+test("a candidate that retries with the same lease waits only for those that preceded its first call", async () => {
   for (const path of [LOCK, `${ELECTION}Campaign`]) {
     const w = new World();
     const ask = (lease: bigint): Promise<FakeCall> => w.run(path, LockRequest.encode({ name, lease }));
@@ -357,7 +357,7 @@ test("who asks again with the same lease waits behind those that came before its
   }
 });
 
-test("a candidate whose key was deleted and written again behind another is not told that it leads", async () => {
+test("a candidate whose key was deleted and recreated after another candidate's is not elected", async () => {
   const w = new World();
   const campaign = (lease: bigint): Promise<FakeCall> =>
     w.run(`${ELECTION}Campaign`, CampaignRequest.encode({ name, lease }));
@@ -371,7 +371,7 @@ test("a candidate whose key was deleted and written again behind another is not 
   assert.deepEqual([early.error?.message, other.sent.length], ["election: not leader", 1]);
 });
 
-test("a candidate who goes away resigns", async () => {
+test("a candidate that disconnects resigns", async () => {
   const w = new World();
   await w.run(`${ELECTION}Campaign`, CampaignRequest.encode({ name, lease: 0x10n, value: utf8("a") }));
   const gone = await w.run(`${ELECTION}Campaign`, CampaignRequest.encode({ name, lease: 0x20n, value: utf8("b") }));
@@ -381,11 +381,11 @@ test("a candidate who goes away resigns", async () => {
   assert.equal(w.hub.streamCount, 0);
 });
 
-test("a candidate who is told that its campaign failed does not lead later", async () => {
+test("a candidate whose campaign failed does not become the leader later", async () => {
   const w = new World();
   w.write("n/10", "");
   const failed = await w.run(`${ELECTION}Campaign`, CampaignRequest.encode({ name, lease: 0x20n }));
-  // A snapshot arrives whose history begins after the watch's.
+  // Install a snapshot whose history starts after the watch's revision.
   for (let i = 0; i < 5; i++) w.history.write([{ key: "z", value: String(i) }]);
   w.history.compact(w.history.revision);
   w.hub.restore();
@@ -407,7 +407,7 @@ for (const [path, reads] of [
   [LOCK, 2],
   [`${ELECTION}Campaign`, 1],
 ] as const) {
-  test(`${path}: who goes away during read ${reads} after its turn came gives its place up`, async () => {
+  test(`${path}: a client that disconnects during read ${reads} after its wait loses its key`, async () => {
     const w = new World();
     w.write("n/10", "");
     const gone = await w.run(path, LockRequest.encode({ name, lease: 0x20n }));
@@ -424,7 +424,7 @@ for (const [path, reads] of [
   });
 }
 
-test("when the member stops, who waits leaves the line and is told; who comes later does not wait", async () => {
+test("when the member stops, waiters lose their keys and get an error, and later calls do not wait", async () => {
   const w = new World();
   await w.run(LOCK, LockRequest.encode({ name, lease: 0x10n }));
   const lock = await w.run(LOCK, LockRequest.encode({ name, lease: 0x20n }));
@@ -441,7 +441,7 @@ test("when the member stops, who waits leaves the line and is told; who comes la
   assert.equal(w.hub.streamCount, 0);
 });
 
-test("observe sends each leader and what it proclaims, at the pace of the reader", async () => {
+test("Observe sends each leader and its proclaimed values, with back-pressure", async () => {
   const w = new World();
   const call = await w.run(`${ELECTION}Observe`, LeaderRequest.encode({ name }));
   const seen = (): string[] =>
@@ -478,7 +478,7 @@ test("observe sends each leader and what it proclaims, at the pace of the reader
   assert.deepEqual([other.ended, w.hub.streamCount], [false, 0]);
 });
 
-test("observe ends when its caller may no longer read what the leader proclaims", async () => {
+test("Observe finishes when its caller loses permission to read the leader's key", async () => {
   const w = new World();
   w.write("n/10", "a");
   const call = await w.run(`${ELECTION}Observe`, LeaderRequest.encode({ name }));
@@ -493,7 +493,7 @@ test("observe ends when its caller may no longer read what the leader proclaims"
   assert.equal(w.hub.streamCount, 0);
 });
 
-test("observe ends with a call that was failed while it read or waited for its client", async () => {
+test("Observe stops if its call is failed during a read or while it waits for the client", async () => {
   const w = new World();
   w.write("n/10", "a");
   const reading = w.start(`${ELECTION}Observe`, LeaderRequest.encode({ name }));
@@ -505,7 +505,7 @@ test("observe ends with a call that was failed while it read or waited for its c
   sending.onMessage!(LeaderRequest.encode({ name }));
   for (const call of [reading, sending]) {
     if (call === sending) await w.settle();
-    // As the gate does when the leader stays away.
+    // Fail the call as the gate does when there is no leader.
     call.onCancel?.();
     call.fail(etcdError("NoLeader"));
   }

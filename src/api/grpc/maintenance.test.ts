@@ -5,7 +5,7 @@ import { FakeCall, OpenGate } from "../../../test/support/fake-call.ts";
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { type MaintenanceServer, maintenanceMethods } from "./maintenance.ts";
 
-test("a snapshot is read no further once its call has failed, as for a client that asked for a leader", async () => {
+test("Snapshot stops reading once its call has failed, as when the client requires a leader", async () => {
   let piecesRead = 0;
   let failWhen = (_pieces: number): void => undefined;
   const closed = new Promise<void>((resolve) => {
@@ -38,7 +38,7 @@ test("a snapshot is read no further once its call has failed, as for a client th
   assert.equal(piecesRead, 3);
 });
 
-test("a learner tells its status and can be defragmented", () => {
+test("a learner serves Status and Defragment", () => {
   class LearnerGate extends OpenGate {
     override admitUnary(_call?: unknown, learnerMay = false) {
       return learnerMay ? undefined : etcdError("NotSupportedForLearner");
@@ -59,7 +59,7 @@ for (const [name, atOnce] of [
   ["HashKV", 2],
   ["Snapshot", 4],
 ] as const) {
-  test(`of many calls of ${name}, ${atOnce} work at once, and those that were given up meanwhile never begin`, async () => {
+  test(`at most ${atOnce} calls of ${name} run concurrently, and those cancelled in the queue never start`, async () => {
     const ends: (() => void)[] = [];
     const work = (): Promise<never> => new Promise((_resolve, reject) => ends.push(() => reject(new Error("done"))));
     const pieces = { [Symbol.asyncIterator]: () => ({ next: work }) };

@@ -61,14 +61,14 @@ const create = (init: Partial<WatchCreateRequest>): Partial<WatchRequest> => ({
   createRequest: WatchCreateRequest.create({ key: utf8("k"), ...init }),
 });
 
-/** The message lies in a buffer that is overwritten as soon as the callback returns. */
+/** Delivers a request in a buffer that is overwritten as soon as the callback returns. */
 function request(call: FakeCall, init: Partial<WatchRequest>): void {
   const message = WatchRequest.encode(WatchRequest.create(init));
   call.onMessage!(message);
   message.fill(0xff);
 }
 
-/** What was sent since the last call, in short. */
+/** Returns a summary of the responses sent since this was last called. */
 function received(call: FakeCall): string[] {
   return call.sent.splice(0).map((bytes) => {
     const m = WatchResponse.decode(bytes);
@@ -103,7 +103,7 @@ test("a watch is created, gets events and is cancelled", () => {
   assert.equal(WatchResponse.decode(call.sent[0]!).header!.raftTerm, 4);
 });
 
-test("after a round of applying, a few events leave at once and many wait for the next turn", () => {
+test("after applying entries, a few events are sent immediately and many wait for the next event-loop iteration", () => {
   const w = new World();
   const call = w.open();
   request(call, create({}));
@@ -119,7 +119,7 @@ test("after a round of applying, a few events leave at once and many wait for th
   assert.equal(received(call).join().match(/k@/g)!.length, 17);
 });
 
-test("a past revision is caught up with in the turns that follow", () => {
+test("a watch from a past revision catches up over the following event-loop iterations", () => {
   const w = new World();
   for (let i = 0; i < 2500; i++) w.put({ key: "k", value: "v" });
   const call = w.open();
@@ -134,7 +134,7 @@ test("a past revision is caught up with in the turns that follow", () => {
   assert.ok(messages.length >= 3, "in slices");
 });
 
-test("a watcher that is behind catches up although each turn brings more changes than a slice reads", () => {
+test("an unsynced watcher catches up even if each iteration adds more changes than one time slice reads", () => {
   const w = new World();
   const write = (): void => w.put(...Array.from({ length: 1500 }, (_, i) => ({ key: `other${i}`, value: "v" })));
   write();
@@ -147,7 +147,7 @@ test("a watcher that is behind catches up although each turn brings more changes
   assert.equal(w.hub.slowWatcherCount, 0);
 });
 
-test("a slow client is not sent to until it drains, and loses nothing", () => {
+test("sending to a slow client pauses until it drains, and no event is lost", () => {
   const w = new World({ queuedBytesMax: 2000 });
   const call = w.open();
   request(call, create({}));
@@ -168,7 +168,7 @@ test("a slow client is not sent to until it drains, and loses nothing", () => {
   );
 });
 
-test("who sends requests and reads no replies is not read from until the replies are gone", () => {
+test("receiving pauses for a client that sends requests but reads no responses", () => {
   const w = new World({ queuedBytesMax: 2000 });
   const call = w.open();
   call.room = 0;
@@ -181,7 +181,7 @@ test("who sends requests and reads no replies is not read from until the replies
   assert.equal(received(call).length, 20);
 });
 
-test("a refused caller gets created and canceled with the status text that etcd gives", () => {
+test("a rejected watch gets a created and canceled response with etcd's status text", () => {
   const w = new World();
   const call = w.open();
   const cases: [EtcdError, string][] = [
@@ -209,7 +209,7 @@ test("a refused caller gets created and canceled with the status text that etcd 
   ]);
 });
 
-test("requests behind a caller who is being verified wait their turn", () => {
+test("watch requests are queued while an earlier request's token is being verified", () => {
   const w = new World();
   const call = w.open();
   w.gate.later = [];
@@ -224,7 +224,7 @@ test("requests behind a caller who is being verified wait their turn", () => {
   assert.deepEqual(received(call), ["0:1 created", "1:1 created", "0:1 canceled"]);
 });
 
-test("a stream takes no more once a request waits behind an unverified caller, and works off its backlog in turns", () => {
+test("a stream pauses receiving during token verification, and handles its backlog over several iterations", () => {
   const w = new World();
   const call = w.open();
   w.gate.later = [];
@@ -242,7 +242,7 @@ test("a stream takes no more once a request waits behind an unverified caller, a
   assert.equal(call.receiving, true);
 });
 
-test("taking a right away ends the watches that needed it, where a server asks for that", () => {
+test("recheckPermissions() cancels the watches that needed a revoked permission", () => {
   const w = new World();
   const call = w.open();
   request(call, create({}));
@@ -259,7 +259,7 @@ test("taking a right away ends the watches that needed it, where a server asks f
   ]);
 });
 
-test("a watch goes on when its caller's token has ended, as long as the caller may read its range", () => {
+test("a watch outlives its caller's token, as long as the caller may read its range", () => {
   const w = new World();
   w.gate.identity = { username: "alice", revision: 5 };
   const call = w.open();
@@ -272,7 +272,7 @@ test("a watch goes on when its caller's token has ended, as long as the caller m
   assert.deepEqual(received(call), ["0:1 created", "0:2 k@2"]);
 });
 
-test("so does a watch that began before its member had applied the enabling of authentication", () => {
+test("a permitted watch continues if it started before its member applied AuthEnable", () => {
   const w = new World();
   const call = w.open();
   request(call, create({}));
@@ -294,12 +294,12 @@ for (const [caller, arrange] of Object.entries<(w: World) => unknown>({
   "an invalid token": (w) => (w.gate.error = etcdError("InvalidAuthToken")),
   "a token that takes time to verify": (w) => (w.gate.later = []),
 }))
-  test(`a stream with ${caller} gets what preceded the enabling of authentication, and is told to resume`, () => {
+  test(`a stream with ${caller} gets the events from before AuthEnable, then an error that makes it resume`, () => {
     const w = new World();
     const call = w.open();
     for (const key of ["k", "idle"]) request(call, create({ key: utf8(key), progressNotify: true }));
     w.put({ key: "k", value: "1" });
-    // It has yet to read the history, which by then has later events.
+    // This watch is still unsynced, and the history will contain later events by the time it catches up.
     request(call, create({ startRevision: 1 }));
     arrange(w);
     w.service.recheckPermissions(5);
@@ -313,7 +313,7 @@ for (const [caller, arrange] of Object.entries<(w: World) => unknown>({
     assert.equal(w.hub.streamCount, 0);
   });
 
-test("progress comes on request, and by itself for watches that asked for it, at an interval with jitter", () => {
+test("progress notifications are sent on request, and periodically with jitter for watches with progress_notify", () => {
   const w = new World();
   const call = w.open();
   request(call, create({}));
@@ -332,7 +332,7 @@ test("progress comes on request, and by itself for watches that asked for it, at
   assert.equal(w.clock.timers, 0);
 });
 
-test("a big response is split for a watch that asked for fragments", () => {
+test("a large response is split for a watch that requested fragments", () => {
   const w = new World();
   const call = w.open();
   request(call, create({ rangeEnd: utf8("l"), fragment: true }));
@@ -347,7 +347,7 @@ test("a big response is split for a watch that asked for fragments", () => {
   assert.deepEqual(received(call), ["0:2 fragment ka@2 kb@2", "0:2 kc@2 kd@2", "1:2 ka@2 kb@2 kc@2 kd@2"]);
 });
 
-test("the fragments of a response wait in the call, which counts them, and the next response in the stream's queue", () => {
+test("a response's fragments are buffered and charged in the call, while the next response stays in the stream's queue", () => {
   const w = new World();
   const call = w.open();
   request(call, create({ rangeEnd: utf8("l"), fragment: true }));
@@ -363,7 +363,7 @@ test("the fragments of a response wait in the call, which counts them, and the n
   assert.deepEqual(received(call), ["0:3 kf@3"]);
 });
 
-test("when all streams together hold too many events, one that is not read takes few more, and loses none", () => {
+test("when all streams together queue too many events, an unread stream queues few more and loses none", () => {
   const w = new World({ totalEventsMax: 10 });
   const [stalled, reading] = [w.open(), w.open()];
   stalled.room = 1;
@@ -396,7 +396,7 @@ test("a deletion of hundreds of thousands of keys is one message", () => {
   assert.equal(more.length, 0);
 });
 
-test("a half-closed stream goes on; a cancelled or malformed one ends its watches", () => {
+test("a half-closed stream keeps its watches, and a cancelled or malformed one loses them", () => {
   const w = new World();
   const call = w.open();
   request(call, create({}));
@@ -420,7 +420,7 @@ test("a half-closed stream goes on; a cancelled or malformed one ends its watche
   assert.deepEqual([w.hub.streamCount, w.hub.watcherCount], [0, 0]);
 });
 
-test("ten thousand watches of one stream are served in turns of a bounded number of messages", () => {
+test("ten thousand watches on one stream are served with a bounded number of messages per iteration", () => {
   const w = new World();
   const call = w.open();
   for (let i = 0; i < 10_000; i++) request(call, create({}));
@@ -435,7 +435,7 @@ test("ten thousand watches of one stream are served in turns of a bounded number
   assert.equal(received(call).length, 10_000);
 });
 
-/** Streams with so many watches of a key each, and nothing left to read. */
+/** Opens `streams` streams with `watches` watches on `key` each, and drains their responses. */
 function watching(w: World, key: string, { streams, watches }: { streams: number; watches: number }): FakeCall[] {
   return Array.from({ length: streams }, () => {
     const call = w.open();
@@ -446,7 +446,7 @@ function watching(w: World, key: string, { streams, watches }: { streams: number
   });
 }
 
-test("an event is sent in the next turn, although other streams have thousands to send", () => {
+test("an event is sent in the next iteration even if other streams have thousands queued", () => {
   const w = new World();
   const busy = watching(w, "busy", { streams: 10, watches: 2000 });
   const [quiet] = watching(w, "quiet", { streams: 1, watches: 1 });
@@ -459,7 +459,7 @@ test("an event is sent in the next turn, although other streams have thousands t
   for (const call of busy) assert.equal(received(call).length, 2000);
 });
 
-test("a stream with thousands of events gets on, although the others could fill each turn", () => {
+test("a stream with thousands of events makes progress even if the other streams could fill every iteration", () => {
   const w = new World();
   const [busy] = watching(w, "busy", { streams: 1, watches: 3000 });
   watching(w, "quiet", { streams: 2000, watches: 1 });
@@ -471,7 +471,7 @@ test("a stream with thousands of events gets on, although the others could fill 
   assert.equal(received(busy!).length, 3000);
 });
 
-test("a stream holds its token from the first watch to its end: clients put later watches on it too", () => {
+test("a stream keeps its token alive from its first watch until it closes", () => {
   const w = new World();
   w.gate.identity = { username: "alice", revision: 1 };
   const call = w.open();

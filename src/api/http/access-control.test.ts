@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { type Logger, SILENT_LOGGER } from "../../io/logger.ts";
 import { AccessControl } from "./access-control.ts";
 
-test("the log has only the beginning of a long host that was refused", () => {
+test("a long rejected host name is truncated in the log", () => {
   const hosts: unknown[] = [];
   const logger: Logger = { ...SILENT_LOGGER, warn: (_text, fields) => hosts.push(fields?.host) };
   const access = new AccessControl({ cors: [], hostWhitelist: ["a"] }, logger);

@@ -13,7 +13,7 @@ import { Charge } from "../../net/transport/socket/charge.ts";
 import { KVService, LeaseService, MaintenanceService } from "../../proto/generated/rpc.ts";
 import { gatewayHandler } from "./gateway.ts";
 
-test("a request that is never finished is cut off after five minutes: the clients' listeners set no limit", async () => {
+test("the gateway aborts a request whose body is still incomplete after five minutes", async () => {
   const clock = new SimulatedClock();
   const gateway = gatewayHandler({
     methods: new Map([[KVService.put.path, { kind: "unary", handle: () => assert.fail("half a request was served") }]]),
@@ -40,7 +40,7 @@ test("a request that is never finished is cut off after five minutes: the client
   assert.equal(abortedMs, 300_000);
 });
 
-/** Posts the body to a gateway with this one method; gives the statuses that it is answered with. */
+/** Posts the body to a gateway that has only this method, and returns the response statuses. */
 function posted(path: string, method: [string, GrpcMethod], body: string, cancelled = false): number[] {
   const statuses: number[] = [];
   const exchange = {
@@ -62,7 +62,7 @@ function posted(path: string, method: [string, GrpcMethod], body: string, cancel
   return statuses;
 }
 
-test("a WebSocket that is closed before its first message has not asked for a defragmentation", async (t) => {
+test("a WebSocket that closes before its first message does not start a defragmentation", async (t) => {
   const handle = t.mock.fn();
   const method: [string, GrpcMethod] = [MaintenanceService.defragment.path, { kind: "unary", handle }];
   const statuses = posted("/v3/maintenance/defragment", method, "", true);
@@ -70,7 +70,7 @@ test("a WebSocket that is closed before its first message has not asked for a de
   assert.equal(handle.mock.callCount(), 0);
 });
 
-test("a method that throws is answered for, and told to let go of what it holds", async (t) => {
+test("a method that throws produces an error response, and its call is cancelled", async (t) => {
   const onCancel = t.mock.fn();
   const handle = (call: ServerCall): void => {
     call.onCancel = onCancel;
@@ -81,7 +81,7 @@ test("a method that throws is answered for, and told to let go of what it holds"
   assert.deepEqual([statuses, onCancel.mock.callCount()], [[500], 1]);
 });
 
-test("a stream that pauses gets no more messages of the body until it resumes", async () => {
+test("a paused stream receives no more messages from the body until it resumes", async () => {
   const calls: ServerCall[] = [];
   const open = (call: ServerCall): void => {
     call.onMessage = () => {

@@ -1,4 +1,7 @@
-/** Which page fails for what: a member is restarted by /livez, and taken out of service by /readyz and /health. */
+/**
+ * Tests which endpoint fails in which state. A failing /livez restarts a member. A failing /readyz or /health takes it
+ * out of service.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SILENT_LOGGER } from "../../io/logger.ts";
@@ -14,7 +17,7 @@ const WELL: HealthSource = {
   probeRead: async () => undefined,
 };
 
-/** The pages of a member that is well but for its `trouble`. */
+/** Installs the health endpoints of a member that is healthy except for `trouble`. */
 function pagesOf(trouble: Partial<HealthSource>) {
   const router = new HttpRouter();
   const pages = new HealthPages(SILENT_LOGGER);
@@ -31,7 +34,7 @@ function pagesOf(trouble: Partial<HealthSource>) {
 const HEALTHY = '200 {"health":"true","reason":""}';
 const unhealthy = (reason: string): string => `503 {"health":"false","reason":"${reason}"}`;
 
-test("a member without a leader lives, but is not ready, and is healthy only for serializable reads", async () => {
+test("a member without a leader is live but not ready, and is healthy only for serializable reads", async () => {
   const { ask, counters } = pagesOf({
     hasLeader: () => false,
     probeRead: async (serializable) => (serializable ? undefined : "context deadline exceeded"),
@@ -44,19 +47,19 @@ test("a member without a leader lives, but is not ready, and is healthy only for
   assert.deepEqual([counters.success, counters.failures], [1, 1]);
 });
 
-test("a learner lives, but is not ready", async () => {
+test("a learner is live but not ready", async () => {
   const { ask } = pagesOf({ isLearner: () => true });
   assert.equal(await ask("/livez"), "200 ok");
   assert.match(await ask("/readyz"), /^503 .*\[-\]non_learner failed: not supported for learner$/s);
 });
 
-test("a member without space is ready, since it serves reads, but not healthy", async () => {
+test("a member with a NOSPACE alarm is ready, since it serves reads, but not healthy", async () => {
   const { ask } = pagesOf({ alarms: () => [{ alarm: AlarmType.NOSPACE }] });
   assert.equal(await ask("/readyz"), "200 ok");
   assert.equal(await ask("/health"), unhealthy("ALARM NOSPACE"));
 });
 
-test("an excluded alarm hides no other one", async () => {
+test("excluding one alarm does not hide another", async () => {
   const { ask } = pagesOf({ alarms: () => [{ alarm: AlarmType.NOSPACE }, { alarm: AlarmType.CORRUPT }] });
   assert.equal(await ask("/health?exclude=NOSPACE"), unhealthy("ALARM CORRUPT"));
   assert.equal(await ask("/health?exclude=NOSPACE&exclude=CORRUPT"), HEALTHY);

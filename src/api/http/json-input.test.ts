@@ -17,7 +17,7 @@ class CountingClock extends NodeClock {
   turns = 0;
   #nowMs = 0;
 
-  /** As on a busy loop, so that no free turn between two slices is counted. */
+  /** Advances on every call, like a busy event loop, so that no idle iteration between two time slices is counted. */
   override now(): number {
     this.#nowMs += 10;
     return this.#nowMs;
@@ -29,7 +29,7 @@ class CountingClock extends NodeClock {
   }
 }
 
-/** Of a client that waits for an answer after this text. */
+/** Returns the input of a client that sends `text` and then waits for a response. */
 function openStream(text: string, pieceBytes: number, clock: Clock, jobs = new LongJobs(clock)): JsonInput {
   const source = (async function* () {
     for (let at = 0; at < text.length; at += pieceBytes) yield utf8(text.slice(at, at + pieceBytes));
@@ -42,7 +42,7 @@ function openStream(text: string, pieceBytes: number, clock: Clock, jobs = new L
   );
 }
 
-test("a large message of a stream is read as soon as its last piece has come", async () => {
+test("a large stream message is returned as soon as its last chunk arrives", async () => {
   const text = JSON.stringify({ compare: [{ key: "AAAA".repeat(40_000) }] });
   const input = openStream(text + text, 16_384, new NodeClock());
   for (let i = 0; i < 2; i++) {
@@ -52,14 +52,14 @@ test("a large message of a stream is read as soon as its last piece has come", a
   }
 });
 
-test("others get their turn while a stream brings very many requests at once", async () => {
+test("the input yields to the event loop while a stream delivers many requests at once", async () => {
   const clock = new CountingClock();
   const input = openStream("{}".repeat(10_000), 65_536, clock);
   for (let i = 0; i < 10_000; i++) assert.equal((await input.next()).kind, "message");
   assert.ok(clock.turns >= 50 && clock.turns < 200, `${clock.turns}`);
 });
 
-test("others get their turn while a request of very many small messages is read", async () => {
+test("the input yields to the event loop while it converts a request with many small messages", async () => {
   for (const [field, bytesEach] of [
     ["compare", 2],
     ["unknown", 0],
@@ -82,16 +82,16 @@ test("others get their turn while a request of very many small messages is read"
     const read = await input.next();
     assert.ok(read.kind === "message");
     assert.equal(read.bytes.length, 100_000 * bytesEach);
-    // Of the search for its end, and of the reading.
+    // The iterations for scanning the value, plus those for converting it.
     assert.ok(clock.turns >= 4 + 17, `${clock.turns}`);
     assert.deepEqual(await input.next(), { kind: "end" });
   }
 });
 
-test("large requests share their slices, and a small one does not wait for them", async () => {
+test("large requests share one time budget, and a small request does not wait for them", async () => {
   const { clock, nextTurn } = steppedClock();
   let nowMs = 0;
-  // Each piece fills a slice.
+  // Each chunk fills one time slice.
   const jobs = new LongJobs({ ...clock, now: () => (nowMs += 10) });
   let read = 0;
   const large = JSON.stringify({ compare: [{ key: "AAAA".repeat(10_000) }] });

@@ -19,7 +19,7 @@ const list = (keys: number, valueBytes: number): Parameters<typeof RangeResponse
   count: keys,
 });
 
-/** Each piece comes when the one before it was taken. */
+/** Returns a message that produces each chunk only after the previous one is consumed. */
 function onDemand(bytes: Uint8Array, nextLength: () => number): ArrivingMessage {
   let at = 0;
   const addNext = (): void => {
@@ -32,7 +32,7 @@ function onDemand(bytes: Uint8Array, nextLength: () => number): ArrivingMessage 
   return message;
 }
 
-test("large answers, lists within transactions too, come in small pieces that are the same as the whole, however they are cut", async (t) => {
+test("large responses, including lists in transactions, yield the same JSON in small chunks, however the input is split", async (t) => {
   const inner = { header, succeeded: true, responses: [{ responseRange: list(5000, 100) }, {}] };
   const answers: [codec: MessageCodec<object>, message: Uint8Array][] = [
     [RangeResponse as MessageCodec<object>, RangeResponse.encode(list(5000, 100))],
@@ -70,7 +70,7 @@ test("large answers, lists within transactions too, come in small pieces that ar
   }
 });
 
-test("an answer that is broken off while its reader waits does not end as if it were whole", async () => {
+test("a response that is aborted while its reader waits fails instead of looking complete", async () => {
   const bytes = RangeResponse.encode(list(3, 10));
   for (let arrived = 0; arrived < bytes.length; arrived++) {
     const message = new ArrivingMessage(bytes.length);

@@ -4,7 +4,7 @@ import fc from "../../../test/support/fast-check.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { JsonScanner } from "./json-scanner.ts";
 
-/** All values of a text given in pieces, and what ended it. */
+/** Scans a text in chunks, and returns all values and the final result. */
 function scanAll(text: string, pieceBytes: number): { values: string[]; end: string } {
   const scanner = new JsonScanner();
   const bytes = utf8(text);
@@ -28,7 +28,7 @@ function scanAll(text: string, pieceBytes: number): { values: string[]; end: str
   }
 }
 
-test("values of a stream are found wherever the pieces are cut", () => {
+test("the scanner finds a stream's values wherever the chunk boundaries are", () => {
   fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.json(), fc.constantFrom("12", "-0.5e+7", "true", "null", '"\\u00e4\\n"')), { maxLength: 4 }),
@@ -40,7 +40,7 @@ test("values of a stream are found wherever the pieces are cut", () => {
   );
 });
 
-test("what JSON.parse takes, it takes, and nothing else", () => {
+test("the scanner accepts exactly what JSON.parse accepts", () => {
   const alphabet = ["{", "}", "[", "]", ":", ",", '"', "a", "\\", "1", "0", "-", ".", "e", "true", "null", " "];
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...alphabet), { minLength: 1, maxLength: 8 }), (parts) => {
@@ -59,7 +59,7 @@ test("what JSON.parse takes, it takes, and nothing else", () => {
   );
 });
 
-test("errors have the words of Go's encoding/json", () => {
+test("scanner errors have the texts of Go's encoding/json", () => {
   for (const [text, reason] of [
     ["'", "invalid character '\\'' looking for beginning of value"],
     ["{1", "invalid character '1' looking for beginning of object key string"],

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Histogram } from "../../base/histogram.ts";
 import { MetricFamilies } from "./metric-families.ts";
 
-test("families print in the exposition format, sorted, numbers as Go prints them", () => {
+test("families are rendered in the exposition format, sorted, with numbers formatted as in Go", () => {
   const families = new MetricFamilies();
   families.gauge("b_size", "Size in\nbytes.", () => 2_147_483_648);
   families.counter("a_total", "Total.", () => [{ labels: { type: 'x"y' }, value: 3 }]);

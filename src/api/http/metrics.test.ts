@@ -9,7 +9,7 @@ import type { HttpExchange } from "../../net/transport/http/http-exchange.ts";
 import { MetricFamilies } from "./metric-families.ts";
 import { metricsHandler, newScrapeCounters } from "./metrics.ts";
 
-/** Scrapes a page with one gauge, and gives the status and the last line. */
+/** Scrapes an endpoint that has one gauge, and returns the status and the last line. */
 function scraperOf(read: () => number): (encoding?: string) => Promise<string> {
   const families = new MetricFamilies();
   families.gauge("pages", "", read);
@@ -24,7 +24,7 @@ function scraperOf(read: () => number): (encoding?: string) => Promise<string> {
     });
 }
 
-test("scrapers that ask together share a page, and whoever asks later gets a new one", async () => {
+test("concurrent scrapes share one rendering, and a later scrape gets a new one", async () => {
   let pages = 0;
   const scrape = scraperOf(() => ++pages);
   const compressed = [scrape("gzip"), scrape("gzip")];
@@ -32,7 +32,7 @@ test("scrapers that ask together share a page, and whoever asks later gets a new
   assert.deepEqual(await Promise.all([...compressed, scrape("gzip")]), ["200 pages 1", "200 pages 1", "200 pages 2"]);
 });
 
-test("a page that cannot be made fails for those who wait for it, and for nobody else", async () => {
+test("a rendering error fails only the scrapes that wait for it", async () => {
   let pages = 0;
   const scrape = scraperOf(() => {
     if (++pages === 1) throw new Error("unreadable");
@@ -42,7 +42,7 @@ test("a page that cannot be made fails for those who wait for it, and for nobody
   assert.equal(await scrape(), "200 pages 2");
 });
 
-test("a script that closes its half of the connection behind the request gets the page", async () => {
+test("a client that half-closes its connection after the request still gets the metrics", async () => {
   const http = metricsHandler(new MetricFamilies(), newScrapeCounters(), new NodeClock());
   const { transport, port } = await echoTransport({ http });
   const answers: string[] = [];
@@ -52,7 +52,7 @@ test("a script that closes its half of the connection behind the request gets th
   for (const answer of answers) assert.match(answer, /^HTTP\S+ 200/);
 });
 
-test("the page is compressed for those who list gzip without a weight of zero, in a list of any length", async () => {
+test("the response is compressed if Accept-Encoding, of any length, lists gzip without q=0", async () => {
   const handle = metricsHandler(new MetricFamilies(), newScrapeCounters(), new NodeClock());
   const isCompressed = (accepted: string): Promise<boolean> =>
     new Promise((resolve) => {

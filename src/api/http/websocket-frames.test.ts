@@ -30,7 +30,7 @@ function read(pieces: readonly Uint8Array[], messageBytesMax = 1 << 20): Seen {
   return seen;
 }
 
-/** As a client sends it. */
+/** Encodes a masked frame, as a client sends it. */
 function masked(bytes: Uint8Array, mask: readonly number[] = [1, 2, 3, 4]): Uint8Array {
   const length = bytes[1]!;
   const at = length === 126 ? 4 : length === 127 ? 10 : 2;
@@ -39,7 +39,7 @@ function masked(bytes: Uint8Array, mask: readonly number[] = [1, 2, 3, 4]): Uint
   return Buffer.concat([head, Buffer.from(mask), bytes.subarray(at).map((byte, i) => byte ^ mask[i & 3]!)]);
 }
 
-test("frames of every length form come back, wherever they are cut", () => {
+test("frames with every length encoding are decoded, wherever the input is split", () => {
   fc.assert(
     fc.property(
       fc.constantFrom(0, 1, 125, 126, 127, 65_535, 65_536, 70_000),
@@ -55,7 +55,7 @@ test("frames of every length form come back, wherever they are cut", () => {
   );
 });
 
-test("fragments are joined, with control frames between them", () => {
+test("fragments are reassembled even with control frames between them", () => {
   const first = Buffer.from(masked(frame(Opcode.Text, Buffer.from("he"))));
   first[0] = Opcode.Text;
   const last = masked(frame(Opcode.Continuation, Buffer.from("llo")));
@@ -69,7 +69,7 @@ test("fragments are joined, with control frames between them", () => {
   assert.deepEqual(seen, { messages: ["hello"], pings: ["!"], closed: true, failure: undefined });
 });
 
-test("a large message in small pieces, of frames or of bytes, costs no more than its size", () => {
+test("the cost of a large message in many small fragments or chunks is linear in its size", () => {
   const payload = Buffer.alloc(4 << 20, "x");
   const whole = masked(frame(Opcode.Text, payload));
   const pieces: Uint8Array[] = [];
@@ -91,7 +91,7 @@ test("a large message in small pieces, of frames or of bytes, costs no more than
   );
 });
 
-test("what breaks the protocol is refused once", () => {
+test("a protocol violation is reported once", () => {
   const text = frame(Opcode.Text, Buffer.from("x"));
   assert.equal(read([text]).failure, CloseCode.ProtocolError, "no mask");
   const reserved = Buffer.from(masked(text));
@@ -108,6 +108,6 @@ test("what breaks the protocol is refused once", () => {
     CloseCode.ProtocolError,
     "large control frame",
   );
-  // Told from the head alone, before the payload is there.
+  // The violation is detected from the frame header, before the payload arrives.
   assert.equal(read([masked(frame(Opcode.Text, Buffer.alloc(101))).subarray(0, 6)], 100).failure, CloseCode.TooLarge);
 });

@@ -14,7 +14,7 @@ import { AccessControl } from "./access-control.ts";
 import { webSocketGateway } from "./websocket.ts";
 import { frame, Opcode } from "./websocket-frames.ts";
 
-/** Takes nothing until it is told to. */
+/** A socket whose writes block until the test unblocks it. */
 class StuckSocket extends Duplex {
   readonly taken: Buffer[] = [];
   isStuck = true;
@@ -75,7 +75,7 @@ function opened(
   return { socket, exchange: exchange! };
 }
 
-test("pings of a client that reads nothing do not pile up; the newest is answered once it reads", async () => {
+test("pongs do not pile up for a client that does not read, and only its latest ping gets one", async () => {
   const { socket } = opened();
   for (let i = 0; i < 2000; i++) {
     const ping = frame(Opcode.Ping, utf8(`${i}`.padEnd(100, ".")));
@@ -89,7 +89,7 @@ test("pings of a client that reads nothing do not pile up; the newest is answere
   assert.match(String(socket.taken.at(-1)), /1999\.+$/);
 });
 
-test("pieces that wait for the client share one listener", async () => {
+test("writes that wait for the client share one drain listener", async () => {
   const { socket, exchange } = opened();
   const line = utf8(`${"x".repeat(20_000)}\n`);
   const written = Promise.all(Array.from({ length: 50 }, () => exchange.write(line)));
@@ -99,7 +99,7 @@ test("pieces that wait for the client share one listener", async () => {
   assert.equal(socket.listenerCount("drain"), 0);
 });
 
-test("a long line goes out in fragments while it is written, and the next one is a message of its own", async () => {
+test("a long line is sent in fragments while it is written, and the next line is a separate message", async () => {
   const { socket, exchange } = opened();
   socket.goOn();
   socket.taken.length = 0;
@@ -117,7 +117,7 @@ test("a long line goes out in fragments while it is written, and the next one is
   ]);
 });
 
-test("a flood of empty frames is read over several turns", async () => {
+test("a flood of empty frames is read over several event-loop iterations", async () => {
   const { socket } = opened();
   const pongs = Buffer.alloc(60_000, Uint8Array.of(0x8a, 0x80, 0, 0, 0, 0));
   for (let i = 0; i < 20; i++) socket.push(pongs);
@@ -126,7 +126,7 @@ test("a flood of empty frames is read over several turns", async () => {
   assert.ok(turns >= 10 && turns < 100, `${turns} turns`);
 });
 
-test("a client whose messages are not taken is read no further", async () => {
+test("reading from the socket pauses while the method does not consume messages", async () => {
   const { socket } = opened();
   const maskedText = Uint8Array.of(0x81, 0x81, 0, 0, 0, 0, 0x31);
   for (let i = 0; i < 100; i++) {
@@ -137,7 +137,7 @@ test("a client whose messages are not taken is read no further", async () => {
   socket.destroy();
 });
 
-test("the connection of a refused handshake closes with its client, also behind bytes that nobody wants", async () => {
+test("after a rejected handshake the connection closes when the client does, even with unread bytes", async () => {
   const clock = new HandClock();
   const { socket } = opened("12", clock);
   socket.goOn();
@@ -147,7 +147,7 @@ test("the connection of a refused handshake closes with its client, also behind 
   assert.deepEqual([socket.destroyed, clock.timers], [true, 0]);
 });
 
-test("a client that does not close when all was sent loses its connection", async () => {
+test("a client that does not close after the last response is disconnected", async () => {
   const clock = new HandClock();
   const { socket, exchange } = opened("13", clock);
   exchange.end();
@@ -164,7 +164,7 @@ test("the quotes around a cookie are not part of the token (RFC 6265 section 4.1
     assert.equal(opened("13", new NodeClock(), cookie).exchange.header("authorization"), "Bearer abc.7");
 });
 
-test("the first cookie called token counts, among any number of others", () => {
+test("the first cookie named token is used, among any number of others", () => {
   const tokenOf = (cookie: string) => opened("13", new NodeClock(), cookie).exchange.header("authorization");
   assert.equal(tokenOf("xtoken=a; b=token=c; token2=d; token =e"), undefined);
   assert.equal(tokenOf("a;token=b=c ; token=d"), "Bearer b=c");

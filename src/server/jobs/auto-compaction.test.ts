@@ -42,7 +42,7 @@ test("periodic compaction keeps one retention period and then runs once an hour"
   }
   assert.equal(state.compacted.length, 3);
   assert.equal(state.compacted[0], 1);
-  // Each compacts what was current two hours before.
+  // Each run compacts to the revision that was current two hours earlier.
   assert.ok(Math.abs(state.compacted[1]! - 60) <= 7, String(state.compacted));
 });
 
@@ -68,7 +68,7 @@ test("revision compaction keeps the newest revisions, and an already compacted r
   assert.deepEqual(state.compacted, [90]);
 });
 
-test("a failed compaction is tried again", async () => {
+test("a failed compaction is retried", async () => {
   const { advance, state } = setup({ mode: "revision", retentionRevisions: 10 });
   state.rev = 100;
   state.fail = new Error("no leader");
@@ -77,17 +77,17 @@ test("a failed compaction is tried again", async () => {
   assert.deepEqual(state.compacted, [90, 90]);
 });
 
-test("a retention below an hour is also the interval, and exactly that much history is kept", async () => {
+test("a retention period below an hour is also the compaction interval, and exactly that much history is kept", async () => {
   const { advance, state } = setup({ mode: "periodic", retentionMs: 600_000 });
   for (let minute = 1; minute <= 40; minute++) {
     state.rev = minute;
     await advance(60_000);
   }
-  // Ten samples and the one that is taken behind each look: at minute 20, that of minute 9.
+  // Eleven samples are kept, and each is taken after the check. So minute 20 compacts to the sample of minute 9.
   assert.deepEqual(state.compacted, [1, 9, 19, 29]);
 });
 
-test("only a leader compacts, one compaction at a time, never to revision 0, and not once it has stopped", async () => {
+test("only the leader compacts, one compaction at a time, never to revision 0, and not after the job has stopped", async () => {
   const { advance, state, compaction } = setup({ mode: "revision", retentionRevisions: 10 });
   const after = async (change: Partial<typeof state>): Promise<number[]> => {
     Object.assign(state, change);
@@ -105,7 +105,7 @@ test("only a leader compacts, one compaction at a time, never to revision 0, and
   assert.deepEqual(await after({ rev: 40 }), []);
 });
 
-test("of the refusals only that of a compacted revision counts as done, and later compactions follow it", async () => {
+test("only the Compacted error counts as success, and later compactions continue from that revision", async () => {
   const { advance, state } = setup({ mode: "revision", retentionRevisions: 10 });
   for (const [rev, kind] of [
     [100, "NoLeader"],

@@ -14,12 +14,12 @@ import { LeaseExpiry, PendingRegrants } from "./lease-expiry.ts";
 
 interface Parts {
   readonly expiry: LeaseExpiry;
-  /** What the lessor names next. */
+  /** The leases that the lessor reports as expired at the next tick. */
   expired: bigint[];
-  /** Granted again since they expired. */
+  /** The lease IDs that were granted again after they expired. */
   readonly renewed: Set<bigint>;
   readonly revoked: number[];
-  /** As raft and a majority have it. */
+  /** The member's Raft term and state, and whether a quorum confirms its leadership. */
   readonly role: { term: number; raftState: StateType; isConfirmed: boolean };
   readonly pending: PendingRequest[];
 }
@@ -64,7 +64,7 @@ function leader(): Parts {
   return parts;
 }
 
-test("leases that expire while many others are being revoked are revoked too, each tick 16 at a time", async () => {
+test("leases that expire while many others are being revoked are revoked too, 16 at a time per tick", async () => {
   const parts = leader();
   const { expiry, revoked, pending } = parts;
   parts.expired = Array.from({ length: 20 }, (_, i) => BigInt(i + 1));
@@ -79,7 +79,7 @@ test("leases that expire while many others are being revoked are revoked too, ea
   assert.equal(new Set(revoked).size, 21);
 });
 
-test("a lease that was revoked and granted again while others were before it stays", async () => {
+test("a lease that is revoked and granted again while its expiry is queued survives", async () => {
   const parts = leader();
   parts.expired = Array.from({ length: 20 }, (_, i) => BigInt(i + 1));
   parts.expiry.tick();
@@ -89,7 +89,7 @@ test("a lease that was revoked and granted again while others were before it sta
   assert.deepEqual(parts.revoked.slice(16), [4, 2]);
 });
 
-test("nothing is revoked by a leader that has stepped down, is not confirmed by a majority, or has come to another term meanwhile", async () => {
+test("nothing is revoked by a leader that has stepped down, is not confirmed by a quorum, or is in a later term", async () => {
   for (const [before, meanwhile] of [
     [{ raftState: StateType.StateFollower }, {}],
     [{ isConfirmed: false }, {}],
@@ -105,7 +105,7 @@ test("nothing is revoked by a leader that has stepped down, is not confirmed by 
   }
 });
 
-test("a revocation that still waits at the end of its term is given up", async () => {
+test("a revocation that is still queued at the end of its term is abandoned", async () => {
   const parts = leader();
   parts.expired = [1n];
   parts.expiry.tick();
@@ -118,7 +118,7 @@ test("a revocation that still waits at the end of its term is given up", async (
 const revoke = (id: bigint) => encodeRaftRequest(RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id }), 1n);
 const grant = (id: bigint) => encodeRaftRequest(RequestField.LeaseGrant, LeaseGrantRequest.encode({ id }), 1n);
 
-test("a grant counts only behind a revocation that is a request and not yet applied, and each entry is read once", () => {
+test("PendingRegrants reports a grant only after an unapplied revocation request, and reads each entry once", () => {
   const log = [revoke(1n), grant(1n), grant(2n), revoke(3n), grant(3n), revoke(4n), grant(4n)].map((data, i) => ({
     index: i + 1,
     type: i === 3 ? EntryType.EntryConfChange : EntryType.EntryNormal,

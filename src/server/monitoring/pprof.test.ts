@@ -8,7 +8,7 @@ const frame = (functionName: string, lineNumber = 0) => ({
   ...{ scriptId: "1", url: "file:///etcd.js", columnNumber: 0 },
 });
 
-/** `a <- b 7`: b called a, in which 7 was measured. */
+/** Formats a profile's samples. `a <- b 7` means that b called a, and the value 7 was measured in a. */
 function told(packed: Uint8Array): { readonly units: string[]; readonly samples: string[] } {
   const { sampleType, sample, location, function: functions, stringTable } = Profile.decode(packed);
   const names = new Map(functions.map(({ id, name }) => [Number(id), stringTable[name]]));
@@ -21,7 +21,7 @@ function told(packed: Uint8Array): { readonly units: string[]; readonly samples:
   };
 }
 
-test("a CPU profile for Go's tools has the time of each stack, and none for idling", () => {
+test("a pprof CPU profile has the time of each stack, and omits idle time", () => {
   const nodes = [
     { id: 1, callFrame: frame("(root)"), children: [2, 3, 5] },
     { id: 2, callFrame: frame("(idle)") },
@@ -36,7 +36,7 @@ test("a CPU profile for Go's tools has the time of each stack, and none for idli
   });
 });
 
-test("a heap profile for Go's tools has the bytes of each stack", () => {
+test("a pprof heap profile has the bytes of each stack", () => {
   const leaf = { id: 3, callFrame: frame("encode", 7), selfSize: 64, children: [] };
   const put = { id: 2, callFrame: frame("put"), selfSize: 0, children: [leaf] };
   const head = { id: 1, callFrame: frame("(root)"), selfSize: 0, children: [put] };

@@ -1,4 +1,4 @@
-/** What the environment says about the way to the collector. */
+/** Tests the environment variables that configure the connection to the trace collector. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
@@ -16,7 +16,7 @@ async function startCollector(t: TestContext): Promise<TraceCollector> {
   return collector;
 }
 
-/** Sends one span to `address`, and gives the call in which it came to the collector. */
+/** Sends one span to `address`, and returns the call in which the collector received it. */
 async function exported(collector: TraceCollector, address: string, env: NodeJS.ProcessEnv): Promise<Export> {
   const config = { ...DEFAULT_SERVER_CONFIG.tracing, enabled: true, address, samplingRatePerMillion: 1_000_000 };
   const outside = { clock: new NodeClock(), random: new NodeRandom(), logger: SILENT_LOGGER };
@@ -47,7 +47,7 @@ test("spans go through HTTPS_PROXY", async (t) => {
   assert.match(asked, /^CONNECT collector\.test:4317 /);
 });
 
-test("a collector is sent the headers of OTEL_EXPORTER_OTLP_HEADERS, or those for traces in their place", async (t) => {
+test("the collector receives OTEL_EXPORTER_OTLP_HEADERS, unless OTEL_EXPORTER_OTLP_TRACES_HEADERS overrides them", async (t) => {
   const collector = await startCollector(t);
   const env = { OTEL_EXPORTER_OTLP_HEADERS: "Authorization=Bearer%20x+y=, tenant = a ,no value,no name=b,lines=a%0Ab" };
   const sent = async (more: NodeJS.ProcessEnv): Promise<(string | undefined)[]> => {

@@ -1,6 +1,6 @@
 /**
- * When members are asked, and how often. Who is named: core/corruption. With damaged members:
- * test/sim/corruption.test.ts.
+ * Tests when and how often peers are queried. core/corruption tests which member is blamed, and
+ * test/sim/corruption.test.ts tests clusters with damaged members.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ import { CorruptionChecker } from "./corruption-checker.ts";
 const OWN_HASH = 7;
 const CHECK_MS = 60_000;
 
-/** Member 1, with compactions at 10 and 20. `others`: the hashes of members 2 and up, or why they give none. */
+/** Builds member 1, with compactions at revisions 10 and 20. `others` has the hash or the error of members 2 and up. */
 function leader(others: (number | Error)[], check: "periodic" | "compaction") {
   const clock = new HandClock();
   const happened: string[] = [];
@@ -57,7 +57,7 @@ function leader(others: (number | Error)[], check: "periodic" | "compaction") {
     return hashKv(OWN_HASH);
   });
   checker.start();
-  /** What happens up to the next check, and in so many pauses after it. */
+  /** Advances the clock to the next check and through `pauses` retry delays, and returns the recorded events. */
   const pass = async (pauses = 0): Promise<string[]> => {
     for (const ms of [CHECK_MS, ...Array<number>(pauses).fill(500)]) {
       clock.advance(ms);
@@ -71,7 +71,7 @@ function leader(others: (number | Error)[], check: "periodic" | "compaction") {
 const SILENT = new Error("no answer");
 const COMPARISON = ["hash", "ask 30", "read", "hash"];
 
-test("only a leader checks, one check at a time, and hashes again behind a linearizable read", async () => {
+test("only the leader checks, one check at a time, and it hashes again after a linearizable read", async () => {
   const { checker, clock, member, pass } = leader([OWN_HASH, 8], "periodic");
   assert.deepEqual(await pass(), [...COMPARISON, "alarm 3"]);
   member.isLeader = false;
@@ -83,7 +83,7 @@ test("only a leader checks, one check at a time, and hashes again behind a linea
   assert.equal(clock.timers, 0);
 });
 
-test("while a silent member could tell who is wrong it is asked eight more times, with pauses, unless the leader stops", async () => {
+test("a silent member that could break a tie is retried eight times, unless the leader stops", async () => {
   const asked = (times: number): string[] => Array(times).fill("ask 20");
   assert.deepEqual(await leader([8, SILENT], "compaction").pass(20), [...asked(9), "alarm 0"]);
   const { checker, pass } = leader([8, SILENT], "compaction");
@@ -92,12 +92,12 @@ test("while a silent member could tell who is wrong it is asked eight more times
   assert.deepEqual(await pass(20), [...asked(1), "alarm 0"]);
 });
 
-test("nobody is asked again when all have answered, or a majority agrees", async () => {
+test("no member is retried if all have responded or a majority agrees", async () => {
   assert.deepEqual(await leader([8, 9], "compaction").pass(), ["ask 20", "alarm 0"]);
   assert.deepEqual(await leader([OWN_HASH, OWN_HASH, 8, SILENT], "compaction").pass(), ["ask 20", "alarm 4"]);
 });
 
-test("older compactions are compared until all members agree on one, and from then on only newer ones", async () => {
+test("older compactions are compared until all members agree on one, and after that only newer ones", async () => {
   const others = [OWN_HASH, SILENT];
   const { pass } = leader(others, "compaction");
   assert.deepEqual(await pass(), ["ask 20", "ask 10"]);
@@ -105,7 +105,7 @@ test("older compactions are compared until all members agree on one, and from th
   assert.deepEqual([await pass(), await pass()], [["ask 20"], []]);
 });
 
-test("a member without an address is not asked, and a compaction that nobody was asked about does not count as checked", async () => {
+test("a member without a peer URL is not queried, and a compaction without queried peers does not count as checked", async () => {
   const { members, pass, warnings } = leader([OWN_HASH], "compaction");
   const urls = members[1]!.peerURLs.splice(0);
   assert.deepEqual([await pass(), warnings], [[], []]);
@@ -113,7 +113,7 @@ test("a member without an address is not asked, and a compaction that nobody was
   assert.deepEqual(await pass(), ["ask 20"]);
 });
 
-test("a member that starts says why a peer gave no hash, and starts all the same", async () => {
+test("a starting member logs why a peer returned no hash, and starts anyway", async () => {
   const refusals = (["FutureRev", "Compacted", "ClusterIDMismatch", "NoLeader"] as const).map((kind) =>
     etcdError(kind),
   );

@@ -6,7 +6,7 @@ import { type Settlement, settlement } from "../../base/settlement.ts";
 import { NOT_RENEWED } from "../../codec/lease-batch.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
 
-/** Its requests wait for the test. */
+/** A fake leader whose requests stay pending until the test completes them. */
 function follower() {
   const clock = new HandClock();
   const batches: (Settlement<number[] | undefined> & { readonly ids: readonly bigint[] })[] = [];
@@ -35,7 +35,7 @@ function follower() {
 
 const MANY = Array.from({ length: 600 }, (_, i) => BigInt(i + 1));
 
-test("a lease that the leader does not renew at once is asked for alone, and holds up no other", async () => {
+test("a lease that the leader cannot renew in a batch is retried alone, and delays no other lease", async () => {
   const { batches, singles, outcomes, renew } = follower();
   await renew([1n, 2n, 3n]);
   batches[0]!.resolve([10, NOT_RENEWED, 30]);
@@ -46,7 +46,7 @@ test("a lease that the leader does not renew at once is asked for alone, and hol
   assert.deepEqual(outcomes, ["2 Error: not found"]);
 });
 
-test("renewals gather while four batches are under way; those that nobody wants any more stay behind", async () => {
+test("renewals accumulate while four batches are in flight, and unwanted ones are not sent", async () => {
   const { batches, outcomes, renew } = follower();
   let isWanted = true;
   for (const id of MANY.slice(0, 7)) await renew([id], () => isWanted || id !== 6n);
@@ -60,7 +60,7 @@ test("renewals gather while four batches are under way; those that nobody wants 
   assert.deepEqual(outcomes, ["1 Error: lost", "6 undefined"]);
 });
 
-test("requests without an answer do not hold up others for long, and their late answers count", async () => {
+test("hanging requests do not delay others for long, and their late responses are used", async () => {
   const { clock, batches, outcomes, renew } = follower();
   for (const id of MANY.slice(0, 5)) await renew([id]);
   clock.advance(250);
@@ -70,7 +70,7 @@ test("requests without an answer do not hold up others for long, and their late 
   assert.deepEqual([outcomes.length, clock.timers], [5, 0]);
 });
 
-test("a leader that knows no batches gets single requests on slowly more connections, and a batch again after a minute", async () => {
+test("a leader without batch support gets single requests with growing concurrency, and a batch again after a minute", async () => {
   const { clock, batches, singles, outcomes, renew } = follower();
   await renew(MANY);
   for (const { resolve } of batches) resolve(undefined);

@@ -25,7 +25,7 @@ import { MemberKvServer } from "./kv-server.ts";
 
 const memory = { readBytesMax: Number.POSITIVE_INFINITY, responseBytesMax: Number.POSITIVE_INFINITY };
 
-test("near the quota a put counts by its key and value alone, and one that has no room raises the alarm once and logs it", async () => {
+test("near the quota a put is charged for its key and value only, and one that does not fit raises and logs the alarm once", async () => {
   const put = PutRequest.encode({ key: utf8("k"), value: new Uint8Array(100), lease: 5n, prevKv: true });
   const costBytes = 256 + 101;
   for (const [bytesMax, expected] of [
@@ -68,7 +68,7 @@ test("near the quota a put counts by its key and value alone, and one that has n
   }
 });
 
-test("a long list is as long as its message says, also when a term with a longer number begins meanwhile", async () => {
+test("a streamed range has its declared length even if a new term lengthens the header meanwhile", async () => {
   const clock = new NodeClock();
   const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 127);
   const backend = new MemoryBackend();
@@ -82,7 +82,7 @@ test("a long list is as long as its message says, also when a term with a longer
   class ListCall extends FakeCall {
     override beginMessage(bytes: number = 0): boolean {
       announcedBytes = bytes;
-      // Before anything else of this call happens.
+      // Change the term before the call's first asynchronous step.
       queueMicrotask(() => {
         header.raftTerm = 128;
       });
@@ -111,7 +111,7 @@ test("a long list is as long as its message says, also when a term with a longer
   );
 });
 
-test("the pieces of a long list take a few milliseconds each on a slow disk, and grow when it is quick", async () => {
+test("the chunks of a streamed range take a few milliseconds each on a slow disk, and grow on a fast one", async () => {
   const clock = new StoppedClock();
   let reads = 0;
   const backend = new MemoryBackend();
@@ -148,7 +148,7 @@ test("the pieces of a long list take a few milliseconds each on a slow disk, and
   assert.ok(pieces.some(({ bytes }) => bytes >= PIECE_BYTES));
 });
 
-/** With the keys k1000 to k3999. */
+/** Returns a store with the keys k1000 to k3999. */
 function filledStore(): Store {
   const store = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
   store.beginWrite();
@@ -159,7 +159,7 @@ function filledStore(): Store {
 
 const ALL = { key: utf8("k"), rangeEnd: utf8("l") };
 
-test("reads of a few keys overtake the lists that wait, within a budget of their own", () => {
+test("reads of a few keys skip ahead of queued large ranges, within their own time budget", () => {
   const { clock, nextTurn, pass } = steppedClock();
   const slowRequests = { limits: { applyMs: 100, unaryMs: 100 } };
   const member = { clock, config: {}, metrics: new MemberMetrics(), slowRequests, state: { store: filledStore() } };
@@ -193,7 +193,7 @@ test("reads of a few keys overtake the lists that wait, within a budget of their
   assert.deepEqual(served, ["page", "first of a filter", "txn with a list", "get"]);
 });
 
-test("a long list of keys alone needs nothing of the database, and so waits for no commit", async () => {
+test("a large keys-only range is served from the index, and does not wait for a commit", async () => {
   const store = filledStore();
   const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1);
   const member = { clock: new NodeClock(), header, config: {}, state: { store, memory, backend: {} } };
@@ -203,7 +203,7 @@ test("a long list of keys alone needs nothing of the database, and so waits for 
   assert.equal(RangeResponse.decode(call.sent[0]!).kvs.length, 3000);
 });
 
-test("the read of a free lock and a RangeStream of one key do not wait behind long reads", async () => {
+test("the read of a free lock and a RangeStream of one key do not wait for long reads", async () => {
   const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n }, 1);
   const { clock, nextTurn, pass } = steppedClock();
   const member = { clock, header, config: { maxRequestBytes: 1 << 20 }, state: { store: filledStore(), memory } };
@@ -223,7 +223,7 @@ test("the read of a free lock and a RangeStream of one key do not wait behind lo
   assert.deepEqual(served, ["lock", "stream"]);
 });
 
-test("a read that is cancelled does not stay behind the lists that wait", () => {
+test("a cancelled read does not wait for the queued large ranges", () => {
   const { clock, nextTurn, pass } = steppedClock();
   const slowRequests = { limits: { applyMs: 100, unaryMs: 100 } };
   const member = { clock, config: {}, metrics: new MemberMetrics(), slowRequests, state: { store: filledStore() } };
@@ -242,7 +242,7 @@ test("a read that is cancelled does not stay behind the lists that wait", () => 
   assert.equal(told, 1);
 });
 
-test("on a congested connection, a read of one key waits if its order may find a large one", () => {
+test("on a congested connection, a read with limit 1 waits if its sort order may return a large value", () => {
   const store = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
   store.beginWrite();
   for (const key of ["k1", "k2", "k3"]) store.put(key, utf8(key), new Uint8Array(key === "k3" ? 1_000_000 : 1), 0n);
@@ -258,7 +258,7 @@ test("on a congested connection, a read of one key waits if its order may find a
   assert.equal(waits({ sortOrder: SortOrder.DESCEND }), true);
 });
 
-test("a physical compaction is not waited for when its client has gone", { timeout: 5000 }, async (t) => {
+test("a physical compaction call stops waiting when its client disconnects", { timeout: 5000 }, async (t) => {
   const call = new FakeCall();
   const job = { isDone: false };
   t.after(() => Object.assign(job, { isDone: true }));

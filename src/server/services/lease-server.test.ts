@@ -25,7 +25,7 @@ import { CommittedRevocations, MemberLeaseServer } from "./lease-server.ts";
 
 const memory = { readBytesMax: Number.POSITIVE_INFINITY };
 
-test("a list of very many leases takes several turns", async () => {
+test("listing very many leases takes several event-loop iterations", async () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 1 });
   const ids = Array.from({ length: 12_000 }, (_, i) => BigInt(i + 1));
   for (const id of ids) lessor.grant(id, 60, 0);
@@ -52,7 +52,7 @@ test("a list of very many leases takes several turns", async () => {
 });
 
 for (const kind of ["leases", "keys"] as const) {
-  test(`of many long lists of ${kind} two are made in a turn, and none for calls that were given up`, async (t) => {
+  test(`of many long lists of ${kind}, two are built at a time, and none for cancelled calls`, async (t) => {
     const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 1 });
     lessor.promote(0, 0, 100);
     for (let i = 1; i <= 1000; i++) {
@@ -90,7 +90,7 @@ for (const kind of ["leases", "keys"] as const) {
   });
 }
 
-test("a long deletion detaches its keys step by step, and their lease names them until its end", async (t) => {
+test("a lease still lists its keys until a staged deletion of them is complete", async (t) => {
   const backend = new MemoryBackend();
   const lessor = new Lessor({ backend, minTtlSeconds: 1 });
   const store = new Store({ backend, leases: lessor, crc32c });
@@ -126,7 +126,7 @@ test("a long deletion detaches its keys step by step, and their lease names them
   assert.deepEqual(await named(), ["stays"]);
 });
 
-/** Its leader answers when the test lets it. */
+/** Builds a follower whose leader responds only when the test allows it. */
 function follower() {
   const clock = new HandClock();
   const asked: bigint[] = [];
@@ -158,7 +158,7 @@ function follower() {
   return { asked, answering, answers, call, ids, pass };
 }
 
-test("a follower asks for the times of many leases on a few connections, and on more if they do not keep up", async () => {
+test("a follower forwards many TTL queries on a few connections, and on more if those do not keep up", async () => {
   const { asked, answering, answers, ids, pass } = follower();
   await pass(0);
   assert.equal(asked.length, 16);
@@ -168,7 +168,7 @@ test("a follower asks for the times of many leases on a few connections, and on 
   assert.deepEqual(await answers, ids);
 });
 
-test("it does not ask for callers that have left while they waited", async () => {
+test("a follower does not forward TTL queries whose callers disconnected while queued", async () => {
   const { asked, answering, answers, call, pass } = follower();
   await pass(0);
   call.cancelled = true;
@@ -177,7 +177,7 @@ test("it does not ask for callers that have left while they waited", async () =>
   assert.equal(asked.length, 16);
 });
 
-/** A follower with authentication on. Lease 7 has a key that "guest" may not touch. */
+/** Builds a follower with authentication on. Lease 7 has a key that the user "guest" may not access. */
 function guardedFollower(requests: Partial<typeof NO_PEER_REQUESTS>) {
   const auth = new AuthStore(new MemoryBackend(), new MapTokenKeeper());
   for (const name of ["root", "guest"])
@@ -199,7 +199,7 @@ function guardedFollower(requests: Partial<typeof NO_PEER_REQUESTS>) {
   return { auth, lessor, server, user: (username: string) => ({ username, revision: auth.revision }) };
 }
 
-test("a follower checks who renews a lease: its leader does not hear who that is", async () => {
+test("a follower checks renewal permissions itself, because the leader does not learn the caller", async () => {
   const { server, user } = guardedFollower({
     renewLease: async () => 60,
     renewLeases: async (_urls, ids) => ids.map(() => 60),
@@ -209,14 +209,14 @@ test("a follower checks who renews a lease: its leader does not hear who that is
   assert.equal(await server.renew(7n, user("root")), 60);
 });
 
-test("the leader is not asked for the keys of a lease by who may not read them", async (t) => {
+test("a request for a lease's keys is not forwarded if the caller may not read them", async (t) => {
   const leaseTimeToLive = t.mock.fn(async () => ({ id: 7n, ttl: 1, grantedTTL: 2, keys: EMPTY_BYTES }));
   const { server, user } = guardedFollower({ leaseTimeToLive });
   await assert.rejects(server.leaseTimeToLive({ id: 7n, keys: true }, user("guest")), { kind: "PermissionDenied" });
   assert.equal(leaseTimeToLive.mock.callCount(), 0);
 });
 
-test("leases and their keys are not told if users or roles changed while they were gathered", async (t) => {
+test("leases and their keys are not returned if users or roles changed while they were collected", async (t) => {
   const { auth, lessor, server, user } = guardedFollower({
     async leaseTimeToLive() {
       auth.addRole("one");
@@ -232,7 +232,7 @@ test("leases and their keys are not told if users or roles changed while they we
   await assert.rejects(server.leaseLeases(user("root")), { kind: "AuthOldRevision" });
 });
 
-test("nor are keys told if users or roles changed while those of the answer were checked", async (t) => {
+test("a lease's keys are not returned if users or roles changed while the response was checked", async (t) => {
   const { auth, server, user } = guardedFollower({
     async leaseTimeToLive() {
       t.mock.method(auth.access, "refuseAdmin", () => void auth.addRole("one"));
@@ -242,7 +242,7 @@ test("nor are keys told if users or roles changed while those of the answer were
   await assert.rejects(server.leaseTimeToLive({ id: 7n, keys: true }, user("root")), { kind: "AuthOldRevision" });
 });
 
-test("a revocation counts from its commit until it is applied, whatever is committed behind it", () => {
+test("CommittedRevocations reports a revocation from its commit until it is applied, regardless of later commits", () => {
   const ids = [1n, 2n, 3n];
   const log = ids.map((id) => ({
     ...newEntry(encodeRaftRequest(RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id }), 0n)),

@@ -15,12 +15,12 @@ import { MemberKvServer } from "./kv-server.ts";
 import type { MemberLeaseServer } from "./lease-server.ts";
 import { MemberLocalKv } from "./local-kv-server.ts";
 
-test("a thousand who stand in line for a lock look at the line over many turns, unless they have gone by then", async () => {
+test("the reads of a thousand lock waiters are spread over many iterations, and skipped for disconnected clients", async () => {
   let nowMs = 0;
   let turns = 0;
   const member = {
     clock: {
-      // A read takes a millisecond.
+      // Each read takes one millisecond.
       now: () => nowMs++,
       nextTurn: (callback: () => void) =>
         setImmediate(() => {
@@ -48,7 +48,7 @@ test("a thousand who stand in line for a lock look at the line over many turns, 
   await assert.rejects(late, /canceled/);
 });
 
-test("the key of a lock is not proposed when there is no room for it", async () => {
+test("a lock's key is not proposed if it exceeds the quota", async () => {
   const noSpaceRefusal = async (): Promise<Error> => etcdError("NoSpace");
   const kv = { txnOpsMax: 128, hasRoomForTxn: () => false, noSpaceRefusal } as unknown as MemberKvServer;
   const local = new MemberLocalKv({} as Member, { kv, leases: {} as MemberLeaseServer, watches: {} as WatchService });
@@ -56,7 +56,7 @@ test("the key of a lock is not proposed when there is no room for it", async () 
   await assert.rejects(local.txn(TxnRequest.create({ success }), undefined), { kind: "NoSpace" });
 });
 
-/** The reads of a member with an empty store. */
+/** Builds the in-process key space of a member with an empty store. */
 function localKvOf(linearizableRead: () => Promise<void>, auth: object = { enabled: false }): MemberLocalKv {
   const member = {
     clock: { now: () => 0, nextTurn: setImmediate },
@@ -69,12 +69,12 @@ function localKvOf(linearizableRead: () => Promise<void>, auth: object = { enabl
   return new MemberLocalKv(member, parts);
 }
 
-test("a member that cannot tell whether it is up to date does not say who stands in line for a lock", async () => {
+test("an in-process range fails if its linearizable read fails", async () => {
   const local = localKvOf(() => Promise.reject(etcdError("NoLeader")));
   await assert.rejects(local.range(RangeRequest.create({ key: utf8("lock/1") }), undefined), { kind: "NoLeader" });
 });
 
-test("the line of a lock is not shown to a caller that was identified before users or roles changed", async () => {
+test("an in-process range rejects a caller that was identified before users or roles changed", async () => {
   const local = localKvOf(() => Promise.resolve(), {
     enabled: false,
     access: { refuseStale: () => "AuthOldRevision" },

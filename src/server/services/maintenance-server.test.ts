@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { clusterOf } from "../../../test/sim/serving-cluster.ts";
 import { FakeCall } from "../../../test/support/fake-call.ts";
 
-test("defragmentations run one after the other, and those that were given up meanwhile never begin", async () => {
+test("defragmentations run one at a time, and those cancelled in the queue never start", async () => {
   const { cluster, leader } = await clusterOf(1, 1, {});
   const calls = Array.from({ length: 20 }, () => new FakeCall());
   const outcomes = Promise.allSettled(calls.map((call) => leader.running!.maintenance.defragment(call)));

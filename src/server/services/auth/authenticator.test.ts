@@ -20,7 +20,7 @@ import { VerifiedCredentials } from "./verified-credentials.ts";
 const randomBytes = (length: number) => Uint8Array.from({ length }, (_, i) => (i * 37 + 11) & 255);
 const random = { integer: () => 0, u64: () => 0n, bytes: randomBytes };
 
-/** Stands in for bcrypt: counts, and lets tests decide when a check ends. */
+/** A fake bcrypt that counts checks, and lets tests control when a check completes. */
 class CountingBcrypt implements Bcrypt {
   readonly name = "counting";
   compares = 0;
@@ -39,7 +39,7 @@ class CountingBcrypt implements Bcrypt {
   }
 }
 
-/** Tokens are `prefix.index`; valid ones settle at once. */
+/** A fake token provider. Tokens are `prefix.index`, and valid ones are identified synchronously. */
 class PlainTokens implements TokenProvider {
   readonly users: Map<string, string> = new Map();
   enable(): void {}
@@ -111,7 +111,7 @@ beforeEach(() => {
   assert.equal(store.enable(), undefined);
 });
 
-test("a login gives a token that names the user, and the password does not reach the log", async () => {
+test("a login returns a token that identifies the user, and the password does not reach the Raft log", async () => {
   const token = await authenticator.login("alice", "right");
   assert.equal(token, "prefix.10");
   assert.equal(tokens.users.get(token), "alice");
@@ -119,7 +119,7 @@ test("a login gives a token that names the user, and the password does not reach
   assert.ok(!proposed.join().includes("right"));
 });
 
-test("wrong passwords, strangers and users without password are refused, and nothing is proposed", async () => {
+test("wrong passwords, unknown users and no-password users are rejected, and nothing is proposed", async () => {
   const refusal = (name: string, password: string) =>
     authenticator.login(name, password).then(
       () => "in",
@@ -135,7 +135,7 @@ test("wrong passwords, strangers and users without password are refused, and not
   assert.ok(!logged.join().includes("wrong"), "passwords are not");
 });
 
-test("the second login of a user costs no bcrypt until users or roles change", async () => {
+test("a user's repeated login skips bcrypt until users or roles change", async () => {
   await authenticator.login("alice", "right");
   await authenticator.login("alice", "right");
   assert.equal(bcrypt.compares, 1);
@@ -149,7 +149,7 @@ test("the second login of a user costs no bcrypt until users or roles change", a
   assert.equal(bcrypt.compares, 4);
 });
 
-test("equal checks at the same time share one bcrypt, and too many different ones are refused", async () => {
+test("identical concurrent password checks share one bcrypt run, and too many different ones are rejected", async () => {
   let open = (): void => undefined;
   bcrypt.gate = new Promise((resolve) => {
     open = resolve;
@@ -163,7 +163,7 @@ test("equal checks at the same time share one bcrypt, and too many different one
   assert.equal(bcrypt.compares, 4);
 });
 
-test("logins that were given up cost no bcrypt and no entry, but one that has begun serves the next try", async () => {
+test("cancelled logins cost no bcrypt run or Raft entry, and a check that had started is cached for the retry", async () => {
   let open = (): void => undefined;
   bcrypt.gate = new Promise((resolve) => {
     open = resolve;
@@ -184,7 +184,7 @@ test("logins that were given up cost no bcrypt and no entry, but one that has be
   assert.equal(bcrypt.compares, 1);
 });
 
-test("a login is repeated when users or roles changed while it went through the log", async () => {
+test("a login is retried if users or roles changed while it was being committed", async () => {
   let changes = 2;
   beforeApply = () => {
     if (changes-- > 0) store.addRole(`r${changes}`);
@@ -193,14 +193,14 @@ test("a login is repeated when users or roles changed while it went through the 
   assert.equal(proposed.length, 3);
 });
 
-test("a member that lags catches up before it judges a password", async () => {
+test("a lagging member catches up before it checks a password", async () => {
   catchUp = () => {
     store.addUser(AuthUserAddRequest.create({ name: "new", hashedPassword: base64(utf8("hashed right")) }));
   };
   assert.equal(tokens.users.get(await authenticator.login("new", "right")), "new");
 });
 
-test("a login whose user is deleted on the way is refused", async () => {
+test("a login is rejected if its user is deleted meanwhile", async () => {
   beforeApply = () => {
     store.deleteUser("alice");
   };
@@ -230,7 +230,7 @@ function identify(metadata: Readonly<Record<string, string>>, tls?: ConnectionIn
   return result;
 }
 
-test("callers are named by `token`, else by `authorization` with or without Bearer", async () => {
+test("callers are identified by `token`, or else by `authorization` with or without Bearer", async () => {
   const token = await authenticator.login("alice", "right");
   assert.equal(identify({ token }), "alice");
   assert.equal(identify({ authorization: token }), "alice");
@@ -243,7 +243,7 @@ test("callers are named by `token`, else by `authorization` with or without Bear
   assert.equal(identify({ token: "bad" }), undefined);
 });
 
-test("certificates name callers only with --client-cert-auth, without a token and not through the gateway", async () => {
+test("certificates identify callers only with --client-cert-auth, without a token and not through the gateway", async () => {
   const tls = { peerCommonName: "alice", authorized: true };
   assert.equal(identify({}, tls), undefined);
   authenticator = newAuthenticator(true);
@@ -256,7 +256,7 @@ test("certificates name callers only with --client-cert-auth, without a token an
   assert.equal(identify({}, { ...tls, authorized: false }), undefined);
 });
 
-test("both bcrypts read each other's hashes, and Go's", async () => {
+test("the native and JavaScript bcrypt verify each other's hashes, and Go's", async () => {
   // Written by a real etcd for the password "pw".
   const go = "$2a$04$OjFPKpcB7smG017E4qKTb.7Enqyo8/E0zjP6pP0Jzj6Rcbtux0Cy.";
   const implementations = [loadPortableBcrypt(), loadNativeBcrypt()];
@@ -271,13 +271,13 @@ test("both bcrypts read each other's hashes, and Go's", async () => {
   }
 });
 
-test("a hash that was set with a line break behind it lets its user in, as in etcd", async () => {
+test("a hash that was stored with a trailing newline still verifies, as in etcd", async () => {
   const passwords = new PasswordHasher({ bcrypt: loadNativeBcrypt(), random, logger: silent(), cost: 4 });
   const line = utf8(`${utf8Text(await passwords.hash("sesame"))}\n`);
   assert.deepEqual([await passwords.compare("sesame", line), await passwords.compare("sesam", line)], [true, false]);
 });
 
-test("new passwords beyond 72 bytes are refused as Go's bcrypt does, a wrong cost becomes the default", async () => {
+test("new passwords over 72 bytes are rejected as in Go's bcrypt, and an invalid cost becomes the default", async () => {
   const passwords = new PasswordHasher({ bcrypt: loadNativeBcrypt(), random, logger: silent(), cost: 3 });
   assert.equal(passwords.cost, 10);
   assert.equal(logged.length, 1);
@@ -308,7 +308,7 @@ test("verified credentials are bound to user, hash, password and revision", () =
   assert.notDeepEqual(other.digest("alice", utf8("h"), "p"), digest("alice", "h", "p"));
 });
 
-test("a host that fills the queue with wrong passwords does not keep another one from logging in", async () => {
+test("a host that fills the queue with wrong passwords does not block another host's login", async () => {
   const check = (password: string, remoteAddress: string) =>
     authenticator.checkPassword("alice", password, {
       cancelled: false,
@@ -320,7 +320,7 @@ test("a host that fills the queue with wrong passwords does not keep another one
   await guesses;
 });
 
-test("the log has only the beginning of a long name that tried to log in", async () => {
+test("a long user name in a failed login is truncated in the log", async () => {
   await assert.rejects(authenticator.login("n".repeat(2_000_000), "right"));
   assert.match(logged.join(), /"user":"n{1024}\.\.\."/);
 });

@@ -71,25 +71,25 @@ const USABLE: readonly [string, string][] = [
   ["HS512", "priv-key=secret"],
 ];
 
-test("tokens of every method name user and revision, and are verified", async () => {
+test("tokens of every signing method carry the user and revision, and verify", async () => {
   for (const [method, options] of USABLE) {
     const tokens = await provider(`jwt,sign-method=${method},${options}`);
     const token = await tokens.issue(tokens.assign("abc", tokens.newPrefix(), 7), "abc", 123);
     assert.equal(decodeProtectedHeader(token).alg, method);
     assert.deepEqual(decodeJwt(token), { username: "abc", revision: 123, exp: 300 });
-    // Once by its signature, once from memory.
+    // The first call verifies the signature, and the second hits the cache.
     assert.deepEqual(await identify(tokens, token), { username: "abc", revision: 123 }, method);
     assert.deepEqual(await identify(tokens, token), { username: "abc", revision: 123 }, method);
     assert.equal(await identify(tokens, `${token}x`), undefined, method);
     assert.equal(await identify(tokens, "no token"), undefined, method);
-    // Spaces would make as many large texts of one token as its user likes, and all of them would be remembered.
+    // With spaces allowed, a user could create unlimited large spellings of one token, and each would be cached.
     const spaced = `${token.slice(0, -2)}${" ".repeat(1000)}${token.slice(-2)}`;
     for (const other of [spaced, `${token}=`, `${token}==`])
       assert.equal(await identify(tokens, other), undefined, method);
   }
 });
 
-test("a token ends after its ttl, remembered or not", async () => {
+test("a token expires after its TTL, whether or not it is cached", async () => {
   clock = new HandClock();
   const tokens = await provider("jwt,sign-method=HS256,priv-key=secret,ttl=90s");
   const token = await tokens.issue("", "abc", 1);
@@ -110,7 +110,7 @@ test("a member with the public key verifies but does not sign", async () => {
   await assert.rejects(verifier.issue("", "abc", 9), /^EtcdError: auth: token signing attempted with verify-only key$/);
 });
 
-test("key files may have line ends of Windows, empty lines and fields", async () => {
+test("key files may have Windows line endings, empty lines and PEM headers", async () => {
   for (const end of ["pub", "key"]) {
     const pem = Buffer.from(files.get(`rsa.${end}`)!).toString();
     files.set(`edited.${end}`, Buffer.from(pem.replace("-----\n", "-----\nname: x\n\n").replaceAll("\n", "\r\n")));
@@ -119,21 +119,21 @@ test("key files may have line ends of Windows, empty lines and fields", async ()
   assert.deepEqual(await identify(tokens, await tokens.issue("", "abc", 9)), { username: "abc", revision: 9 });
 });
 
-test("a login fails for the member's key, not for a wrong password, where that is of another curve than the method's", async () => {
+test("if the key's curve does not match the signing method, a login fails with a key error instead of a password error", async () => {
   const tokens = await provider("jwt,sign-method=ES256,priv-key=ec384.key");
   await assert.rejects(tokens.issue("", "abc", 9), /^EtcdError: key is invalid$/);
 });
 
-test("an RSA key with which nobody could log in is refused at the start", async () => {
+test("an RSA key that is too short for tokens is rejected at startup", async () => {
   for (const option of ["pub-key=old-rsa.pub", "priv-key=old-rsa.key"])
     await assert.rejects(provider(`jwt,sign-method=RS256,${option}`), /an RSA key of 1024 bits is too short/);
 });
 
-test("tokens of another key, another method or without claims are refused", async () => {
+test("tokens with another key, another signing method or no claims are rejected", async () => {
   const tokens = await provider("jwt,sign-method=ES256,pub-key=ec.pub");
   const stranger = await provider("jwt,sign-method=ES256,priv-key=other-ec.key");
   assert.equal(await identify(tokens, await stranger.issue("", "root", 1)), undefined);
-  // The well-known confusion: an HMAC over the public key's text.
+  // The algorithm confusion attack: an HMAC keyed with the public key's text.
   const forged = await new SignJWT({ username: "root", revision: 1 })
     .setProtectedHeader({ alg: "HS256" })
     .setExpirationTime(1000)
@@ -155,13 +155,13 @@ test("tokens of another key, another method or without claims are refused", asyn
   }
 });
 
-test("a token of the right key is refused if it chose a method of its own", async () => {
+test("a token signed with the right key but another signing method is rejected", async () => {
   const tokens = await provider("jwt,sign-method=PS512,priv-key=rsa.key");
   const other = await provider("jwt,sign-method=RS256,priv-key=rsa.key");
   assert.equal(await identify(tokens, await other.issue("", "root", 1)), undefined);
 });
 
-test("wrong options stop the server with etcd's texts", async () => {
+test("invalid token options fail with etcd's messages", async () => {
   const cases: [string, string][] = [
     ["jwt", "auth: invalid auth options"],
     ["jwt,sign-method=invalid", "auth: invalid auth options"],
@@ -197,7 +197,7 @@ test("wrong options stop the server with etcd's texts", async () => {
   }
 });
 
-test("simple is the other kind, an empty text means nobody can log in", async () => {
+test("--auth-token=simple selects simple tokens, and an empty value disables logins", async () => {
   const simple = (await provider("simple")) as SimpleTokens;
   assert.equal(simple.newPrefix().length, 16);
   const none = await provider("");
@@ -205,7 +205,7 @@ test("simple is the other kind, an empty text means nobody can log in", async ()
   await assert.rejects(none.issue("", "abc", 1), /authentication failed/);
 });
 
-test("few signatures are checked at a time, and none for a call that was cancelled while it waited", async () => {
+test("only a few signatures are checked concurrently, and none for a call that was cancelled in the queue", async () => {
   let refusals = 0;
   const tokens = await provider("jwt,sign-method=ES256,priv-key=ec.key", { ...SILENT_LOGGER, warn: () => refusals++ });
   const stranger = await provider("jwt,sign-method=ES256,priv-key=other-ec.key");
@@ -219,7 +219,7 @@ test("few signatures are checked at a time, and none for a call that was cancell
   assert.equal(refusals, 8);
 });
 
-test("tokens that are refused before their signature is checked are refused a few in a turn", async () => {
+test("only a few malformed tokens are rejected per event-loop iteration", async () => {
   const tokens = await provider("jwt,sign-method=HS256,priv-key=secret");
   let refused = 0;
   const all = Array.from({ length: 100 }, () => identify(tokens, "e30.e30.e30").then(() => refused++));
@@ -228,7 +228,7 @@ test("tokens that are refused before their signature is checked are refused a fe
   await Promise.all(all);
 });
 
-test("calls that waited with the same token share the outcome of its verification", async () => {
+test("queued calls with the same token share one verification", async () => {
   const tokens = await provider("jwt,sign-method=ES256,priv-key=ec.key");
   const token = await tokens.issue("", "abc", 9);
   const answers = await Promise.all(Array.from({ length: 100 }, () => identify(tokens, token)));
@@ -236,10 +236,10 @@ test("calls that waited with the same token share the outcome of its verificatio
   assert.deepEqual(answers.at(-1), { username: "abc", revision: 9 });
 });
 
-test("ten thousand verified tokens are remembered, and the oldest makes room for the next", async (t) => {
+test("ten thousand verified tokens are cached, and the oldest is evicted first", async (t) => {
   const tokens = await provider("jwt,sign-method=HS256,priv-key=secret");
   const signed = (await tokens.issue("", "abc", 9)).replace(/[^.]+$/, "");
-  // Any signature passes, at once: real ones would take seconds.
+  // Accept any signature immediately. Real verifications would take seconds.
   const key = await crypto.subtle.generateKey({ name: "HMAC", hash: "SHA-256" }, false, ["verify"]);
   const { importKey, verify } = crypto.subtle;
   Object.assign(crypto.subtle, { importKey: async () => key, verify: async () => true });

@@ -4,7 +4,7 @@ import { HandClock } from "../../../../test/support/fake-call.ts";
 import type { AuthInfo } from "../../../core/auth/auth-info.ts";
 import { SIMPLE_TOKEN_TTL_MS, SimpleTokens } from "./simple-tokens.ts";
 
-/** Applies the log by hand. */
+/** An applied index that the test advances manually. */
 class HandIndex {
   applied = 0;
   readonly waiting = new Set<{ index: number; callback: () => void }>();
@@ -39,7 +39,7 @@ beforeEach(() => {
   tokens.enable();
 });
 
-/** What `identify` settled with; "waiting" while it has not. */
+/** Calls `identify` and exposes its result, which is "waiting" until it settles. */
 function identify(token: string): { answer: AuthInfo | undefined | "waiting" } {
   const result: { answer: AuthInfo | undefined | "waiting" } = { answer: "waiting" };
   tokens.identify(token, 5, (info) => {
@@ -49,7 +49,7 @@ function identify(token: string): { answer: AuthInfo | undefined | "waiting" } {
   return result;
 }
 
-test("prefixes are sixteen letters, tokens carry the index", () => {
+test("prefixes are sixteen letters, and tokens carry the Raft index", () => {
   const prefix = tokens.newPrefix();
   assert.match(prefix, /^[a-zA-Z]{16}$/);
   assert.notEqual(tokens.newPrefix(), prefix);
@@ -57,14 +57,14 @@ test("prefixes are sixteen letters, tokens carry the index", () => {
   assert.deepEqual(identify(`${prefix}.41`).answer, { username: "alice", revision: 5 });
 });
 
-test("malformed and unknown tokens are refused at once", () => {
+test("malformed and unknown tokens are rejected immediately", () => {
   log.apply(100);
   for (const token of ["", "abc", "abc.", ".x", "a.1.2", "abc.-1", "abc.99", "abc.1e3"]) {
     assert.equal(identify(token).answer, undefined, token);
   }
 });
 
-test("a token of a login that was not applied here yet waits for its entry", () => {
+test("a token whose login is not applied yet waits for that entry", () => {
   log.apply(41);
   const waiting = identify("prefix.41");
   assert.equal(waiting.answer, "waiting");
@@ -74,7 +74,7 @@ test("a token of a login that was not applied here yet waits for its entry", () 
   assert.equal(clock.timers, 1, "only the sweep is left");
 });
 
-test("a token whose login never comes is refused after five seconds", () => {
+test("a token whose login is never applied is rejected after five seconds", () => {
   const waiting = identify("prefix.1000000");
   clock.advance(4999);
   assert.equal(waiting.answer, "waiting");
@@ -85,7 +85,7 @@ test("a token whose login never comes is refused after five seconds", () => {
   assert.equal(waiting.answer, undefined);
 });
 
-test("a read index ends the wait: with the user if it brought the login, and not at all if it failed", async () => {
+test("a linearizable read ends the wait for an unknown token, unless the read fails", async () => {
   const outcomes: Record<string, string | undefined> = {};
   const ask = (token: string, catchUp: () => Promise<void>): void =>
     tokens.identify(token, 5, (info) => void (outcomes[token] = info?.username), undefined, catchUp);
@@ -100,7 +100,7 @@ test("a read index ends the wait: with the user if it brought the login, and not
   assert.equal(log.waiting.size, 1);
 });
 
-test("a token ends after its time without use, and using it puts the end off", () => {
+test("a token expires after its TTL of inactivity, and each use extends it", () => {
   tokens.assign("alice", "used", 1);
   tokens.assign("alice", "unused", 2);
   log.apply(10);
@@ -118,7 +118,7 @@ test("a token ends after its time without use, and using it puts the end off", (
   assert.equal(tokens.size, 0);
 });
 
-test("a token that somebody holds ends a time without use after it was let go, or with its user", () => {
+test("a held token expires one TTL after its release, or when its user is invalidated", () => {
   tokens.assign("alice", "a", 1);
   log.apply(10);
   const release = tokens.hold("a.1");
@@ -134,7 +134,7 @@ test("a token that somebody holds ends a time without use after it was let go, o
   assert.equal(identify("b.2").answer, undefined);
 });
 
-test("invalidating a user ends its tokens only, disabling ends all", () => {
+test("invalidating a user revokes only that user's tokens, and disabling authentication revokes all", () => {
   tokens.assign("alice", "a", 1);
   tokens.assign("alice", "b", 2);
   tokens.assign("bob", "c", 3);
@@ -153,7 +153,7 @@ test("invalidating a user ends its tokens only, disabling ends all", () => {
   assert.equal(clock.timers, 1);
 });
 
-test("a token of a user that was deleted and made anew lives on its own", () => {
+test("a token of a deleted and recreated user is independent of the old user's tokens", () => {
   tokens.assign("alice", "a", 1);
   tokens.invalidateUser("alice");
   tokens.assign("alice", "a", 1);
@@ -164,7 +164,7 @@ test("a token of a user that was deleted and made anew lives on its own", () => 
   assert.notEqual(identify("a.1").answer, undefined, "the first one's end does not end the second");
 });
 
-test("beyond their bound, tokens that were not used for longest end early", () => {
+test("beyond the token limit, the least recently used tokens expire early", () => {
   const random = { integer: () => 0, u64: () => 0n, bytes: (length: number) => new Uint8Array(length) };
   tokens = new SimpleTokens({ clock, random, appliedIndex: log, tokensMax: 50 });
   tokens.enable();
