@@ -1,13 +1,13 @@
 /// <reference types="node" preserve="true" />
 /**
- * `etcd-ts/server`: a member inside a program or a test.
+ * `etcd-ts/server`: runs an etcd member inside a program or a test.
  *
  *   const etcd = await startEtcd();                 // ephemeral ports, temporary folder
  *   ...                                             // etcd.clientUrl
  *   await etcd.close();                             // stops it and removes the temporary folder
  *
- * Everything that the program's flags say can be said in `config`, but for the log, which goes to `logger`. With TLS,
- * and a certificate made on the spot:
+ * `config` can set everything that the flags of the `etcd` program can, except for logging: log output goes to the
+ * option `logger`. This example uses TLS with a generated certificate:
  *
  *   const clientTls = { autoTls: true };
  *   await startEtcd({ config: { clientTls, listenClientUrls: [hostUrl("https", "127.0.0.1:0")] } });
@@ -46,20 +46,20 @@ export { DEFAULT_SERVER_CONFIG } from "./config/default-config.ts";
 export type { PartialServerConfig, StartEtcdOptions } from "./config/start-options.ts";
 
 /**
- * For a folder that goes with the member: nothing in it has to outlast a power failure, and many such members share the
- * memory of a process.
+ * The defaults for a member with a temporary data directory. Its data need not survive a power failure, and many such
+ * members may share the memory of one process.
  */
 const TEMPORARY: Partial<ServerConfig> = { unsafeNoFsync: true, backendCacheBytes: 16 << 20 };
 
-/** A member that serves. */
+/** A running embedded member. */
 export interface Etcd {
-  /** `http://127.0.0.1:PORT`, unless the settings have it listen elsewhere. */
+  /** The URL for clients: `http://127.0.0.1:PORT`, unless `config.listenClientUrls` is set. */
   readonly clientUrl: string;
   readonly port: number;
   readonly dataDir: string;
   /**
-   * Resolves to the reason when the member has ended by itself: its disk failed, or its cluster removed it. It listens
-   * no more then.
+   * Resolves to the cause if the member stops by itself, because its disk has failed or its cluster has removed it. Its
+   * listeners are closed by then.
    */
   readonly ended: Promise<Error>;
   /** Stops the member. */
@@ -69,8 +69,8 @@ export interface Etcd {
 }
 
 /**
- * Starts a member of a cluster of one. Resolves when it serves clients. Rejects with an error that names what does not
- * fit.
+ * Starts a member, by default as a single-member cluster. Resolves once it serves clients. Rejects with an error that
+ * names the problem if an option is invalid or the start fails.
  */
 export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
   const given = givenSettings(options);
@@ -90,7 +90,7 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
     ...(isTemporary ? TEMPORARY : {}),
     ...given,
     name,
-    // The program may change its working directory.
+    // Use absolute paths, because the embedding program may change its working directory.
     dataDir: resolve(dataDir),
     walDir: given.walDir ? resolve(given.walDir) : "",
   };
@@ -111,12 +111,12 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
     const close = (): Promise<void> => withClosing(folder, () => server.close());
     const url = reachableUrl(config.listenClientUrls[0] ?? clientUrl, port);
     const ended = server.ended.then(async (reason) => {
-      // What fails in it is for who calls close().
+      // Ignore a failure here. It is reported to whoever calls `close()`.
       await server.close().catch(() => undefined);
       return reason;
     });
-    // Clients take the members' own URLs as endpoints, and which port it got was not known when the member told the
-    // cluster of itself.
+    // Publish the client URL again with the real port, which was unknown at the first publication. Clients use the
+    // members' advertised URLs as endpoints.
     const isPortUnknown = config.advertiseClientUrls.some((advertised) => advertised.port === "0");
     if (isPortUnknown && !(await publish(server.running.member, [url]))) throw await ended;
     return { clientUrl: url, port, dataDir, ended, close, [Symbol.asyncDispose]: close };
@@ -126,7 +126,7 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
   }
 }
 
-/** Where a client in this machine finds what listens there: on all addresses is also on 127.0.0.1. */
+/** Returns the URL at which a local client reaches a listener. A listener on all addresses is reached at 127.0.0.1. */
 function reachableUrl({ scheme, host, hostname, path }: GoUrl, port: number): string {
   if (scheme === "unix" || scheme === "unixs") return `${scheme}://${host}${path}`;
   const isAnywhere = ["", "0.0.0.0", "::", "localhost"].includes(hostname);

@@ -1,4 +1,7 @@
-/** What `etcd-ts/server` is in the package: `index.ts`, which the build had compiled (ADR 0041). */
+/**
+ * The entry point of `etcd-ts/server` in the published package. It loads the precompiled bundle of `index.ts` (ADR
+ * 0041).
+ */
 import { loadBundle } from "../io/node/compiled-code.ts";
 import type * as Server from "./index.ts";
 

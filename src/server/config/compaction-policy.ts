@@ -1,5 +1,6 @@
 /**
- * The policy of automatic compaction from its two settings. Source of behaviour: etcd embed.parseCompactionRetention.
+ * Parses --auto-compaction-mode and --auto-compaction-retention into a policy. Source of behaviour: etcd
+ * embed.parseCompactionRetention.
  */
 import { parseGoDuration } from "../../base/go/go-duration.ts";
 import type { AutoCompactionConfig } from "./config.ts";
@@ -9,15 +10,15 @@ export type AutoCompactionPolicy =
   | { readonly mode: "revision"; readonly retentionRevisions: number };
 
 export type PolicyResult =
-  /** No policy: automatic compaction is off. */
+  /** `policy` is undefined if automatic compaction is off. */
   | { readonly ok: true; readonly policy: AutoCompactionPolicy | undefined; readonly retentionNs: bigint }
   | { readonly ok: false; readonly reason: string };
 
 const HOUR_NS = 3_600_000_000_000n;
 
 /**
- * A plain number means hours or revisions; anything else is a duration (in revision mode its nanoseconds count, as in
- * etcd).
+ * A plain number as the retention means hours or revisions, depending on the mode. Anything else is parsed as a
+ * duration. As in etcd, revision mode takes a duration's nanoseconds as the number of revisions.
  */
 export function compactionPolicy(config: AutoCompactionConfig): PolicyResult {
   const text = config.retention === "" ? "0" : config.retention;

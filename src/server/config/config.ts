@@ -1,7 +1,8 @@
 /**
- * The settings that a server is composed from: validated, typed and immutable. Made by src/cli/config from flags,
- * environment or a file; tests and the simulation write them directly. Durations are milliseconds (fractions allowed),
- * sizes bytes. Names are those of etcd's flags; `--flag` in a comment gives the flag where the name differs.
+ * The settings of a server: validated, typed and immutable. The `etcd` program builds them from flags, environment
+ * variables or a file, and tests and the simulator write them directly. Durations are in milliseconds (fractions
+ * allowed), and sizes in bytes. Fields are named after etcd's flags; where the name differs, the field's comment gives
+ * the flag.
  */
 
 import type { GoUrl } from "../../base/go/go-url.ts";
@@ -26,22 +27,22 @@ export type FeatureName =
 
 /** Everything that a member can be configured with: one field for each flag of `etcd`. */
 export interface ServerConfig extends Partial<OwnSettings> {
-  /** How the program was given these settings. Default: as flags. */
+  /** How the settings were given to the program: as flags (the default), environment variables or a file. */
   readonly settingsForm?: SettingsForm;
 
-  // member
+  // --- Member ---
   readonly name: string;
   readonly dataDir: string;
-  /** Empty: inside of the data directory. */
+  /** The directory of the WAL. If empty, the WAL is inside the data directory. */
   readonly walDir: string;
   /**
-   * Size of a log segment, bytes; default etcd's 64 MB. Two of them are reserved at any time. No flag sets it: for
-   * programs with a member inside.
+   * The size of a WAL segment in bytes. The default is etcd's 64 MB. Two segments are preallocated at all times. No
+   * flag sets this: it is for programs that embed a member.
    */
   readonly walSegmentBytes?: number;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
-  /** Files to keep; 0 keeps all. */
+  /** How many snapshot files to keep. 0 keeps all, as it does for `maxWals`. */
   readonly maxSnapshots: number;
   readonly maxWals: number;
   readonly heartbeatIntervalMs: number;
@@ -49,84 +50,92 @@ export interface ServerConfig extends Partial<OwnSettings> {
   readonly initialElectionTickAdvance: boolean;
   readonly listenPeerUrls: readonly GoUrl[];
   readonly listenClientUrls: readonly GoUrl[];
-  /** Not empty: HTTP is served here and the client URLs serve gRPC only. */
+  /** If not empty, HTTP is served at these URLs, and `listenClientUrls` serve only gRPC. */
   readonly listenClientHttpUrls: readonly GoUrl[];
-  /** Accepted, without effect: Node cannot lock memory. */
+  /** Accepted but ignored, because Node cannot lock memory. */
   readonly memoryMlock: boolean;
-  /** 0: the default of 2 GiB; negative: no quota. */
+  /** The size limit of the database. 0 means the default of 2 GiB, and a negative number means no quota. */
   readonly quotaBackendBytes: number;
   /**
-   * Memory for pages of the database, used as needed; 0: an eighth of the memory, at most 256 MiB. No flag of etcd,
-   * which maps the file.
+   * The size limit of the cache of database pages, which is allocated on demand. 0 means an eighth of the memory, at
+   * most 256 MiB. etcd has no such flag, because it memory-maps the file.
    */
   readonly backendCacheBytes: number;
   /**
-   * Memory for the requests, watches and unsent answers of all clients, beyond which new ones wait; 0: what the data
-   * leaves. No flag of etcd.
+   * The memory limit for the requests, watches and unsent responses of all clients. Above it, new requests wait. 0
+   * means whatever memory the data leaves free. etcd has no such flag.
    */
   readonly clientMemoryBytes: number;
   readonly backendFreelistType: "array" | "map";
-  /** 0: the backend's default (100 ms, 10000). */
+  /**
+   * The longest time before the backend commits. 0 means the default: 100 ms here, and 10000 for `backendBatchLimit`.
+   */
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
   readonly grpcKeepaliveMinTimeMs: number;
-  /** Raised to a second. 0 disables, here or as the timeout. */
+  /**
+   * The time between pings to an idle client, raised to at least a second. 0 here or in `grpcKeepaliveTimeoutMs`
+   * disables pings.
+   */
   readonly grpcKeepaliveIntervalMs: number;
   readonly grpcKeepaliveTimeoutMs: number;
   readonly socketReusePort: boolean;
-  /** Accepted, without effect: Node always sets SO_REUSEADDR. */
+  /** Accepted but ignored, because Node always sets SO_REUSEADDR. */
   readonly socketReuseAddress: boolean;
   readonly enableGrpcGateway: boolean;
   readonly raftReadTimeoutMs: number;
   readonly raftWriteTimeoutMs: number;
   readonly features: Readonly<Record<FeatureName, boolean>>;
-  /** The gates that were set, as etcd logs them. */
+  /** The feature gates that were set explicitly, in the form in which etcd logs them. */
   readonly featuresText: string;
 
-  // clustering
-  /** `--initial-advertise-peer-urls` */
+  // --- Clustering ---
+  /** The value of `--initial-advertise-peer-urls`. */
   readonly advertisePeerUrls: readonly GoUrl[];
   readonly advertiseClientUrls: readonly GoUrl[];
-  /** `name=url,name=url`; empty when members come from discovery. */
+  /** The initial members, as `name=url,name=url`. Empty if the members come from discovery. */
   readonly initialCluster: string;
   readonly initialClusterState: "new" | "existing";
-  /** `--initial-cluster-state=auto`; overrides `initialClusterState`. */
+  /** True for `--initial-cluster-state=auto`. Overrides `initialClusterState`. */
   readonly autoBootstrap?: boolean;
   readonly initialClusterToken: string;
   readonly discovery: DiscoveryConfig;
-  /** DNS domain; empty: none. */
+  /** The DNS domain whose SRV records list the members. Empty disables DNS discovery. */
   readonly discoverySrv: string;
   readonly discoverySrvName: string;
   readonly strictReconfigCheck: boolean;
   readonly preVote: boolean;
   readonly autoCompaction: AutoCompactionConfig;
   readonly maxLearners: number;
-  /** With `write-only-skip-check` or `write-only-drop-data` among them, a start may drop keys of the v2 API. */
+  /**
+   * The values of `--v2-deprecation`. With `write-only-skip-check` or `write-only-drop-data`, a start may drop keys of
+   * the v2 API.
+   */
   readonly v2Deprecation?: readonly string[];
 
-  // security
+  // --- Security ---
   readonly clientTls: TlsConfig;
   readonly peerTls: TlsConfig;
-  /** Years. */
+  /** How long generated certificates are valid, in years. */
   readonly selfSignedCertValidity: number;
-  /** Go's names, in order of preference; empty: the platform's. */
+  /** The TLS cipher suites by Go's names, in order of preference. If empty, the platform's defaults are used. */
   readonly cipherSuites: readonly string[];
   readonly tlsMinVersion: TlsVersion;
   readonly tlsMaxVersion: TlsVersion;
-  /** Origins; "*" allows all. */
+  /** The origins that may make cross-origin requests. "*" allows all. */
   readonly cors: readonly string[];
   readonly hostWhitelist: readonly string[];
 
-  // auth
-  /** `simple` or `jwt,key=value,...` */
+  // --- Authentication ---
+  /** The type of auth tokens: `simple` or `jwt,key=value,...`. */
   readonly authToken: string;
   readonly bcryptCost: number;
   readonly authTokenTtlSeconds: number;
 
-  // monitoring
+  // --- Monitoring ---
   readonly enablePprof: boolean;
   readonly metrics: string;
   readonly listenMetricsUrls: readonly GoUrl[];
@@ -135,19 +144,19 @@ export interface ServerConfig extends Partial<OwnSettings> {
   readonly warningApplyDurationMs: number;
   readonly tracing: TracingConfig;
 
-  // checks and maintenance
-  /** 0 disables. */
+  // --- Checks and maintenance ---
+  /** The time between corruption checks. 0 disables them. */
   readonly corruptCheckTimeMs: number;
   readonly compactHashCheckTimeMs: number;
-  /** 0: the store's default (1000, 10 ms). */
+  /** The size of a compaction batch. 0 means the default: 1000 here, and 10 ms for `compactionSleepIntervalMs`. */
   readonly compactionBatchLimit: number;
   readonly compactionSleepIntervalMs: number;
-  /** 0: the default of 10 minutes. */
+  /** The time between progress notifications of watches. 0 means the default of 10 minutes. */
   readonly watchProgressNotifyIntervalMs: number;
   readonly bootstrapDefragThresholdMegabytes: number;
   readonly downgradeCheckTimeMs: number;
 
-  // unsafe
+  // --- Unsafe features ---
   readonly forceNewCluster: boolean;
   readonly unsafeNoFsync: boolean;
 }
@@ -170,7 +179,8 @@ export interface DiscoveryConfig {
 }
 
 /**
- * The retention's text is read when the server starts (`compactionPolicy`), as etcd does: after the listeners are open.
+ * The flags `--auto-compaction-*`. As in etcd, `retention` is parsed only when the server starts, after the listeners
+ * are open (`compactionPolicy`).
  */
 export interface AutoCompactionConfig {
   readonly mode: "periodic" | "revision";
@@ -183,7 +193,7 @@ export interface LoggingConfig {
   readonly format: "json" | "console";
   /** "stderr", "stdout" or paths of files; sorted, without duplicates. */
   readonly outputs: readonly string[];
-  /** Of the single file among the outputs. */
+  /** The rotation settings for the one file in `outputs`, or undefined if rotation is off. */
   readonly rotation: LogRotationConfig | undefined;
 }
 
@@ -198,14 +208,17 @@ export interface TracingConfig {
   readonly samplingRatePerMillion: number;
 }
 
-/** Heartbeats that make an election timeout. */
+/** Returns the election timeout as a number of heartbeat intervals. */
 export function electionTicks(config: ServerConfig): number {
   return Math.floor(config.electionTimeoutMs / config.heartbeatIntervalMs);
 }
 
 const ELECTION_MS_MAX = 50_000;
 
-/** Why the two do not fit, in etcd's words; undefined when they do. */
+/**
+ * Validates the heartbeat interval and the election timeout. Returns etcd's error message, or undefined if they are
+ * valid.
+ */
 export function timingRefusal({
   heartbeatIntervalMs: heartbeat,
   electionTimeoutMs: election,

@@ -1,9 +1,9 @@
-/** etcd's defaults as a ready configuration, for embedding: every listener still to be chosen. */
+/** etcd's defaults as a complete configuration, for programs that embed a member. It has no listen URLs. */
 
 import type { ServerConfig, TlsConfig } from "./config.ts";
 import { embeddedDefault, OPTIONS, settingsFrom } from "./options/option-table.ts";
 
-/** No files, no demands. */
+/** TLS settings with no certificate files and no client verification. */
 export const NO_TLS: TlsConfig = {
   certFile: "",
   keyFile: "",

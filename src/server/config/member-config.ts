@@ -1,6 +1,6 @@
 /**
- * The settings of a server as its member reads them: the same names, but parsed, judged as a whole, and without zeros
- * that stand for a default.
+ * The settings as a member uses them. The fields are those of `ServerConfig`, but parsed, validated together, and with
+ * defaults filled in where 0 stood for the default.
  */
 
 import type { RevisionLimits } from "../../core/follow/revision-request.ts";
@@ -21,40 +21,52 @@ export interface MemberConfig
     OwnSettings,
     MemoryBudget,
     HeapBudget {
-  /** Name -> peer URLs of every initial member, this one included. */
+  /** The peer URLs of every initial member, including this one, by member name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
-  /** Heartbeats that make an election timeout. */
+  /** The election timeout as a number of heartbeat intervals. */
   readonly electionTicks: number;
   readonly autoCompaction: AutoCompactionPolicy | undefined;
 
-  // What no flag sets.
+  // --- Settings that no flag controls ---
   /**
-   * How long a light, steady stream of writes waits for its commit. An explicit --backend-batch-interval is kept to.
+   * How long the backend may delay a commit under a light, steady stream of writes. An explicit
+   * --backend-batch-interval sets this too.
    */
   readonly backendBatchIntervalMaxMs: number;
   /**
-   * Keys that one write looks at or deletes in one step, where it can take several. One with a large value counts for
-   * more.
+   * A large write is applied in steps. This is how many keys one step reads or deletes. A key with a large value counts
+   * as several.
    */
   readonly keysPerStep: number;
   /**
-   * Such a write takes further steps in the same turn of the event loop for so long: other writes wait for it, and
-   * turns of a busy loop are long.
+   * How long a large write may keep taking steps in one event-loop iteration. One step per iteration would be too slow:
+   * other writes wait for it, and the iterations of a busy loop are long.
    */
   readonly writeStepsMs: number;
-  /** What may wait for a client that does not read its watches, bytes; beyond that they catch up later. */
+  /**
+   * The bytes of watch events that may be queued for a client that is not reading. Beyond that, its watchers catch up
+   * later from the store.
+   */
   readonly watchQueuedBytes: number;
-  /** Pairs of a change and a watched range that one write is queued for; watchers of further ones catch up later. */
+  /**
+   * How many pairs of a changed key and a watched range one write may queue events for. The remaining watchers catch up
+   * later from the store.
+   */
   readonly watchLooksMax: number;
-  /** How often what is left of a long lease is written down, with the feature LeaseCheckpoint. */
+  /** How often the remaining TTL of a long lease is checkpointed, with the feature gate LeaseCheckpoint. */
   readonly leaseCheckpointMs: number;
-  /** Applied entries that stay in memory. A follower that needs older ones gets them from the WAL. */
+  /** The number of applied entries that stay in memory. A follower that needs older entries gets them from the WAL. */
   readonly logMemoryEntries: number;
-  /** How often snapshots and log segments beyond `maxSnapshots` and `maxWals` are removed. */
+  /** How often snapshots and WAL segments beyond `maxSnapshots` and `maxWals` are removed. */
   readonly purgeMs: number;
-  /** A stop saves the index of a database with so many bytes in use. A start reads a smaller one in about a second. */
+  /**
+   * A clean stop saves the key index if the database has at least this many bytes in use. A start scans a smaller
+   * database in about a second.
+   */
   readonly savedIndexDatabaseBytesMin: number;
-  /** A start builds an index of more keys in bulk. A smaller one fits the processor's cache. */
+  /**
+   * A start builds the key index in bulk if there are more keys than this. A smaller index fits into the CPU's cache.
+   */
   readonly bulkRestoreKeysMin: number;
   readonly followLimits: RevisionLimits;
 }
@@ -62,7 +74,10 @@ export interface MemberConfig
 export const DEFAULT_CATCHUP_ENTRIES = 5000;
 export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
 
-/** `limits`: what the process may use. Throws BootstrapError that says what does not fit. */
+/**
+ * Derives a member's settings. `limits` is the memory that the process may use. Throws BootstrapError for invalid
+ * settings.
+ */
 export function memberConfig(config: ServerConfig, limits: MemoryLimits): MemberConfig {
   const timing = timingRefusal(config);
   if (timing !== undefined) throw new BootstrapError(timing);
@@ -102,7 +117,7 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
     purgeMs: 30_000,
     savedIndexDatabaseBytesMin: 128 << 20,
     bulkRestoreKeysMin: 20_000,
-    // etcd 3.5 has read no WAL record above 10 MiB.
+    // Keep the requests of --follow small enough for etcd 3.5, which cannot read WAL records above 10 MiB.
     followLimits: { smallEventsMax: 128, requestBytesMax: Math.max(8 << 20, config.maxRequestBytes) },
   };
 }
@@ -124,7 +139,7 @@ function followRefusal(config: ServerConfig, initialMembers: number): string | u
   );
 }
 
-/** Watchers hear of progress ten times a second at most, as in etcd. */
+/** As in etcd, watchers get at most ten progress notifications a second. */
 function progressIntervalMs(givenMs: number): number {
   return givenMs > 0 ? Math.max(100, givenMs) : 600_000;
 }
@@ -134,7 +149,7 @@ export function requestTimeoutMs(config: Pick<MemberConfig, "electionTicks" | "h
   return 5000 + 2 * config.electionTicks * config.heartbeatIntervalMs;
 }
 
-/** Shortest lease: ceil of one and a half election timeouts. */
+/** Returns the minimum lease TTL: one and a half election timeouts, rounded up to whole seconds. */
 export function minLeaseTtlSeconds(config: Pick<MemberConfig, "electionTicks" | "heartbeatIntervalMs">): number {
   return Math.ceil((Math.floor((3 * config.electionTicks) / 2) * config.heartbeatIntervalMs) / 1000);
 }

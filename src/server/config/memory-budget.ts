@@ -1,55 +1,62 @@
 /**
- * How much a member keeps in memory by choice, given what its machine or container has, and what V8's heap may take of
- * that.
+ * Sizes a member's caches and buffers from the memory of its machine or container, and from the limit of V8's heap.
  *
- * DIVERGES: etcd counts entries, whatever their size, and is killed in a container that they fill. Its pages are a
- * mapped file, which the system takes back; ours are memory of the process (ADR 0045).
+ * DIVERGES: etcd limits the number of entries regardless of their size, and is OOM-killed if they fill its container.
+ * etcd's database pages are memory-mapped, so the OS can reclaim them. Here they are ordinary process memory (ADR
+ * 0045).
  */
 import type { MemoryLimits } from "../../io/node/memory-usage.ts";
 import type { ClientMemoryLimits } from "../../net/transport/socket/client-memory.ts";
 import { CACHE_BYTES_MAX } from "../../storage/bolt/backend-options.ts";
 
-/** What an entry of the log takes in memory beside its data: its object, its view and their places in lists. */
+/** The memory overhead of a log entry, excluding its data: its object, its typed-array view and its slots in arrays. */
 export const ENTRY_OVERHEAD_BYTES = 256;
 
-/** What the objects of a queued watch event take on the heap, with their part of a response. */
+/** The heap memory used by the objects of a queued watch event, including its share of a response. */
 export const EVENT_OVERHEAD_BYTES = 512;
 
-/** What the key and the value of a write take on the heap while they wait for a commit. */
+/** The heap overhead of a buffered write's key and value, while they wait for a commit. */
 const WRITE_OVERHEAD_BYTES = 256;
 
 /** gRPC messages may be this much larger than requests: envelopes and headers. */
 export const MESSAGE_OVERHEAD_BYTES: number = 512 * 1024;
 
-/** What a simple token takes there. */
+/** The heap memory used by one simple auth token. */
 const TOKEN_BYTES = 256;
 
-/** All in bytes. From 2 GiB of memory on, only `memoryBytes` grows. */
+/** Memory limits, all in bytes. Above 2 GiB of memory, only `memoryBytes` and `waitingProposalBytes` keep growing. */
 export interface MemoryBudget {
-  /** Pages of the database. */
+  /** The size of the cache of database pages. */
   readonly backendCacheBytes: number;
-  /** Writes at which a commit begins at once. When as much gathers behind a slow commit, writers wait. */
+  /**
+   * The size of buffered writes that triggers a commit at once. If this much accumulates during a slow commit, writers
+   * wait.
+   */
   readonly backendBatchBytes: number;
-  /** Applied entries after which the log is cut, however few they are. */
+  /** The size of applied entries that triggers a snapshot to disk, regardless of their number. */
   readonly snapshotBytes: number;
-  /** Committed entries that the database lacks, beyond which a start replays them before it loads the log. */
+  /**
+   * If the database lacks more committed entries than this, a start replays them from the WAL before it loads the log.
+   */
   readonly startReplayBytes: number;
-  /** What may wait for all clients that do not read their watches. */
+  /** The limit on queued watch events for all clients together. */
   readonly watchTotalBytes: number;
   /**
-   * Entries that a member holds and has not applied, or has on their way to one follower. It holds half as much of
-   * others' proposals.
+   * The limit on a member's unapplied entries, and on the entries in flight to one follower. Half as much is allowed
+   * for buffered proposals from other members.
    */
   readonly catchupBytes: number;
   /**
-   * Own writes of one class of sizes that are proposed and not applied, from which on further ones may wait (ADR 0052).
+   * The minimum size of a proposal window. Once this much of the member's own writes of one size class is proposed and
+   * unapplied, further writes may have to wait (ADR 0052).
    */
   readonly proposalWindowBytes: number;
   /**
-   * Those that wait, from which on further ones are refused. Those of gRPC clients reach the bound for clients first.
+   * The limit on writes that wait for a proposal window. Further writes are rejected. gRPC clients reach the limit on
+   * client memory first.
    */
   readonly waitingProposalBytes: number;
-  /** The limit itself. What the data leaves of it is for responses (`memory-gauge.ts`). */
+  /** The memory limit of the process. Whatever the data leaves free is available for responses (`memory-gauge.ts`). */
   readonly memoryBytes: number;
 }
 
@@ -69,17 +76,20 @@ export function memoryBudget(memoryBytes: number): MemoryBudget {
 }
 
 /**
- * Of short entries and events, nearly all is on V8's heap. That has a limit of its own: 4 GB however large the machine,
- * or what the operator chose.
+ * Limits that follow from the size of V8's heap, where small entries and events use most of their memory. The heap has
+ * its own limit: at most 4 GB regardless of the machine, unless the operator chooses another.
  */
 export interface HeapBudget extends Pick<MemoryBudget, "catchupBytes"> {
-  /** Beside `watchTotalBytes`. */
+  /** The limit on the number of queued watch events, in addition to `watchTotalBytes`. */
   readonly watchTotalEvents: number;
-  /** Beside `backendBatchBytes`, for what gathers behind a slow commit. That commit may hold as many. */
+  /**
+   * The limit on the number of writes that accumulate during a slow commit, in addition to `backendBatchBytes`. The
+   * commit in progress may hold as many again.
+   */
   readonly backendWaitingWrites: number;
-  /** Every member keeps the token of every login. */
+  /** The limit on the number of simple auth tokens. Every member stores the token of every login. */
   readonly simpleTokensMax: number;
-  /** The limit itself. */
+  /** The size limit of V8's heap. */
   readonly heapBytes: number;
 }
 
@@ -95,13 +105,13 @@ export function heapBudget({ memoryBytes, heapBytes }: MemoryLimits): HeapBudget
 }
 
 const GARBAGE_BYTES_MIN = 64 << 20;
-/** Node itself, buffers on their way, and what `malloc` keeps of them. */
+/** An allowance for Node itself, for I/O buffers in transit, and for freed buffers that `malloc` retains. */
 const FIXED_BYTES = 128 << 20;
 
 /**
- * How much may be allocated, on V8's heap and in buffers, between two collections of the whole heap: twice the heap,
- * and 64 MB in any case, if that fits into the half of the memory that the budget leaves. Where it does not, less, down
- * to a sixteenth of the memory.
+ * Returns how much may be allocated, on V8's heap and in buffers, between two full garbage collections. That is twice
+ * the heap and at least 64 MB, provided that this fits into the half of the memory that is not budgeted. Otherwise it
+ * is less, down to a sixteenth of the memory.
  */
 export function garbageBytes(memoryBytes: number, heapBytes: number): number {
   const wanted = Math.max(GARBAGE_BYTES_MIN, 2 * heapBytes);
@@ -117,36 +127,51 @@ export function semiSpaceBytesMax(heapBytes: number): number {
   return Math.max(16 << 20, heapBytes / 3);
 }
 
-/** Node, the program, V8's young generation and buffers on their way. V8 takes less in a small container. */
+/**
+ * An allowance for Node, the program's code, V8's young generation and I/O buffers in transit. V8 uses less in a small
+ * container.
+ */
 const PROCESS_BYTES = 64 << 20;
 
-/** What a process takes whatever it holds, with the garbage that V8 may leave when memory is short. */
+/**
+ * Returns the memory that the process needs regardless of its data, including the garbage that V8 may leave uncollected
+ * when memory is short.
+ */
 export function processBytes(memoryBytes: number): number {
   return Math.min(PROCESS_BYTES, Math.floor(memoryBytes / 3)) + Math.floor(memoryBytes / 16);
 }
 
-/** The process grows by so many times the bytes in transit: V8 and `malloc` return buffers late. */
+/**
+ * The process grows by this factor times the bytes of requests and responses in transit, because V8 and `malloc` free
+ * buffers late.
+ */
 const TRANSIT_COST = 3;
-/** The same for requests that still arrive. Each has one buffer, outside V8's heap, and has outgrown two small ones. */
+/**
+ * The growth factor for requests that are still being received. Each has one buffer outside V8's heap, and has outgrown
+ * two small ones.
+ */
 const ARRIVING_COST = 1.5;
-/** Of the free memory. The rest is left for requests and responses. */
+/** The share of free memory for connections, streams and watches. The rest is left for requests and responses. */
 const LASTING_SHARE = 3 / 4;
 const PROGRAM_HEAP_BYTES = 32 << 20;
-/** Of the rest of the heap. Above that, V8 does little but collect. */
+/**
+ * The usable share of the heap that the program itself leaves free. Above that share, V8 spends most of its time
+ * collecting garbage.
+ */
 const HEAP_SHARE = 13 / 16;
 
 export interface ClientRoom extends MemoryLimits {
-  /** What the process, its caches and its data leave of `memoryBytes`. */
+  /** The part of `memoryBytes` that the process, its caches and its data leave free. */
   readonly freeBytes: number;
-  /** What the data takes of `heapBytes`. */
+  /** The part of `heapBytes` that the data uses. */
   readonly dataHeapBytes: number;
-  /** Of one request. */
+  /** The maximum size of one request message. */
   readonly messageBytesMax: number;
 }
 
 /**
- * What may be held for all clients together (ADR 0053). A member that its data fills still serves some, and the
- * largest request that the operator allows must fit, also as JSON.
+ * Returns the memory limits for all clients together (ADR 0053). A member whose data fills its memory still serves some
+ * clients. The largest allowed request always fits, even when encoded as JSON.
  */
 export function clientMemoryLimits(room: ClientRoom): ClientMemoryLimits {
   const { memoryBytes, heapBytes, dataHeapBytes, messageBytesMax } = room;
@@ -163,7 +188,10 @@ export function clientMemoryLimits(room: ClientRoom): ClientMemoryLimits {
   };
 }
 
-/** The same with the bound that an embedding program has chosen for both kinds together. */
+/**
+ * Returns the client limits for an explicit `clientMemoryBytes`, which connections and watches share with requests and
+ * responses.
+ */
 export function chosenClientLimits(bytesMax: number, { answerBytesMax }: ClientMemoryLimits): ClientMemoryLimits {
   return {
     lastingBytesMax: Math.floor(0.75 * bytesMax),

@@ -1,5 +1,5 @@
 /**
- * What the log says of configured sizes: the quota, and what is taken although etcd advises against it (etcd
+ * Logs the configured quota, and warns of sizes that are accepted but exceed etcd's recommendations (etcd
  * server/etcdserver/server.go, storage/quota.go).
  */
 import { humanBytes } from "../../base/text/human-bytes.ts";
@@ -10,7 +10,7 @@ import { DEFAULT_QUOTA_BYTES } from "./member-config.ts";
 const RECOMMENDED_REQUEST_BYTES = 10 * 1024 * 1024;
 const RECOMMENDED_QUOTA_BYTES = 8 * 1024 * 1024 * 1024;
 
-/** What the database may grow to, 0 being the default. */
+/** Logs the backend quota. `bytes` is 0 for the default, and negative for no quota. */
 export function logQuota(bytes: number, logger: Logger): void {
   const size = bytes === 0 ? DEFAULT_QUOTA_BYTES : bytes;
   const fields = { "quota-name": "v3-applier", "quota-size-bytes": size };

@@ -1,6 +1,6 @@
 /**
- * The options of `startEtcd()`, and their check: programs without types pass them too, and a misspelt one must not go
- * unnoticed.
+ * The options of `startEtcd()` and their validation. They are checked at run time, because plain JavaScript programs
+ * pass them too, and a misspelled option must not be ignored silently.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -9,7 +9,7 @@ import { type ServerConfig, TLS_VERSIONS } from "./config.ts";
 import { DEFAULT_SERVER_CONFIG } from "./default-config.ts";
 import { ownRefusal, ownSettings } from "./options/option-table.ts";
 
-/** Some of a member's settings. Of a group, such as `clientTls`, also a part may be given. */
+/** A subset of a member's settings. A nested group, such as `clientTls`, may be partial too. */
 export type PartialServerConfig = {
   readonly [Name in keyof ServerConfig]?: NonNullable<ServerConfig[Name]> extends readonly unknown[]
     ? ServerConfig[Name]
@@ -18,13 +18,16 @@ export type PartialServerConfig = {
 
 /** Where a member keeps its data, and how it is configured. */
 export interface StartEtcdOptions {
-  /** Kept by close. Absent: a temporary folder that close removes. */
+  /** The data directory, which `close()` keeps. If absent, a temporary directory is used, which `close()` removes. */
   readonly dataDir?: string | undefined;
-  /** Client port on 127.0.0.1; 0 or absent: any. Not together with `config.listenClientUrls`. */
+  /**
+   * The client port on 127.0.0.1. If 0 or absent, a free port is chosen. Cannot be combined with
+   * `config.listenClientUrls`.
+   */
   readonly port?: number | undefined;
   readonly name?: string | undefined;
   readonly logger?: Logger | undefined;
-  /** Anything else that the server can be configured with. */
+  /** Any other server settings. */
   readonly config?: PartialServerConfig | undefined;
 }
 
@@ -35,9 +38,9 @@ const OPTION_NAMES: readonly string[] = [
   "logger",
   "config",
 ] satisfies (keyof StartEtcdOptions)[];
-/** Each setting with a value of its type. */
+/** An example value for every setting, against whose type the given value is checked. */
 const SETTINGS: ServerConfig = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0, autoBootstrap: false };
-/** Of the settings that take one of a few words. */
+/** The allowed values of the settings that are enumerations. */
 const WORDS: Readonly<Record<string, readonly string[]>> = {
   "config.backendFreelistType": ["array", "map"],
   "config.initialClusterState": ["new", "existing"],
@@ -46,7 +49,10 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   "config.tlsMaxVersion": TLS_VERSIONS,
 };
 
-/** The settings that were given, their groups completed. Throws a TypeError that names what is wrong. */
+/**
+ * Validates the options and returns the given settings, with partial groups completed from the defaults. Throws a
+ * TypeError that names the invalid option.
+ */
 export function givenSettings(options: StartEtcdOptions): Partial<ServerConfig> {
   const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
   if (unknown !== undefined) throw new TypeError(`unknown option ${unknown}`);
@@ -67,7 +73,7 @@ function checkedGroup(path: string, group: object, defaults: object): object {
   const checked: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(group)) {
     if (!examples.has(name)) throw new TypeError(`unknown option ${path}.${name}`);
-    // What is there but undefined (an option passed on) is not given.
+    // A property whose value is undefined counts as not given.
     if (value !== undefined) checked[name] = checkedSetting(`${path}.${name}`, value, examples.get(name));
   }
   return checked;

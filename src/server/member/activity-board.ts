@@ -1,8 +1,11 @@
-/** What this process is doing besides serving. It outlives the runs of the member, and no decision depends on it. */
+/**
+ * Records what this process is doing besides serving (starting, joining, repairing) and what blocks it, for status
+ * reports. The record survives restarts of the member within the process. No decision depends on it.
+ */
 import type { Activity, ActivityKind, ActivityReport, DataState } from "../../base/member-activity.ts";
 import type { Clock } from "../../io/clock.ts";
 
-/** An election takes about this long, so a shorter time without a leader is no obstacle. */
+/** An election takes about this long, so a shorter time without a leader is not reported as an obstacle. */
 const ELECTION_MS = 2000;
 
 interface Timed {
@@ -35,7 +38,9 @@ export class ActivityBoard {
     return this.#servingSinceMs !== undefined;
   }
 
-  /** Repeating the present step changes nothing, so a retry keeps its obstacle. */
+  /**
+   * Records the start of a step. Repeating the current step changes nothing, so a retry keeps the recorded obstacle.
+   */
   begin(kind: ActivityKind, step: string): void {
     if (kind === this.#kind && step === this.#step.text) return;
     this.#kind = kind;
@@ -44,23 +49,26 @@ export class ActivityBoard {
     if (kind === "restoring") this.#data = undefined;
   }
 
-  /** Holds for all steps until the member serves. */
+  /** Records the state of the member's data. It is reported with every step until the member serves. */
   noteData(data: DataState | undefined): void {
     this.#data = data;
   }
 
-  /** Undefined: the step goes on. */
+  /**
+   * Records what blocks the current step, and optionally what the operator should do. Pass undefined when the step is
+   * no longer blocked.
+   */
   block(obstacle: string | undefined, nextStep?: string): void {
     this.#nextStep = nextStep;
     this.#obstacle = this.#continued(this.#obstacle, obstacle);
   }
 
-  /** For a member that runs and does not serve yet. Undefined: it has a leader. */
+  /** Records why a member that runs, but does not serve yet, has no leader. Pass undefined once it has a leader. */
   lackLeader(reason: string | undefined): void {
     this.#leaderless = this.#continued(this.#leaderless, reason);
   }
 
-  /** The member only serves from now on. */
+  /** Clears the activity: from now on the member does nothing but serve. */
   finish(): void {
     this.#kind = this.#obstacle = this.#leaderless = this.#data = undefined;
   }
@@ -70,7 +78,7 @@ export class ActivityBoard {
     this.#servingSinceMs = this.#clock.now();
   }
 
-  /** The member has stopped, and will run again. */
+  /** Records that the member has stopped and will start again in this process. */
   restart(): void {
     this.#servingSinceMs = this.#leaderless = this.#data = undefined;
     this.begin(this.#kind === "repairing" ? "repairing" : "starting", "it is checking its data directory");

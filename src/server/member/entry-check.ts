@@ -1,7 +1,7 @@
 /**
- * Reads back each entry of a database while its file is walked: revisions, and users, leases, members and whatever else
- * has a small bucket. What is damaged is refused where it can be named, before a member is built on it. A start, a
- * received database and a backup have this one check.
+ * Verifies that each entry of a database can be decoded, during a scan of the file: the revisions, and the small
+ * buckets such as users, leases and members. This rejects a damaged database with an error that names the entry, before
+ * a member is built on it. Startup, received snapshots and backups all use this check.
  */
 import { utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -22,7 +22,7 @@ import { StoredRevisions } from "../../core/mvcc/stored-revisions.ts";
 import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
 import { BoltDamagedError } from "../../storage/bolt/errors.ts";
 
-/** What the parts of a member read their buckets with. */
+/** For each small bucket, the function with which the member loads it. */
 const READERS: ReadonlyMap<string, (reader: BackendReader) => void> = new Map([
   [Bucket.Alarm, loadAlarms],
   [Bucket.Auth, loadAuthRevision],
@@ -40,12 +40,15 @@ const READERS: ReadonlyMap<string, (reader: BackendReader) => void> = new Map([
   [Bucket.MembersRemoved, loadRemovedIds],
 ] as const);
 
-/** Takes the entries of the `key` bucket in their order; false for a damaged one. */
+/** Is given the entries of the `key` bucket in order. `add` returns false for a damaged entry. */
 interface RevisionReader {
   add(entry: StoredEntry): boolean;
 }
 
-/** Throws BoltDamagedError at the first entry of that file which cannot be read back. */
+/**
+ * Returns a visitor that throws BoltDamagedError at the first entry that cannot be decoded. `path` is for the error
+ * message.
+ */
 export function entryCheck(path: string, revisions: RevisionReader = new StoredRevisions()): EntryVisitor {
   return (bucket, entry) => {
     let reason: string | undefined;
@@ -56,8 +59,9 @@ export function entryCheck(path: string, revisions: RevisionReader = new StoredR
 }
 
 /**
- * DIVERGES: etcd has revisions up to 2^63. Only damage or a huge `--bump-revision` leads beyond 2^53, and we cannot
- * tell which it was.
+ * Describes why an entry of the `key` bucket was rejected.
+ * DIVERGES: etcd allows revisions up to 2^63. A revision above 2^53 comes either from damage or from a huge
+ * `--bump-revision`, and the two cannot be told apart.
  */
 function refusedRevision(key: Uint8Array): string {
   const entry = `bucket "key": entry ${Buffer.from(key).toString("hex")}`;
@@ -66,7 +70,7 @@ function refusedRevision(key: Uint8Array): string {
   return `${entry} is no revision, no KeyValue or out of order`;
 }
 
-/** What is wrong with an entry, and which one it is; undefined when it can be read back. */
+/** Returns a message that names the entry and its defect, or undefined if the entry can be decoded. */
 function unreadableEntry(bucket: string, { key, value }: StoredEntry): string | undefined {
   const read = READERS.get(bucket);
   if (read === undefined) return undefined;

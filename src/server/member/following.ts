@@ -1,17 +1,26 @@
-/** What the other parts of a member see of its `Follower`. */
+/**
+ * The interface through which the rest of a member sees its `Follower`, which keeps a read-only copy of another cluster
+ * (--follow).
+ */
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { FollowStatus } from "../../proto/follow-methods.ts";
 
 export interface Following {
-  /** The response to writes. */
+  /** The error with which writes are rejected. */
   readonly refusal: EtcdError;
-  /** Resolves once there is a copy to serve. */
+  /** Resolves once the member has a copy of the source cluster to serve. */
   readonly copied: Promise<void>;
-  /** It is connected, and the copy is at most a few seconds old. */
+  /** True if the member is connected to the source cluster, and the copy is at most a few seconds old. */
   readonly isCurrent: boolean;
-  /** Whether the revisions after this one may be more than a few seconds older than their entries here. */
+  /**
+   * True if revisions after `revision` may have been copied more than a few seconds after the source cluster wrote
+   * them.
+   */
   isLateAfter(revision: number): boolean;
-  /** For a request of this `RequestField`, or 0 for a change of the membership. */
+  /**
+   * Returns the error for a request of this `RequestField`, or undefined if it is allowed. Field 0 is a membership
+   * change.
+   */
   refuse(field: number): EtcdError | undefined;
   status(): FollowStatus;
 }

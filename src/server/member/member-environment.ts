@@ -1,4 +1,4 @@
-/** What a member runs in: the machine, its settings, where its files are, and who counts what they cost. */
+/** A member's environment: its platform dependencies, settings, data directory and metrics. */
 import type { Clock } from "../../io/clock.ts";
 import type { FileSystem } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
@@ -10,15 +10,17 @@ import type { MemberConfig } from "../config/member-config.ts";
 import type { ActivityBoard } from "./activity-board.ts";
 import type { MemberMetrics } from "./metrics/member-metrics.ts";
 
-/** The machine. The simulation has one of its own. */
+/** The platform dependencies: clock, randomness, file system and logger. The simulator supplies its own. */
 export interface Outside extends WithSecondOpinionPolicy {
   readonly clock: Clock;
   readonly random: Random;
   readonly fileSystem: FileSystem;
   readonly logger: Logger;
-  /** Absent, or returns undefined, where the system does not tell. */
+  /**
+   * Returns how long the process has waited for a CPU. Absent, or returns undefined, if the OS does not report that.
+   */
   readonly cpuWait?: () => CpuWait | undefined;
-  /** Takes note of the steps of a start or a repair, for doctor. */
+  /** Records the steps of a start or a repair, for `etcdctl doctor`. */
   readonly activity?: ActivityBoard | undefined;
 }
 
@@ -26,8 +28,8 @@ export interface MemberEnvironment extends Outside {
   readonly config: MemberConfig;
   readonly dirs: DataDir;
   readonly metrics: MemberMetrics;
-  /** The database takes no more writes, for good. */
+  /** Called when the database has failed permanently and accepts no more writes. */
   readonly onFatal: (error: Error) => void;
-  /** A database that was opened has turned out to be damaged. */
+  /** Called when damage is found in the open database. */
   readonly onDamage?: () => void;
 }

@@ -1,4 +1,7 @@
-/** What a member (`member.ts`) is made from: where it runs, what its files held, and the others. */
+/**
+ * The dependencies from which a `Member` is constructed: its environment, its bootstrapped Raft log, and the peer
+ * network.
+ */
 import type { TokenKeeper } from "../../core/auth/auth-store.ts";
 import type { Tracer } from "../../net/tracing/tracer.ts";
 import { BootstrapError } from "../../storage/bootstrap-error.ts";
@@ -9,21 +12,24 @@ import type { MemberHost } from "./member-host.ts";
 import { NO_PEER_REQUESTS, NO_PEERS, type PeerRequests, type PeerTransport } from "./peer-transport.ts";
 import type { DataDirWatch } from "./upkeep/data-dir-watch.ts";
 
-/** How a member reaches the others. */
+/** How a member reaches the other members. */
 export interface MemberNetwork {
   readonly requests: PeerRequests;
   /**
-   * Before a member without data begins: rejects when its settings do not fit. Gives the initial cluster, which a
-   * discovery service may know better.
+   * Called before a member without data starts. Rejects if its settings are inconsistent. Resolves to the initial
+   * cluster, which may come from a discovery service.
    */
   verifyFirstStart(config: MemberConfig): Promise<MemberConfig["initialCluster"]>;
-  /** Asks the members of a cluster that runs already; rejects with BootstrapError. */
+  /** Fetches the member list and the cluster ID from the members of a running cluster. Rejects with BootstrapError. */
   joinExisting(config: MemberConfig): Promise<InitialCluster>;
-  /** Called once, when the member exists: what the others send comes back through `step`. */
+  /**
+   * Creates the peer transport. Called once, at the end of the member's construction. Incoming messages go to
+   * `MemberRaft.step()`.
+   */
   connect(member: MemberHost): PeerTransport;
 }
 
-/** For a member without others. */
+/** The network of a member that has no peers. */
 export const NO_NETWORK: MemberNetwork = {
   requests: NO_PEER_REQUESTS,
   verifyFirstStart: async ({ initialCluster }) => initialCluster,
@@ -32,12 +38,15 @@ export const NO_NETWORK: MemberNetwork = {
 };
 
 export interface MemberParts extends MemberEnvironment {
-  /** Undefined without distributed tracing. */
+  /** The tracer, or undefined if distributed tracing is off. */
   readonly tracer: Tracer | undefined;
   readonly raft: BootstrappedRaft;
   readonly dataDirWatch: DataDirWatch;
   readonly tokens: TokenKeeper;
   readonly network: MemberNetwork;
-  /** The member cannot go on: a disk failed, or its cluster has removed it ({@link MemberRemovedError}). */
+  /**
+   * Called when the member cannot continue: a disk has failed, or the cluster has removed it
+   * ({@link MemberRemovedError}).
+   */
   onEnd(reason: Error): void;
 }

@@ -1,6 +1,7 @@
 /**
- * Everything replicated that a member holds, over one database file: store, leases, users, alarms, members, and the
- * applier over them. Opened at start, and again when a snapshot of the leader replaces the database.
+ * A member's replicated state, backed by one database file: the MVCC store, leases, users, alarms and membership, and
+ * the applier that changes them. The state is opened at startup, and again when a snapshot from the leader replaces the
+ * database.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -40,18 +41,23 @@ import type { MemberEnvironment } from "./member-environment.ts";
 import { MemoryGauge } from "./memory-gauge.ts";
 import { IndexLoader } from "./saved-index/load-index.ts";
 
-/** The database with its key index, before it is known which member of which cluster holds it. */
+/**
+ * An opened database with its key index and leases. The member ID and the cluster ID are not known yet at this stage.
+ */
 export interface OpenDatabase {
   readonly backend: BoltBackend;
   readonly store: Store;
   readonly lessor: Lessor;
   readonly resumedCompaction: CompactionJob | undefined;
   readonly consistent: ConsistentIndex;
-  /** Some keys had a lease that does not exist. */
+  /** True if some keys refer to a lease that does not exist. */
   readonly hasOrphans: boolean;
 }
 
-/** Parts that exist only after the pass over the file that needs them. */
+/**
+ * The store's dependencies. The scan that rebuilds the store needs this object first, so `backend` and `leases` are set
+ * afterwards.
+ */
 class LateParts implements StoreParts {
   backend!: Backend;
   leases!: LeaseHooks;
@@ -67,15 +73,16 @@ const KEYS_PER_SLICE = 2000;
 const LEASES_PER_SLICE = 2000;
 
 /**
- * Opens the file and rebuilds the key index in the same pass, in slices, unless a start finds it saved. Rejects with
- * the storage's typed errors.
+ * Opens the database, and rebuilds the key index during the same scan, yielding to the event loop as it goes. At
+ * startup a saved index is loaded instead, if there is one. Rejects with the storage layer's typed errors.
  */
 export async function openDatabase(environment: MemberEnvironment, isStart: boolean): Promise<OpenDatabase> {
   const { config, clock, fileSystem, logger, metrics } = environment;
   const path = environment.dirs.db;
   const startMs = clock.now();
   const parts = new LateParts(config);
-  // A batch holds the loop, which a member that installs a snapshot cannot afford.
+  // Build the index in bulk only at startup. A bulk build blocks the event loop, which a running member that installs a
+  // snapshot cannot afford.
   const restore = new StoreRestore(parts, isStart ? config.bulkRestoreKeysMin : undefined);
   const loader = isStart ? new IndexLoader(environment, parts.watchedPrefixes) : undefined;
   const options: BackendOptions = {
@@ -118,7 +125,7 @@ export async function openDatabase(environment: MemberEnvironment, isStart: bool
   }
 }
 
-/** What follows the pass over the keys: the leases, and the store. */
+/** Finishes opening the database after the scan of its keys: loads the leases, and completes the store. */
 async function loadDatabase(
   { config, clock, logger }: MemberEnvironment,
   backend: BoltBackend,
@@ -171,7 +178,9 @@ export class MemberState {
       memberId: bigint;
       clusterId: bigint;
       tokens: TokenKeeper;
-      /** Members known before the log tells of them; undefined: the database has them. */
+      /**
+       * The members that are known before any log entry is applied. If undefined, they are loaded from the database.
+       */
       seed: readonly Member[] | undefined;
       header: ResponseHeaderEncoder;
       auth: AuthStore | undefined;
@@ -219,7 +228,7 @@ export class MemberState {
     this.backend.endBatch();
   }
 
-  /** Frees the index and the leases of a member that has stopped, whoever still refers to it. */
+  /** Frees the key index and the leases of a stopped member, even if something still references this object. */
   release(): void {
     this.store.index.release();
     this.lessor.release();
@@ -245,7 +254,10 @@ function prefixLimits({ prefixQuota }: MemberConfig): readonly PrefixLimit[] {
   return parsed.limits;
 }
 
-/** Undefined if no setting could refuse a write. The store must watch the prefixes of {@link prefixLimits}. */
+/**
+ * Builds the admission check that enforces the quota guard and the prefix quotas. Returns undefined if neither is
+ * configured. The store must track the usage of the prefixes from {@link prefixLimits}.
+ */
 function createAdmission(config: MemberConfig, store: Store, trend: UsageTrend): Admission | undefined {
   const { quotaGuard: mode, quotaBackendBytes: quotaBytes } = config;
   const reserveBytes = Math.floor((quotaBytes * config.quotaReservePercent) / 100);

@@ -1,10 +1,9 @@
 /**
- * One running member, composed of its parts (etcd server/etcdserver/server.go): the replicated state, raft with its
- * log, the loop that applies what raft commits, and what a member does on its own as time passes. Services are built on
- * it (`running-member.ts`), listeners in front (`etcd-server.ts`).
+ * One running member (etcd server/etcdserver/server.go). It consists of the replicated state, Raft with its log, the
+ * apply loop and the background jobs. `running-member.ts` adds the gRPC services, and `etcd-server.ts` the listeners.
  *
- * What decides or remembers is in those parts; here is who they are, in which order they begin and end, and where
- * raft's output goes.
+ * The logic is in those components. This class constructs them, starts and stops them in the right order, and routes
+ * Raft's output. Members that `MemberHost` declares are documented there.
  */
 
 import { TransientSet } from "../../base/collections/transient-set.ts";
@@ -60,7 +59,6 @@ export class Member implements MemberHost {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: MemberMetrics;
-  /** Undefined without distributed tracing. */
   readonly tracer: Tracer | undefined;
   readonly slowness: SlownessLog;
   readonly slowRequests: SlowRequests;
@@ -79,19 +77,20 @@ export class Member implements MemberHost {
   readonly versions: VersionKeeper;
   readonly upkeep: Upkeep;
   readonly peers: PeerTransport;
-  /** Called for every change of the leader, and every slice of applied entries. */
   readonly onLeaderChange: TransientSet<() => void>;
   readonly onApplied: Set<(index: number) => void>;
-  /** Called after users, roles or permissions changed, or authentication was switched on or off. */
   readonly onAuthChange: Set<() => void>;
-  /** Called after each batch is applied. After a restart that includes entries which the database already held. */
+  /**
+   * Called after each batch of entries is applied. After a restart, that includes entries that the database already
+   * had.
+   */
   onEntriesApplied: ((entries: readonly Entry[]) => void) | undefined;
-  /** The cluster has removed it. The others may have said so before its own log did. */
+  /** True once the cluster has removed this member. Peers may report the removal before it is in this member's log. */
   isRemoved: boolean;
-  /** Its owner starts it again after a {@link SnapshotRestart}. */
+  /** True if the member's owner starts it again after a {@link SnapshotRestart}. */
   mayRestart: boolean;
   quotaAlarm: MemberHost["quotaAlarm"];
-  /** With --follow, from before the start until a promotion. */
+  /** With --follow, the owner sets this before `start()`. A promotion clears it. */
   follower: Following | undefined;
   readonly #ready: Settlement<void>;
   readonly #parts: MemberParts;
@@ -100,10 +99,16 @@ export class Member implements MemberHost {
   #state: MemberState;
   #published: boolean;
   #stopping: boolean;
-  /** It has ended by itself, or failed while it stopped: what it holds in memory is in doubt. */
+  /**
+   * True if the member has stopped by itself or has failed during shutdown. Its in-memory state is then not trusted, so
+   * the key index is not saved.
+   */
   #hasEnded: boolean;
 
-  /** `database` is not among the parts, which are kept: its key index must go when a snapshot replaces it. */
+  /**
+   * `database` is separate from `parts` because the member keeps `parts`, and the database's key index must be freed
+   * when a snapshot replaces it.
+   */
   constructor(parts: MemberParts, database: OpenDatabase) {
     const { config, clock, random, logger, raft, network } = parts;
     const { memberId, clusterId } = raft;
@@ -136,7 +141,7 @@ export class Member implements MemberHost {
     this.#stopping = false;
     this.#hasEnded = false;
 
-    // What is replicated, and who watches it.
+    // The replicated state and its watchers.
     this.clientMemory = new ClientMemory(UNLIMITED, this);
     this.#state = this.#openState(database, raft.seed);
     this.clientMemory.resize(this.#state.memory.clientLimits);
@@ -161,7 +166,7 @@ export class Member implements MemberHost {
     this.reads = this.raft.reads;
     this.proposer = this.raft.proposer;
 
-    // What is committed is applied, and what follows from that.
+    // The apply loop and the work that follows from it.
     this.compactions = new CompactionRunner({
       ...parts,
       watchers: this.hub,
@@ -182,16 +187,18 @@ export class Member implements MemberHost {
     this.peers = network.connect(this);
   }
 
-  /** `seed`: see {@link BootstrappedRaft}. `auth`: of the state before. */
+  /**
+   * Builds the state on a database. For `seed`, see {@link BootstrappedRaft}. `auth` is the previous state's auth
+   * store, which is reused after a snapshot.
+   */
   #openState(database: OpenDatabase, seed: BootstrappedRaft["seed"], auth?: MemberState["auth"]): MemberState {
     const { config, memberId, clusterId, header, clientMemory } = this;
     const { tokens } = this.#parts;
     return new MemberState(database, { config, memberId, clusterId, tokens, seed, header, auth, clientMemory });
   }
 
-  // --- What services read --------------------------------------------------------------------------------------------
+  // --- Accessors for the services ---
 
-  /** Another object after a snapshot of the leader was installed. */
   get state(): MemberState {
     return this.#state;
   }
@@ -216,17 +223,15 @@ export class Member implements MemberHost {
     return this.#apply.loop.isReplaying;
   }
 
-  /** The last entry that the database has. After a start it may be ahead of the applied index. */
+  /** The index of the last entry that the database contains. After a restart it may be ahead of the applied index. */
   get consistentIndex(): number {
     return this.#apply.loop.consistentIndex;
   }
 
-  /** As of the applied index. */
   get confState(): ConfState {
     return this.#apply.loop.confState;
   }
 
-  /** The raft node, for its status. */
   get node(): RawNode {
     return this.raft.driver.node;
   }
@@ -245,7 +250,7 @@ export class Member implements MemberHost {
     return this.#stopping;
   }
 
-  /** Resolves once the member has published itself: it serves clients from then on. */
+  /** Resolves once the member has published its name and client URLs through Raft. It serves clients from then on. */
   get ready(): Promise<void> {
     return this.#ready.promise;
   }
@@ -255,8 +260,8 @@ export class Member implements MemberHost {
   }
 
   /**
-   * True when the WAL has no room for its next segment or the database for its next commit: writes are refused, reads
-   * go on.
+   * True if the disk has no space for the next WAL segment or the next database commit. Writes are then rejected, and
+   * reads continue.
    */
   get outOfSpace(): boolean {
     return this.raft.log.outOfSpace || this.#state.backend.outOfSpace;
@@ -283,7 +288,7 @@ export class Member implements MemberHost {
     this.raft.driver.transferLeader(target);
   }
 
-  // --- What raft decides ---------------------------------------------------------------------------------------------
+  // --- Raft's output ---
 
   #applyEntries(entries: readonly Entry[], done: () => void): void {
     this.#apply.loop.apply(entries, () => {
@@ -293,29 +298,33 @@ export class Member implements MemberHost {
     });
   }
 
-  // --- Life ----------------------------------------------------------------------------------------------------------
+  // --- Lifecycle ---
 
-  /** Starts ticking. */
+  /** Starts the background jobs and Raft, and publishes the member's name and client URLs. */
   start(): void {
     this.versions.logStart();
     const { resumedCompaction } = this.#state;
     if (resumedCompaction !== undefined) this.#apply.effects.compactionAccepted(resumedCompaction);
     this.upkeep.start();
     this.raft.start();
-    // Clients, the backup and maintenance all wait for the publication, and must not see a follower without its copy.
+    // With --follow, publish only once the source cluster is copied. Clients, the backup and maintenance all wait for
+    // the publication, and must not see the member without its data.
     void (this.follower?.copied.then(() => publish(this)) ?? publish(this)).then((isPublished) => {
       this.#published = isPublished;
       if (isPublished) this.#ready.resolve();
     });
   }
 
-  /** A follower takes writes from now on, and its leases get their whole time. */
+  /**
+   * Promotes a member that ran with --follow: it accepts writes from now on, and its leases restart with their full
+   * TTL.
+   */
   endFollowing(): void {
     this.follower = undefined;
     if (this.isLeader) this.#apply.effects.promoteLessor();
   }
 
-  /** Stops: nothing is acknowledged any more; what was is durable. */
+  /** Stops the member. No more writes are acknowledged, and all acknowledged writes are durable. */
   async stop(): Promise<void> {
     if (this.#stopping) return;
     this.#stopping = true;
@@ -323,11 +332,12 @@ export class Member implements MemberHost {
     this.raft.stop();
     this.#apply.loop.stop();
     this.raft.refuseRequests();
-    // What is waited for below may itself wait for the log.
+    // Abort WAL writes that are waiting, for disk space for example, because the steps below may wait for those writes.
     this.#parts.raft.wal.endWaits();
-    // It opens a database, connects to the members in it, and authentication may be on there.
+    // Let a snapshot installation finish first. It may connect to peers and enable authentication, which would undo the
+    // next two steps.
     await this.#apply.installer.idle;
-    // Their sweep of old tokens would keep the process alive.
+    // The timer that expires old tokens would keep the process alive.
     this.#parts.tokens.disable();
     this.peers.stop();
     await this.compactions.stop();
@@ -340,7 +350,7 @@ export class Member implements MemberHost {
     try {
       await this.#state.backend.close();
     } catch (error) {
-      // What a full disk keeps from the database comes from the log at the next start.
+      // If a full disk prevents the last commit, the next start replays those writes from the WAL.
       if (!(error instanceof BackendOutOfSpaceError)) throw error;
       return;
     }
@@ -348,7 +358,10 @@ export class Member implements MemberHost {
     if (isSound) await saveIndex(this.#parts, this.#state);
   }
 
-  /** Something broke that must not be papered over: tells the owner once. */
+  /**
+   * Handles a fatal error: logs it, stops Raft and the apply loop, and notifies the owner, unless the member is already
+   * stopping.
+   */
   fail(error: unknown): void {
     this.#hasEnded = true;
     if (this.#stopping) return;
@@ -359,12 +372,12 @@ export class Member implements MemberHost {
         cause: error instanceof Error && error.cause instanceof Error ? error.cause.message : undefined,
       });
     this.raft.driver.stop();
-    // What is left to apply, or half applied, finds a database that takes no more writes.
+    // Stop applying, even in the middle of an entry, since the database may accept no more writes.
     this.#apply.loop.stop();
     this.end(error as Error);
   }
 
-  /** Tells the owner that this member is to be stopped. */
+  /** Asks the owner to stop this member. */
   end(reason: Error): void {
     this.#hasEnded = true;
     this.isRemoved ||= reason instanceof MemberRemovedError;

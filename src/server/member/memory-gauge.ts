@@ -1,7 +1,8 @@
 /**
- * How much of its memory limit a member needs for its data and its clients, and what that leaves for one request
- * (ADR 0063) and for further clients (ADR 0053). The figures are computed from the sizes of the index, the leases and
- * what clients hold, since `malloc` and V8 keep memory that is not in use.
+ * Estimates how much of its memory limit a member needs for its data and its clients, and how much that leaves for a
+ * single request (ADR 0063) and for more clients (ADR 0053). The estimates are computed from the sizes of the key
+ * index, the leases and the clients' allocations. The process size would mislead, since `malloc` and V8 keep memory
+ * that is not in use.
  */
 import { FEW_VALUES } from "../../core/kv/response-estimate.ts";
 import { NOTES_BYTES_MIN } from "../../core/kv/response-limit.ts";
@@ -17,9 +18,12 @@ import {
   processBytes,
 } from "../config/memory-budget.ts";
 
-/** What the index grows by when a key is deleted, until the next compaction. */
+/** How much the key index grows when a key is deleted, until the next compaction. */
 const TOMBSTONE_BYTES = 28;
-/** From this share of the limit on, a member says that it needs more. The alert and `doctor` use the same. */
+/**
+ * Above this share of its memory limit, a member reports that it needs more memory. The alerting rule and `etcdctl
+ * doctor` use the same threshold.
+ */
 export const MEMORY_LOW_SHARE = 0.9;
 
 type GaugeConfig = Pick<
@@ -58,7 +62,8 @@ export class MemoryGauge {
   }
 
   /**
-   * Weighs a part of the data, for about a millisecond. True when that has completed a round, and renewed the figures.
+   * Measures the next part of the data, for about a millisecond. Returns true if that completed a full pass and updated
+   * the estimates.
    */
   step(): boolean {
     if (this.#round.next().done !== true) return false;
@@ -80,27 +85,32 @@ export class MemoryGauge {
     return this.#leaseBytes;
   }
 
-  /** The key index and the leases. */
+  /** The memory used by the key index and the leases. */
   get dataBytes(): number {
     return this.#indexBytes + this.#leaseBytes;
   }
 
-  /** Of those, the objects of the leases are on V8's heap. */
+  /** The part of `dataBytes` that is on V8's heap: the lease objects. */
   get dataHeapBytes(): number {
     return LEASE_BYTES * this.#lessor.size;
   }
 
-  /** To hold the data with a full page cache and to delete all of it, beside the present connections and watches. */
+  /**
+   * The memory needed for the data, a full page cache, the current connections and watches, and the tombstones if all
+   * keys were deleted.
+   */
   get neededBytes(): number {
     return this.#ownBytes + this.#config.backendCacheBytes + this.#clients.lastingBytes;
   }
 
-  /** Without the page cache and clients. */
+  /** `neededBytes` without the page cache and the clients. */
   get #ownBytes(): number {
     return processBytes(this.#config.memoryBytes) + this.dataBytes + TOMBSTONE_BYTES * this.#store.index.liveKeys;
   }
 
-  /** What the data leaves for clients now. The page cache takes no more than the database has. */
+  /**
+   * The limits on client memory, given the current data. The page cache counts with at most the size of the database.
+   */
   get clientLimits(): ClientMemoryLimits {
     const { memoryBytes, heapBytes, backendCacheBytes, maxRequestBytes, clientMemoryBytes } = this.#config;
     const limits = clientMemoryLimits({
@@ -121,13 +131,17 @@ export class MemoryGauge {
     return this.#config.memoryBytes - this.neededBytes;
   }
 
-  /** For the response of one write, and as much again for the watch events of one revision. A few values always fit. */
+  /**
+   * The size limit for the response of one write. The watch events of one revision get the same amount again. The limit
+   * always allows a few values of the maximum size.
+   */
   get responseBytesMax(): number {
     return Math.max(Math.floor(this.#freeBytes / 2), (FEW_VALUES + 1) * this.#config.maxRequestBytes);
   }
 
   /**
-   * For one read. It deletes nothing, so it also has what is kept for tombstones: a plain list of all keys always fits.
+   * The memory limit for one read. A read deletes nothing, so it may also use the reserve for tombstones, which is
+   * always enough for a plain list of all keys.
    */
   get readBytesMax(): number {
     const tombstoneBytes = TOMBSTONE_BYTES * this.#store.index.liveKeys;
@@ -135,8 +149,9 @@ export class MemoryGauge {
   }
 
   /**
-   * Whether the index of another database may be built while this one serves. An index takes less than twice its file,
-   * and beside a small one there is space for any that the member could hold alone.
+   * Returns true if the key index of a second database can be built while the current one is in memory. An index takes
+   * less than twice the size of its database file. If the current index is small, any index that the member could hold
+   * alone also fits next to it.
    */
   hasSpaceBeside(databaseBytes: number): boolean {
     return this.dataBytes <= this.#config.memoryBytes / 16 || 2 * databaseBytes <= this.#freeBytes;

@@ -1,6 +1,6 @@
 /**
- * What the member asks of its connections to the others. The real one speaks etcd's peer protocol (`net/peer`), the
- * simulated one is a queue of packets; a single member has none.
+ * The interfaces of a member's connections to its peers. The real implementation speaks etcd's peer protocol
+ * (`net/peer`), the simulator's is a packet queue, and a member without peers uses stubs.
  */
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Member } from "../../core/membership/member.ts";
@@ -9,12 +9,12 @@ import type { MemberVersions } from "../../core/version/version-monitor.ts";
 import type { DiskState, HashKv } from "../../net/peer/peer-server.ts";
 
 export interface PeerTransport {
-  /** Sends or drops; never blocks. Messages to members it does not know are dropped. */
+  /** Sends the messages on a best-effort basis, and never blocks. Messages to unknown members are dropped. */
   send(messages: readonly Message[]): void;
   /**
-   * Sends a MsgSnap together with the database it stands for. Resolves to true when the receiver has stored it.
-   * `pieces` are pulled as the connection takes them, each good until the next one; the caller releases what they pin
-   * afterwards.
+   * Sends a MsgSnap together with its database. Resolves to true when the receiver has stored the database. The chunks
+   * in `pieces` are pulled as fast as the connection accepts them, and each is valid only until the next is pulled. The
+   * caller releases the pinned database afterwards.
    */
   sendSnapshot(
     message: Message,
@@ -24,16 +24,20 @@ export interface PeerTransport {
   removePeer(id: bigint): void;
   updatePeer(id: bigint, urls: readonly string[]): void;
   removeAllPeers(): void;
-  /** Clock time since which the peer has been connected without a break; undefined while it is not. */
+  /**
+   * Returns the clock time since which the peer has been continuously connected, or undefined if it is not connected.
+   */
   activeSinceMs(id: bigint): number | undefined;
-  /** The connections with the peer are gone, as when its process was killed: whatever is sent to it now is lost. */
+  /**
+   * True if the connections to the peer have closed, as when its process was killed. Anything sent to it now is lost.
+   */
   isCutOff(id: bigint): boolean;
-  /** The smoothed round trip to the slowest peer that is connected. */
+  /** Returns the smoothed round-trip time to the slowest connected peer. */
   roundTripMsMax?(): number;
   stop(): void;
 }
 
-/** For a member without others. */
+/** The transport of a member that has no peers. */
 export const NO_PEERS: PeerTransport = {
   send() {},
   sendSnapshot: () => Promise.resolve(false),
@@ -46,23 +50,30 @@ export const NO_PEERS: PeerTransport = {
   stop() {},
 };
 
-/** Requests to other members over their peer URLs, answered by the leader or by anyone (etcd's peer HTTP endpoints). */
+/** Requests to other members at their peer URLs (etcd's peer HTTP endpoints). Some of them must go to the leader. */
 export interface PeerRequests {
   /**
-   * Renews a lease on the leader; resolves to the TTL. Rejects with EtcdError LeaseNotFound, or any error when it could
-   * not be asked.
+   * Renews a lease on the leader, and resolves to its TTL. Rejects with EtcdError LeaseNotFound, or with another error
+   * if the request failed.
    */
   renewLease(peerUrls: readonly string[], id: bigint): Promise<number>;
   leaseTimeToLive(peerUrls: readonly string[], id: bigint, keys: boolean): Promise<LeaseTime>;
   /**
-   * A TTL or NOT_RENEWED for each; undefined if the leader knows no such request. Rejects when it could not be asked.
+   * Renews several leases on the leader. Resolves to a TTL or NOT_RENEWED for each, or to undefined if the leader does
+   * not support batched renewals. Rejects if the request failed.
    */
   renewLeases(peerUrls: readonly string[], ids: readonly bigint[]): Promise<readonly number[] | undefined>;
-  /** The members as the leader tells them. `token`: of the user who asks. */
+  /**
+   * Asks the leader to promote a learner, and resolves to the new member list. `token` is the calling user's auth
+   * token.
+   */
   promoteMember(peerUrls: readonly string[], id: bigint, token?: string): Promise<readonly Member[]>;
-  /** What `/version` says; undefined when nobody answers. */
+  /** Fetches a member's `/version`. Resolves to undefined if none of the URLs responds. */
   versions(peerUrls: readonly string[]): Promise<MemberVersions | undefined>;
-  /** Undefined when that very member does not say, as etcd and earlier releases do not. */
+  /**
+   * Fetches the state of a member's disk. Resolves to undefined unless the member with these IDs reports it. etcd and
+   * earlier etcd-ts releases do not.
+   */
   diskState(
     peerUrls: readonly string[],
     asked: { clusterId: bigint; memberId: bigint },

@@ -1,5 +1,5 @@
 /**
- * A member tells the cluster its name and client URLs; only then it counts as started (etcd
+ * Publishes a member's name and client URLs through Raft. Only then does the member count as started (etcd
  * server/etcdserver/server.go, publishV3).
  */
 import { idHex } from "../../base/bytes.ts";
@@ -28,8 +28,8 @@ type PublicationHost = Pick<
 >;
 
 /**
- * Between two attempts. A member that has much of its log yet to apply refuses requests at once, also this one; without
- * a pause the attempts would leave it no turn to apply anything.
+ * The pause between attempts. A member with many unapplied entries rejects proposals immediately, so retrying without a
+ * pause would starve the apply loop.
  */
 const RETRY_MS = 50;
 const WAITING_STEP =
@@ -40,8 +40,8 @@ const TOO_LARGE_STEP =
   "without the flag";
 
 /**
- * Tries until it is told; resolves to false when the member stopped before. `advertiseClientUrls`: others than the
- * configured ones.
+ * Retries until the publication is applied. Resolves to false if the member stops first. `advertiseClientUrls`
+ * overrides the configured URLs.
  */
 export async function publish(
   member: PublicationHost,
@@ -66,7 +66,7 @@ export async function publish(
       if (await Promise.race([proposed, replaced.promise])) break;
     } catch (error) {
       if (member.isStopping) return false;
-      // While the member catches up, the reports on that say why it waits.
+      // Skip the warning while the member is catching up, because the catch-up reports already explain the wait.
       if (clock.now() >= quietUntilMs && !member.metrics.catchUp.members.has(memberId)) {
         quietUntilMs = clock.now() + requestTimeoutMs(config);
         logger.warn("failed to publish local member to cluster through raft", {
@@ -91,8 +91,8 @@ export async function publish(
 }
 
 /**
- * Resolves to false once a snapshot of the leader has taken the place of the state. An entry that the snapshot covers
- * is never applied here: its proposer would wait for the whole timeout.
+ * The promise resolves to false once a snapshot from the leader has replaced the state. An entry that the snapshot
+ * covers is never applied on this member, so its proposer would otherwise wait for the whole timeout.
  */
 function whenStateIsReplaced(member: PublicationHost): { readonly promise: Promise<false>; forget(): void } {
   const { onApplied, state } = member;

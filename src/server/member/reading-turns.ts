@@ -1,13 +1,14 @@
 /**
- * The clock of a member. What its turns need of the database they read at once (a put its previous value, watchers what
- * they missed), and nobody above them would catch it when the disk fails: it ends the member here, not the process that
- * the member is in. A turn that was due when a commit failed finds a database that takes no more writes.
+ * Wraps a member's clock to catch disk errors in scheduled callbacks. Callbacks read the database synchronously (a put
+ * reads the previous value, a watcher reads missed events), and no caller is there to catch a read error. The wrapper
+ * fails the member instead of crashing the process. It also catches the error of a callback that was already scheduled
+ * when a commit failed, and then writes to the failed database.
  */
 import { type Clock, withTurns } from "../../io/clock.ts";
 import { FileError } from "../../io/file-system.ts";
 import { BackendFatalError, BoltDamagedError } from "../../storage/bolt/errors.ts";
 
-/** The disk gave no bytes, or wrong ones. */
+/** True if the error means that a read from the disk failed or returned corrupt data. */
 export function isReadFailure(error: unknown): error is FileError | BoltDamagedError {
   return error instanceof FileError || error instanceof BoltDamagedError;
 }
@@ -17,7 +18,7 @@ export function readingTurns(clock: Clock, failed: (error: Error) => void): Cloc
     try {
       turn();
     } catch (error) {
-      // Anything else is a bug, and keeps its stack.
+      // Any other error is a bug, and is rethrown with its stack.
       if (!isReadFailure(error) && !(error instanceof BackendFatalError)) throw error;
       failed(error);
     }

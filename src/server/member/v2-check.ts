@@ -1,4 +1,6 @@
-/** Keeps a member from dropping keys of etcd's v2 API unnoticed. `core/membership/v2-keys.ts` counts and decides. */
+/**
+ * Prevents a member from silently dropping keys of etcd's v2 API. `v2-keys.ts` counts the keys and decides what to do.
+ */
 import { decodeSnapshotFile, snapshotFileName } from "../../codec/snap/snapshot-file.ts";
 import { loadClusterVersion } from "../../core/membership/membership-store.ts";
 import { V2Keys, v2KeysAction } from "../../core/membership/v2-keys.ts";
@@ -13,8 +15,8 @@ import type { IntactLog } from "../../storage/wal/wal-check.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
 
 /**
- * Call it before the member applies entries or takes a snapshot.
- * Rejects with BootstrapError. For a cluster of 3.7 or newer it reads nothing.
+ * Warns or refuses to start if the data has v2 keys. Call this before the member applies entries or takes a snapshot.
+ * Rejects with BootstrapError. Reads no files if the cluster version is 3.7 or newer.
  */
 export async function checkV2Keys(
   { config, dirs, fileSystem, logger }: Pick<MemberEnvironment, "config" | "dirs" | "fileSystem" | "logger">,

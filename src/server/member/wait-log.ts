@@ -1,11 +1,14 @@
-/** Explains a long wait without a log line for each retry. */
+/** Logs why a retry loop is still waiting, without writing a line for each retry. */
 import type { Outside } from "./member-environment.ts";
 
-/** Shorter waits are normal when members start together. */
+/** The delay before the first warning. Shorter waits are normal when members start together. */
 const FIRST_WARNING_MS = 4000;
 const REPEAT_MS = 10_000;
 
-/** Call the result after each attempt. A line has the distinct reasons of the last attempts. `hint`: the next step. */
+/**
+ * Returns a function to call with the reason for each failed attempt. Each warning lists the distinct reasons of the
+ * recent attempts. `hint` tells the operator what to do.
+ */
 export function waitLog(
   { clock, logger, activity }: Pick<Outside, "clock" | "logger" | "activity">,
   message: string,
@@ -15,7 +18,7 @@ export function waitLog(
   let dueMs = clock.now() + FIRST_WARNING_MS;
   return (reason) => {
     activity?.block(reason, hint);
-    // Older reasons may be resolved by the time of the line.
+    // Collect only reasons from shortly before the next warning, since older ones may be resolved by then.
     if (clock.now() >= dueMs - FIRST_WARNING_MS / 2) reasons.add(reason);
     if (clock.now() < dueMs) return;
     logger.warn(message, { reason: [...reasons].join("; "), ...(hint !== undefined && { hint }) });

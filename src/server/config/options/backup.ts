@@ -40,7 +40,7 @@ export const BACKUP_OPTIONS = {
     kind: "strings",
     default: "",
     needs: "backup-url",
-    // A private key may be pasted by mistake.
+    // Treated as secret, because a private key may be pasted here by mistake.
     secret: true,
     help: "Encrypt the backup to these comma-separated age public keys (age1...).",
     check: (keys: readonly string[]): string | undefined =>

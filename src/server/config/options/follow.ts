@@ -8,7 +8,7 @@ export const FOLLOW_OPTIONS = {
     default: "",
     help: "Client URLs of another cluster, of which this member keeps a read-only copy. It logs in there with\n--join-cacert, --join-cert, --join-key, --join-user and --join-password-file.",
     check: (urls: readonly string[]): string | undefined => {
-      // The URLs appear in the log, and in the error that every writer gets.
+      // Reject credentials, because the URLs appear in the log, and in the error that every writer gets.
       if (urls.some((url) => url.includes("@")))
         return "takes no credentials in a URL: use --join-user and --join-password-file";
       const parsed = urls.length === 0 ? undefined : parseUrls(urls);

@@ -13,11 +13,11 @@ import type { Option, Options } from "./option.ts";
 import { OWN_GROUPS, type OwnSettings } from "./own-options.ts";
 
 export interface TableOption extends Option {
-  /** The dotted path of its field in `ServerConfig`. */
+  /** The dotted path of the option's field in `ServerConfig`. */
   readonly field: string;
-  /** Its heading in `--help`. */
+  /** The heading under which `--help` lists the option. */
   readonly group: string;
-  /** etcd lacks it. */
+  /** True if only etcd-ts has the option, and etcd does not. */
   readonly isOwn: boolean;
 }
 
@@ -42,7 +42,7 @@ function rowsOf(groups: Readonly<Record<string, Options | EtcdOptions>>, isOwn: 
 
 const OWN_OPTIONS = rowsOf(OWN_GROUPS, true);
 
-/** In the order of `--help`. */
+/** All options, in the order of `--help`. */
 export const OPTIONS: readonly TableOption[] = [...rowsOf(ETCD_GROUPS, false), ...OWN_OPTIONS];
 
 /** Builds nested settings, with each option's value at its field. */
@@ -80,12 +80,15 @@ export function embeddedDefault(option: Option): unknown {
   return "bytes" in parsed ? parsed.bytes : nsToMs(parsed.ns);
 }
 
-/** The settings of etcd-ts, with defaults for those that are missing. */
+/** Returns the settings that only etcd-ts has, with defaults for those that are missing. */
 export function ownSettings(config: Partial<OwnSettings>): OwnSettings {
   return settingsFrom(OWN_OPTIONS, (option) => settingOf(config, option) ?? embeddedDefault(option)) as OwnSettings;
 }
 
-/** Returns why one of etcd-ts's settings is invalid. `nameOf` names the option as the user wrote it. */
+/**
+ * Validates the settings that only etcd-ts has. Returns an error message, or undefined. `nameOf` returns an option's
+ * name as the user wrote it.
+ */
 export function ownRefusal(settings: OwnSettings, nameOf: (option: TableOption) => string): string | undefined {
   for (const option of OWN_OPTIONS) {
     const value = settingOf(settings, option);

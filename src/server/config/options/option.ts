@@ -9,13 +9,13 @@ interface OwnKinds {
   bool: boolean;
   int: number;
   uint: number;
-  /** `90s` or `7d`; the field holds milliseconds. */
+  /** A duration such as `90s` or `7d`. The field holds milliseconds. */
   duration: number;
-  /** `8GiB`; the field holds bytes. */
+  /** A size such as `8GiB`. The field holds bytes. */
   size: number;
-  /** Comma-separated, in the given order. */
+  /** A comma-separated list, kept in the given order. */
   strings: readonly string[];
-  /** One of `values`. */
+  /** One of the option's `values`. */
   enum: string;
 }
 
@@ -28,34 +28,37 @@ export type OptionKind =
   | "urls"
   /** Comma-separated URLs, or `*`. */
   | "origins"
-  /** Comma-separated, sorted, without duplicates. */
+  /** A comma-separated list, which is sorted and deduplicated. */
   | "unique-strings"
-  /** Comma-separated, each one of `values`. */
+  /** A comma-separated list of items from the option's `values`. */
   | "enums"
   | "feature-gates"
-  /** Accepted and dropped; needs no argument. */
+  /** A flag that is accepted and ignored. It needs no argument. */
   | "ignored";
 
 export interface Option {
   /** The flag, without dashes. */
   readonly name: string;
   readonly kind: OptionKind;
-  /** As the command line takes it. The empty string is the kind's zero value. */
+  /** The default, written as on the command line. The empty string is the kind's zero value. */
   readonly default: string;
-  /** The default of `startEtcd()`, where it differs from the program's. */
+  /** The default in `startEtcd()`, if it differs from the default of the `etcd` program. */
   readonly embeddedDefault?: string;
-  /** May have several lines. */
+  /** The help text. It may have several lines. */
   readonly help: string;
-  /** Shown by `--help` in place of the default; false shows the name alone. */
+  /** The text that `--help` shows in place of the default. If false, only the flag's name is shown. */
   readonly shown?: string | false;
-  /** The dotted path in the configuration file, if it is not the name; false if a file cannot set the option. */
+  /** The dotted path in the configuration file, if it differs from `name`. False if a file cannot set the option. */
   readonly key?: string | false;
   readonly values?: readonly string[];
-  /** The unit of an integer of etcd's. The option then also accepts a size or a duration. */
+  /**
+   * The unit of an option that etcd takes as a plain integer. With a unit, the option also accepts a size or a
+   * duration.
+   */
   readonly unit?: "bytes" | "megabytes" | "milliseconds" | "seconds";
-  /** For `strings`: a repeated flag adds to the list instead of replacing it. */
+  /** For the kind `strings`: if true, repeating the flag adds to the list instead of replacing it. */
   readonly repeatable?: boolean;
-  /** The value is never printed. */
+  /** If true, the value is never printed. */
   readonly secret?: boolean;
   /** The name of an option without which this one has no effect. Setting this one alone causes a warning. */
   readonly needs?: string;
@@ -65,10 +68,10 @@ export interface Option {
   readonly check?: (value: never, settings: never) => string | undefined;
 }
 
-/** Entries by the name of their field. */
+/** Options by the name of the field that they set. */
 export type Options = Readonly<Record<string, Option>>;
 
-/** The typed fields of entries that are declared `as const`. */
+/** Derives the type of the settings from a table of options that is declared `as const`. */
 export type SettingsOf<Entries> = {
   readonly [Field in keyof Entries]: Entries[Field] extends { readonly values: readonly (infer Value)[] }
     ? Value

@@ -1,4 +1,7 @@
-/** The options that etcd lacks. Each feature has one file of entries, which is named in both lists below. */
+/**
+ * The options that only etcd-ts has. Each feature declares its options in one file, which must be added to both lists
+ * below.
+ */
 
 import { AUDIT_OPTIONS } from "./audit.ts";
 import { AUTH_OPTIONS } from "./auth.ts";
@@ -10,7 +13,7 @@ import type { Options, SettingsOf } from "./option.ts";
 import { QUOTA_OPTIONS } from "./quota.ts";
 import { REPAIR_OPTIONS } from "./repair.ts";
 
-/** By the title of their group in `--help`. */
+/** The options by the title of their group in `--help`. */
 export const OWN_GROUPS: Readonly<Record<string, Options>> = {
   "Audit log": AUDIT_OPTIONS,
   "Required authentication": AUTH_OPTIONS,

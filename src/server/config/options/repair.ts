@@ -7,7 +7,7 @@ interface ClusterSettings {
   readonly backupUrl: string;
 }
 
-/** By the flag, or by the field of `startEtcd()`. */
+/** True if the initial cluster state is "auto", set either by the flag or by `autoBootstrap` in `startEtcd()`. */
 function isAuto(settings: ClusterSettings): boolean {
   return settings.initialClusterState === "auto" || settings.autoBootstrap === true;
 }

@@ -5,7 +5,7 @@ const REDACTED = "REDACTED";
 
 function isSecret(name: string): boolean {
   const option = OPTIONS.find((each) => each.name === name);
-  // A misspelled name has no entry, but its value is just as secret.
+  // A misspelled flag is not in the option table, but its value may still be secret.
   return option === undefined ? /passw|secret/.test(name) : option.secret === true;
 }
 

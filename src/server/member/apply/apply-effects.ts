@@ -1,6 +1,6 @@
 /**
- * What follows from applied entries outside of the replicated state: watchers hear of changes, raft of its
- * configuration, reads are released, compactions begin, and metrics and the log tell of requests.
+ * The side effects of applying entries, outside the replicated state: notifying watchers, updating Raft's
+ * configuration, releasing linearizable reads, starting compactions, and recording requests in metrics and logs.
  */
 import type { Sequence } from "../../../base/collections/sequence.ts";
 import { type Version, versionsEqual } from "../../../base/text/semver.ts";
@@ -41,7 +41,8 @@ export type EffectsHost = AlarmHost &
   >;
 
 /**
- * Leases that a promotion handles in one turn, for each key that a write handles in one: a lease costs a tenth as much.
+ * A new leader's lessor processes this many times `keysPerStep` leases in each event-loop iteration, because a lease
+ * costs a tenth as much as a key.
  */
 const LEASES_PER_KEY = 10;
 
@@ -52,7 +53,10 @@ export class MemberEffects implements ApplyEffects {
   readonly #snapshots: SnapshotKeeper;
   readonly #versions: VersionKeeper;
   readonly #authChanges: AuthChanges;
-  /** All as they were when listeners last heard of them. */
+  /**
+   * The auth store's count of revoked permissions, and below the cluster version, when each was last checked for a
+   * change.
+   */
   #authWithdrawals: number;
   #clusterVersion: Version | undefined;
 
@@ -75,20 +79,20 @@ export class MemberEffects implements ApplyEffects {
   }
 
   notify(events: Sequence<WatchEvent>, revision: number): void {
-    // An earlier entry of this slice may have taken a watcher's permission.
+    // An entry that was applied just before this one may have revoked a watcher's permission.
     this.#tellAuthChange();
     this.#member.hub.notify(events, revision);
   }
 
   applyConfChange(change: ConfChange, index: number): ConfState | undefined {
-    // A snapshot that raft holds already knows the configuration of every entry up to its index.
+    // If Raft has accepted a snapshot, its configuration already includes every change up to the snapshot's index.
     return index > this.#driver.node.pendingSnapshotIndex ? this.#driver.applyConfChange(change) : undefined;
   }
 
   membershipChanged(change: MembershipChange): void {
-    // Its commit index would go to the disk with the next entry. Who is left of two members, and was killed before
-    // that, would ask for the vote of the one that was removed. (etcd commits its database at once. A log that fails
-    // says so to who writes next.)
+    // Fsync the change's commit index now, rather than with the next entry. If the survivor of a two-member cluster
+    // were killed before that, it would request the removed member's vote forever. (etcd commits its database at once
+    // instead.) A WAL sync error surfaces on the next append.
     this.#log.sync().catch(() => undefined);
     followMembership(this.#member, change);
   }
@@ -98,15 +102,16 @@ export class MemberEffects implements ApplyEffects {
     compactions.run(job, state.backend).catch((error: unknown) => {
       if (state !== this.#member.state)
         logger.warn("compaction stopped", { revision: job.revision, error: String(error) });
-      // Later ones wait for it: the database would grow without end. Whoever failed to write it has said so.
+      // The failure is fatal: later compactions wait for this one, so the database would grow without limit. A fatal
+      // write error of the backend has already been reported.
       else if (state.backend.fatalError === undefined) this.#member.fail(error);
     });
   }
 
   firstCommitInTerm(term: number): void {
     const { clock, isLeader, node, reads } = this.#member;
-    // DIVERGES: etcd takes the first entry of an earlier leader for its own, and renews leases whose expiry is further
-    // on in the log.
+    // DIVERGES: etcd also promotes its lessor on the first entry of an earlier leader's term, and then renews leases
+    // whose revocation is later in the log.
     if (isLeader && term === node.basicStatus().hardState.term) this.promoteLessor();
     reads.firstCommitInTerm();
     clock.nextTurn(() => this.#versions.monitor());
@@ -142,7 +147,7 @@ export class MemberEffects implements ApplyEffects {
     const { version } = state.cluster;
     if (version !== this.#clusterVersion) {
       const before = this.#clusterVersion;
-      // After a snapshot of the leader it is another object, maybe of the same version.
+      // After a snapshot is installed, `version` is a new object even if its value is unchanged.
       if (version !== undefined && (before === undefined || !versionsEqual(version, before)))
         this.#versions.logClusterVersion(before, version);
       this.#clusterVersion = version;
@@ -152,7 +157,8 @@ export class MemberEffects implements ApplyEffects {
   }
 
   #tellAuthChange(): void {
-    // Not for each change: every running watch is checked again, and users and roles may be set up by the thousand.
+    // Notify only when a permission may have been revoked. Each notification rechecks every running watch, and users
+    // and roles may be created by the thousand.
     const { withdrawals } = this.#member.state.auth;
     if (withdrawals === this.#authWithdrawals) return;
     this.#authWithdrawals = withdrawals;
@@ -181,7 +187,7 @@ export class MemberEffects implements ApplyEffects {
     const { field, start, end } = request;
     const tookMs = nowMs - slot.startMs;
     const type = REQUEST_TYPE_NAMES.get(field) ?? "Unknown";
-    // A success even if the request was refused when it was applied: clients' mistakes are no failure of the member.
+    // Count the request as a success even if applying rejected it: a client's mistake is not a failure of the member.
     metrics.requestSeconds.observe(type, true, tookMs / 1000);
     if (tookMs <= slowRequests.limits.unaryMs) return;
     const { remoteAddress } = slot.request;

@@ -1,16 +1,16 @@
 /**
- * Applies committed entries in order, in slices that do not hold the loop (etcd server/etcdserver/server.go: applyAll,
- * apply).
+ * Applies committed entries in order, in short time slices so that the event loop is not blocked (etcd
+ * server/etcdserver/server.go: applyAll, apply).
  *
  * Invariants:
- * - Entries at or below the consistent index were applied before the restart, or by the sender of the database: only
- *   raft's bookkeeping sees them.
- * - Entries that the log held at the start are replayed: they change the state, but issue no token, raise no alarm and
- *   answer nobody.
- * - A slice ends with the consistent index in the same batch of the backend as the effects of its entries.
- * - Whoever waits for a configuration change hears of it after raft knows that it is applied, else the next one would
- *   be refused.
- * - While the database is behind, nothing is applied until it has caught up: writers wait, and memory stays bounded.
+ * - Entries at or below the consistent index are already in the database, from before the restart or from a snapshot.
+ *   They only update Raft's bookkeeping.
+ * - Entries that were in the WAL at startup are replayed: they change the state, but issue no token, raise no alarm and
+ *   send no response.
+ * - Each slice writes the consistent index in the same backend batch as the effects of its entries.
+ * - The caller of a configuration change gets its response only after Raft knows that the change is applied. Otherwise
+ *   Raft would reject the caller's next change.
+ * - While the database's commits lag behind the writes, nothing is applied. Writers wait, and memory stays bounded.
  */
 
 import { assert } from "../../../base/assert.ts";
@@ -35,29 +35,31 @@ import type { PendingRequests, PendingSlot } from "../raft/pending-requests.ts";
 import type { ClaimedEntries } from "./claimed-entries.ts";
 import { type ConfChangeEffects, ConfChanges } from "./conf-changes.ts";
 
-/** Longest slice, milliseconds. */
+/** The maximum length of a time slice, in milliseconds. */
 const SLICE_MS = 4;
-/** How often to look whether the database has caught up. */
+/** How often to check whether the database's commits have caught up. */
 const CATCH_UP_MS = 10;
 
-/** What applying touches outside of the replicated state. */
+/** The side effects of applying entries, outside the replicated state. */
 export interface ApplyEffects extends ConfChangeEffects {
-  /** These changes will be among the next ones to {@link notify} of, in this order. */
+  /**
+   * Announces events of a write that takes several steps. A later {@link notify} includes these events, in this order.
+   */
   prepare(events: Sequence<WatchEvent>): void;
   notify(events: Sequence<WatchEvent>, revision: number): void;
   compactionAccepted(job: CompactionJob): void;
-  /** The first entry of a leader: everything of earlier terms is applied. */
+  /** Called for the first entry of a leader's term. All entries of earlier terms are applied by then. */
   firstCommitInTerm(term: number): void;
-  /** A write was beyond the quota: raises the alarm, then calls back. */
+  /** Called when a write has exceeded the quota. Raises the NOSPACE alarm, and then calls `then`. */
   raiseNoSpace(then: () => void): void;
   snapshotForced(): void;
-  /** Nothing more is applied. */
+  /** Called when the apply loop has stopped because of a fatal error. */
   failed(error: Error): void;
-  /** A slice ended; everything up to `index` is applied. */
+  /** Called at the end of each time slice. Everything up to `index` is applied. */
   advanced(index: number): void;
-  /** A request was applied, whoever proposed it; `payload` is the entry's. */
+  /** Called for every applied request, whichever member proposed it. `payload` is the entry's data. */
   applied(request: RaftRequestReader, payload: Uint8Array, tookMs: number, result: ApplyResult): void;
-  /** The same request was proposed here, and its caller is about to be answered. */
+  /** Called after `applied()` if this member proposed the request, just before the caller gets the response. */
   answered(
     slot: PendingSlot,
     request: RaftRequestReader,
@@ -67,7 +69,7 @@ export interface ApplyEffects extends ConfChangeEffects {
   ): void;
 }
 
-/** Up to where raft's log is applied, and the configuration there. */
+/** The last applied entry, and Raft's configuration as of that entry. */
 export interface AppliedPosition {
   readonly index: number;
   readonly term: number;
@@ -80,7 +82,7 @@ interface Job {
   readonly entries: readonly Entry[];
   readonly done: () => void;
   next: number;
-  /** Answers to give once `done` was called. */
+  /** Callbacks that send responses. They run after `done` has been called. */
   readonly afterwards: (() => void)[];
 }
 
@@ -101,16 +103,22 @@ export class ApplyLoop {
   #appliedIndex: number;
   #appliedTerm: number;
   #consistentIndex: number;
-  /** Undefined for a database of the leader, which may hold what was proposed here. */
+  /**
+   * Verifies the entries that are skipped as already applied. Undefined after a snapshot, because the leader's database
+   * may legitimately contain requests that are still pending here.
+   */
   #claimed: ClaimedEntries | undefined;
-  /** The log holds requests of etcd 2, at which etcd 3.7 panics: a snapshot is to pass them. */
+  /**
+   * True if this time slice has met a v2 API request. etcd 3.7 panics on those, so a snapshot is forced that covers the
+   * entry.
+   */
   #sawV2: boolean;
   #hasWarnedOfV2: boolean;
-  /** When the last request was done. */
+  /** When the last request finished applying. */
   #appliedMs: number;
-  /** When the first turn began of an entry that takes several. */
+  /** When the first step started, for an entry that is applied in several steps. */
   #begunMs: number | undefined;
-  /** Until the next look at a database that is behind. */
+  /** The timer for the next check of a database whose commits are lagging. */
   #pause: Timer | undefined;
   #busy: boolean;
   #stopped: boolean;
@@ -126,10 +134,11 @@ export class ApplyLoop {
     consistentIndex: number;
     claimed?: ClaimedEntries;
     /**
-     * The last entry of the WAL at the start. Its commit index would not do: that is written only with the next entry.
+     * The last entry in the WAL at startup. The WAL's commit index cannot be used instead, because it is only written
+     * with the next entry.
      */
     ownLogEnd?: LogPosition;
-    /** See `MemberConfig`. */
+    /** How long a write of several steps may run in one event-loop iteration. See `MemberConfig`. */
     writeStepsMs: number;
   }) {
     this.#clock = options.clock;
@@ -162,12 +171,16 @@ export class ApplyLoop {
     return this.#appliedIndex;
   }
 
-  /** The state may still be older than one that this member has served before. */
+  /**
+   * True while the WAL is being replayed. The state may then be older than what this member served before its restart.
+   */
   get isReplaying(): boolean {
     return this.#isReplayed(this.#appliedIndex + 1, this.#appliedTerm);
   }
 
-  /** An entry of a later term has replaced the one that the log held. */
+  /**
+   * True if the entry was in the WAL at startup. An entry with a later term is new, even if it reuses a replayed index.
+   */
   #isReplayed(index: number, term: number): boolean {
     return index <= this.#ownLogEnd.index && term <= this.#ownLogEnd.term;
   }
@@ -180,15 +193,15 @@ export class ApplyLoop {
     return this.#confChanges.confState;
   }
 
-  /** Applies behind what is queued; `done` when everything of it is applied. */
+  /** Queues entries to be applied after those already queued. Calls `done` when all of them are applied. */
   apply(entries: readonly Entry[], done: () => void): void {
     this.#jobs.push({ entries, done, next: 0, afterwards: [] });
     if (!this.#busy) this.#run();
   }
 
   /**
-   * A snapshot took the place of everything up to its index. Its database may hold more: an etcd that was killed sends
-   * it with the commit index of its log, which may be older.
+   * Continues from an installed snapshot. The snapshot's database may be ahead of the snapshot's index: an etcd that
+   * was killed labels the snapshot with the commit index of its WAL, which may be older.
    */
   restored(state: MemberState, { index, term, confState }: AppliedPosition): void {
     assert(this.#jobs.length === 0, "a snapshot is installed between applied entries");
@@ -210,8 +223,8 @@ export class ApplyLoop {
     this.#busy = true;
     let job = this.#jobs[0];
     while (job !== undefined && !this.#stopped) {
-      // A snapshot asks for its turn without entries, maybe while an earlier one is being installed: it must not stay
-      // queued.
+      // A job without entries marks a snapshot's place in the queue. It must not wait for the database, because an
+      // earlier snapshot may be installing, which requires an empty queue.
       if (job.entries.length > 0 && this.#state.backend.isBehind) {
         this.#pause = this.#clock.setTimer(CATCH_UP_MS, this.#run);
         return;
@@ -228,7 +241,7 @@ export class ApplyLoop {
     this.#busy = false;
   };
 
-  /** True when the job is done. */
+  /** Applies the job's entries for one time slice. Returns true if the job is complete. */
   #applySlice(job: Job): boolean {
     const startMs = this.#clock.now();
     let applied = 0;
@@ -238,7 +251,8 @@ export class ApplyLoop {
         break;
       }
       job.next++;
-      // One entry may take long: a put with a lease asks whether its user may write all keys of that lease.
+      // Check the time after every request, because a single one may be slow: a put with a lease checks the user's
+      // permission for all keys of that lease.
       const nowMs = (++applied & 31) === 0 ? this.#clock.now() : this.#appliedMs;
       if (nowMs - startMs > SLICE_MS) break;
     }
@@ -253,7 +267,7 @@ export class ApplyLoop {
     return job.next >= job.entries.length;
   }
 
-  /** False: it has taken one step, and is to be applied again. */
+  /** Returns false if the entry is not finished: it needs another call for its next step, or the loop has stopped. */
   #applyEntry(entry: Entry, job: Job): boolean {
     const { index, term } = entry;
     if (index <= this.#appliedIndex) return true;
@@ -271,8 +285,9 @@ export class ApplyLoop {
         if (this.#reader.isV2) this.#sawV2 = true;
         if (isNew && !this.#applyRequest(entry)) return false;
       } else if (term !== this.#appliedTerm) {
-        // DIVERGES: later empty entries of a term are changes of the configuration that raft passed over. etcd prolongs
-        // all leases for each of them, also those whose revocation is in the log.
+        // DIVERGES: only the first empty entry of a term counts. Later empty entries are configuration changes that
+        // Raft ignored. etcd extends all leases for each of them, including leases whose revocation is already in the
+        // log.
         this.#effects.firstCommitInTerm(term);
       }
     }
@@ -281,7 +296,7 @@ export class ApplyLoop {
     return true;
   }
 
-  /** Otherwise the loop has stopped. */
+  /** Returns true if the entry may be skipped as already applied. If not, stops the loop and reports a fatal error. */
   #mayPassOver(entry: Entry): boolean {
     const refusal = this.#claimed?.refusal(entry, () => this.#isAwaited(entry));
     if (refusal === undefined) return true;
@@ -302,7 +317,7 @@ export class ApplyLoop {
     this.#logger.warn("the log has writes to keys of the v2 API, which this member ignores", { index: entry.index });
   }
 
-  /** The reader has read the entry. False: there is more to do for it. */
+  /** Applies the request that `#reader` has just parsed. Returns false if the request needs further steps. */
   #applyRequest(entry: Entry): boolean {
     const request = this.#reader;
     let payload = entry.data;
@@ -316,7 +331,8 @@ export class ApplyLoop {
       request.read(payload);
     }
     const isReplayed = this.#isReplayed(entry.index, entry.term);
-    // A login changes no state. DIVERGES: etcd issues its token again, however old (docs/reference/compat/security.md).
+    // Skip a replayed Authenticate request, which changes no state.
+    // DIVERGES: etcd issues the token again, however old it is (docs/reference/compat/security.md).
     if (isReplayed && request.field === RequestField.Authenticate) return true;
     const suffix = !isReplayed && request.idPrefix === this.#requestPrefix ? request.idSuffix : -1;
     const wanted = suffix >= 0 && this.#pending.isWanted(suffix);
@@ -352,7 +368,7 @@ export class ApplyLoop {
     if (error !== undefined) slot.request.settle(undefined, error);
     else if (response !== undefined)
       slot.request.settle(response, undefined, compaction === undefined ? undefined : { compaction });
-    // The caller went away between proposal and apply, so no response was made.
+    // The caller disconnected before the entry was applied, so no response was built.
     else slot.request.settle(undefined, etcdError("Canceled"));
     return true;
   }

@@ -1,18 +1,22 @@
 /**
- * A database says up to which entry it has applied the log, and a member that starts passes over those. It may be ahead
- * of its own log: the others send the rest again. But a backup that was put in its place by hand, or a copy that was
- * made after those of the logs, claims entries that the cluster has yet to make.
+ * Detects a database that does not belong to the cluster's log. A database's consistent index claims that all entries
+ * up to that index are applied, and a starting member skips them. The index may legitimately be ahead of the member's
+ * own WAL, and the leader then resends the entries. But a backup that was copied into place by hand, or a database that
+ * was copied later than the WALs, claims entries that the cluster has not written yet.
  *
- * DIVERGES: etcd passes over them too. It does not serve until the log has come so far, and then serves without their
- * writes.
+ * DIVERGES: etcd skips those entries too. It does not serve until the log has reached the consistent index, and then
+ * serves without the writes of the skipped entries.
  */
 import { type Version, version, versionLessThan } from "../../../base/text/semver.ts";
 import type { ConsistentIndex } from "../../../core/apply/consistent-index.ts";
 
-/** etcd 3.4 moves the index on, and leaves a term that it finds beside it. */
+/**
+ * The first etcd version whose stored term is reliable. etcd 3.4 advances the consistent index without updating the
+ * term.
+ */
 const FIRST_WITH_TERM = version(3, 5);
 
-/** What a start has found. */
+/** What the database and the WAL contained at startup. */
 export interface FoundFiles {
   readonly databasePath: string;
   readonly consistent: ConsistentIndex;
@@ -31,14 +35,15 @@ export class ClaimedEntries {
   }
 
   /**
-   * Why the database cannot hold this committed entry, which it claims; or undefined. `isAwaited`: whether a request of
-   * this member waits for it.
+   * Checks a committed entry at or below the consistent index. Returns an error message if the database cannot contain
+   * the entry, and otherwise undefined. `isAwaited` returns true if a request of this member is waiting for the entry.
    */
   refusal(entry: { readonly index: number; readonly term: number }, isAwaited: () => boolean): string | undefined {
     const { databasePath, consistent, lastLogIndex } = this.#found;
     const { index, term } = consistent;
     const fitsTerm = !this.#knowsTerm || entry.term === term || (entry.term < term && entry.index < index);
-    // With a clock that stands or was set back, an entry of the last life has the same request ID.
+    // An entry of a request that is still pending cannot be in the database. Check only entries beyond the old WAL: if
+    // the clock is frozen or was set back, an entry from before the restart can have the same request ID.
     const isOwn = entry.index > lastLogIndex && isAwaited();
     if (fitsTerm && !isOwn) return undefined;
     return (

@@ -1,6 +1,6 @@
 /**
- * Committed changes of the membership: they go to the members in the database and to raft's configuration, which must
- * not part.
+ * Applies committed membership changes to both the member list in the database and Raft's configuration, which must
+ * stay consistent with each other.
  */
 import type { EtcdError } from "../../../base/errors/etcd-error.ts";
 import { saveConfState } from "../../../core/apply/consistent-index.ts";
@@ -13,9 +13,12 @@ import { type ConfChange, ConfChangeType } from "../../../proto/generated/raft.t
 import type { MemberState } from "../member-state.ts";
 
 export interface ConfChangeEffects {
-  /** Tells raft; `index` is that of the entry. Undefined: raft knows more than this entry says. */
+  /**
+   * Applies the change in entry `index` to Raft, and returns the new configuration. Returns undefined if Raft already
+   * has a newer configuration from a snapshot.
+   */
   applyConfChange(change: ConfChange, index: number): ConfState | undefined;
-  /** The membership changed: peers come, go or move. */
+  /** Called after a member was added, promoted, removed or updated. */
   membershipChanged(change: MembershipChange): void;
 }
 
@@ -30,12 +33,15 @@ export class ConfChanges {
     this.#confState = confState;
   }
 
-  /** As of the last applied entry. */
+  /** The configuration as of the last applied entry. */
   get confState(): ConfState {
     return this.#confState;
   }
 
-  /** A change that the database has not seen. Returns its refusal, if the members do not allow it. */
+  /**
+   * Applies a change that the database does not have yet. Returns an error if the change is invalid for the current
+   * membership.
+   */
   apply(change: ConfChange, index: number): EtcdError | undefined {
     const { cluster, backend } = this.#state;
     const refusal = cluster.refuse(change);
@@ -48,8 +54,9 @@ export class ConfChanges {
   }
 
   /**
-   * A change that the database has. Raft has it too, unless the snapshot that came with the database named the members
-   * before it: etcd 3.6 starts with those that its log says are committed.
+   * Handles a change that the database already has. Raft normally has it too, unless the database came with a snapshot
+   * whose configuration predates the change. etcd 3.6 can send such a snapshot, because it starts with the membership
+   * that its WAL shows as committed.
    */
   follow(change: ConfChange, index: number): void {
     const stored = standingIn(this.#storedConfState(), change.nodeId);
@@ -57,7 +64,8 @@ export class ConfChanges {
   }
 
   #tellRaft(change: ConfChange, index: number): void {
-    // Raft may be ahead. A snapshot of our own still has to name the members at its index: a start drops all others.
+    // If Raft's configuration is ahead, use the members in the database. A local snapshot must list exactly the members
+    // as of its index, because a restart drops all other members.
     this.#confState = this.#effects.applyConfChange(change, index) ?? this.#storedConfState();
   }
 
@@ -66,7 +74,10 @@ export class ConfChanges {
   }
 }
 
-/** The change that makes a member what it is in this configuration. */
+/**
+ * Returns a member's role in the configuration (voter, learner or absent), as the type of change that leads to that
+ * role.
+ */
 function standingIn({ voters, learners }: ConfState, id: bigint): ConfChangeType {
   if (voters.includes(id)) return ConfChangeType.ConfChangeAddNode;
   return learners.includes(id) ? ConfChangeType.ConfChangeAddLearnerNode : ConfChangeType.ConfChangeRemoveNode;

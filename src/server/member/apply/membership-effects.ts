@@ -1,7 +1,4 @@
-/**
- * What a change of the membership means outside of the replicated state: connections come, go or move, and the log
- * tells.
- */
+/** The side effects of a membership change: opening, closing or updating peer connections, and logging the change. */
 import { idHex } from "../../../base/bytes.ts";
 import type { MembershipChange } from "../../../core/membership/cluster.ts";
 import { MemberRemovedError } from "../../../net/peer/peer-error.ts";
@@ -10,10 +7,12 @@ import type { MemberHost } from "../member-host.ts";
 type ConnectHost = Pick<MemberHost, "memberId" | "peers" | "state">;
 export type MembershipHost = Pick<MemberHost, "clock" | "clusterId" | "end" | "logger" | "memberId" | "peers">;
 
-/** The others must hear that a removal is committed before the connections of the removed member end. */
+/**
+ * How long a removed member keeps running, so that its peers learn that the removal is committed before it disconnects.
+ */
 const REMOVED_STOP_DELAY_MS = 1000;
 
-/** Connects to the members of the present state, and to nobody else. */
+/** Replaces all peer connections with connections to the members in the current state. */
 export function connectMembers({ memberId, peers, state }: ConnectHost): void {
   peers.removeAllPeers();
   for (const { id, peerURLs } of state.cluster.members()) if (id !== memberId) peers.addPeer(id, peerURLs);

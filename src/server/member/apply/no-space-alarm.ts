@@ -1,6 +1,6 @@
 /**
- * The alarm NOSPACE: raised by the member whose database is beyond its quota, after which the whole cluster refuses
- * writes that need room.
+ * The NOSPACE alarm. A member raises it when its database exceeds the quota, and the whole cluster then rejects writes
+ * that need more space.
  */
 
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
@@ -14,16 +14,20 @@ import { guardOffReason } from "../upkeep/guard-status.ts";
 type SpaceHost = Pick<MemberHost, "memberId" | "outOfSpace" | "state">;
 export type AlarmHost = Pick<MemberHost, "config" | "logger" | "memberId" | "proposer" | "quotaAlarm" | "state">;
 
-/** Whether a write that may add so much would fit, asked before it is proposed. On a full disk nothing fits. */
+/**
+ * Returns true if a write that adds up to `costBytes` fits the quota. Checked before proposing. On a full disk, only
+ * writes that add nothing fit.
+ */
 export function fits({ outOfSpace, state }: SpaceHost, costBytes: number): boolean {
   return costBytes === 0 || (!outOfSpace && state.quota.hasRoom(countedBytes(state.backend), costBytes));
 }
 
 /**
- * The answer to a write that does not fit. As in etcd it comes when the alarm is raised, or could not be: who asks for
- * the member's health next must find it. A full disk raises none, since it would outlive the shortage.
+ * Returns the error for a write that does not fit. As in etcd, this first waits until raising the alarm has succeeded
+ * or failed, so that a later health check sees the alarm. A full disk raises no alarm, because the alarm would remain
+ * after space is freed.
  *
- * DIVERGES: etcd proposes the alarm again for each write that it refuses.
+ * DIVERGES: etcd proposes the alarm again for each write that it rejects.
  */
 export async function noSpaceRefusal(member: SpaceHost & AlarmHost): Promise<EtcdError> {
   if (!member.outOfSpace && !hasRaised(member)) await new Promise<void>((resolve) => raiseNoSpace(member, resolve));
@@ -35,8 +39,8 @@ function hasRaised({ memberId, state }: SpaceHost): boolean {
 }
 
 /**
- * The alarms of a type, or all, as this member shows them. While its disk is full that includes a NOSPACE of its own,
- * which is in no log and ends with the shortage.
+ * Returns the alarms of one type, or of all types, as this member reports them. While the disk is full, the list
+ * includes a NOSPACE alarm for this member that is not replicated, and that disappears when space is freed.
  */
 export function toldAlarms(member: SpaceHost, type: AlarmType): readonly AlarmMember[] {
   const raised = member.state.alarms.get(type);
@@ -44,7 +48,7 @@ export function toldAlarms(member: SpaceHost, type: AlarmType): readonly AlarmMe
   return [...raised, { memberID: member.memberId, alarm: AlarmType.NOSPACE }];
 }
 
-/** Proposes the alarm for this member. Calls back when that has ended, well or not. */
+/** Proposes the NOSPACE alarm for this member. Calls `then` when the proposal has succeeded or failed. */
 export function raiseNoSpace(member: AlarmHost, then: () => void): void {
   const { alarms, quota, backend } = member.state;
   if (!alarms.isRaised(AlarmType.NOSPACE)) {

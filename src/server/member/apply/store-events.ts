@@ -1,12 +1,12 @@
-/** The mvcc store as the watch hub sees it: whichever store serves now. */
+/** Gives the watch hub access to the member's current MVCC store, which is replaced when a snapshot is installed. */
 import type { EventPosition, EventVisitor } from "../../../core/mvcc/event-scan.ts";
 import type { Store } from "../../../core/mvcc/store.ts";
 import type { EventSource } from "../../../core/watch/event-source.ts";
 import type { Clock } from "../../../io/clock.ts";
 
 /**
- * Of one scan. The disk may be slow, and so may memory: while V8 collects for the sake of array buffers, it makes a
- * step of 0.2 ms for each new one, and each event is one.
+ * The time limit of one scan. The disk may be slow, and so may allocation: each event allocates an array buffer, and
+ * during a garbage collection triggered by array buffers, V8 does 0.2 ms of work for each new one.
  */
 const SCAN_MS_MAX = 5;
 
@@ -19,7 +19,7 @@ export class StoreEvents implements EventSource {
     this.#clock = clock;
   }
 
-  /** Another store serves from now on (a snapshot was installed). */
+  /** Switches to the store of a newly installed snapshot. */
   replace(store: Store): void {
     this.#store = store;
   }

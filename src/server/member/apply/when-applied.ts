@@ -1,4 +1,4 @@
-/** Waiting until this member has applied an entry of the log. */
+/** Waits until this member has applied a given log index. */
 import { etcdError } from "../../../base/errors/etcd-error.ts";
 import type { MemberHost } from "../member-host.ts";
 
@@ -7,8 +7,8 @@ type ApplyWaitHost = Pick<MemberHost, "appliedIndex" | "clock" | "node" | "onApp
 const APPLY_WAIT_MS = 1000;
 
 /**
- * Calls back when everything up to `index` is applied here; `index` is not applied yet. The returned function ends the
- * wait.
+ * Calls `callback` once everything up to `index` is applied. `index` must not be applied yet. Returns a function that
+ * cancels the wait.
  */
 export function whenApplied(
   { onApplied }: Pick<MemberHost, "onApplied">,
@@ -26,8 +26,8 @@ export function whenApplied(
 }
 
 /**
- * Until everything committed now is applied; rejects with TimeoutWaitAppliedIndex. Raft itself is asked what that is:
- * the others' disks may have committed, and they applied, what this one still writes.
+ * Resolves when everything that is committed now is applied. Rejects with TimeoutWaitAppliedIndex. The commit index is
+ * read from Raft directly, because the peers may have committed and applied entries that this member is still writing.
  */
 export function committedApplied(member: ApplyWaitHost): Promise<void> {
   const target = member.node.basicStatus().hardState.commit;

@@ -1,9 +1,10 @@
 /**
- * From a data directory to a raft node that can run (etcd server/etcdserver/bootstrap.go).
+ * Builds the WAL and the in-memory storage of a Raft node from a data directory (etcd server/etcdserver/bootstrap.go).
  *
- * - No log yet: the member of a new cluster starts from --initial-cluster; one that joins learns members and cluster ID
- *   from its peers.
- * - A log: its metadata says who we are; the survey says from where to read; the members come from the database.
+ * - Without a WAL: a member of a new cluster starts from --initial-cluster. A joining member gets the member list and
+ *   the cluster ID from its peers.
+ * - With a WAL: its metadata holds the member ID and the cluster ID, and the member list comes from the database. The
+ *   snapshot to start from was chosen by the survey, a read-only scan of the data directory before the start.
  */
 
 import { idHex, utf8 } from "../../../base/bytes.ts";
@@ -38,17 +39,20 @@ import { correctMembers } from "./correct-members.ts";
 import { forcedChanges, forceRefusal } from "./force-new-cluster.ts";
 import { memoryStart } from "./long-log.ts";
 
-/** What a member goes on from. A first start has none. */
+/** The existing data from which a member restarts. A first start has none. */
 export interface StoredData {
   readonly log: Pick<IntactLog, "start" | "tail" | "contents">;
-  /** The last entry that the database had applied when it was surveyed. */
+  /** The last entry that the database had applied when the data directory was scanned. */
   readonly applied: LogPosition;
-  /** The database that came with the log's snapshot, if it has yet to replace the present one. */
+  /** The path of the database that came with the WAL's snapshot, if it has not yet replaced the member's database. */
   readonly receivedPath: string | undefined;
-  /** The log held this entry when it was surveyed, and the database has it. */
+  /**
+   * An index that the WAL must contain: when the data directory was scanned, both the WAL and the database had this
+   * entry.
+   */
   readonly requiredIndex: number;
   readonly mark: WalMark;
-  /** Restricts its elections until it has caught up. */
+  /** Set if the WAL may have lost entries. Restricts the member's part in elections until it has caught up. */
   readonly doubt?: DoubtOptions | undefined;
 }
 
@@ -59,23 +63,26 @@ export interface BootstrappedRaft {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly storage: MemoryStorage;
-  /** `storage` begins after the newest snapshot on disk. */
+  /** True if `storage` starts later than the newest snapshot on disk, because older applied entries were not loaded. */
   readonly hasSkippedEntries: boolean;
   readonly hardState: HardState;
-  /** Members to start the log with; empty on a restart and for a member that joins. */
+  /** The members with which Raft bootstraps the log of a new cluster. Empty on a restart and for a joining member. */
   readonly peers: readonly Peer[];
-  /** Members known before the log tells of them; undefined on a restart, when the database has them. */
+  /** The members that are known before any log entry is applied. Undefined on a restart, when the database has them. */
   readonly seed: readonly Member[] | undefined;
 }
 
-/** The cluster that a member without data begins or joins. */
+/** The cluster that a member without data creates or joins. */
 export interface InitialCluster {
   readonly clusterId: bigint;
   readonly members: readonly Member[];
   readonly localId: bigint;
 }
 
-/** When the next log segment is prepared: late enough not to slow the start down, long before the first one is full. */
+/**
+ * The delay before the next WAL segment is preallocated: late enough not to slow down startup, and long before the
+ * first segment is full.
+ */
 const NEXT_SEGMENT_AFTER_MS = 300;
 const NO_HARD_STATE: HardState = { term: 0, vote: 0n, commit: 0 };
 
@@ -111,8 +118,8 @@ export async function bootstrapNew(
 }
 
 /**
- * With a log that is still empty: raft puts the members of a new cluster into it, and those of another come with its
- * entries.
+ * Builds the result for an empty WAL. For a new cluster, Raft writes the initial members into the log. A joining member
+ * receives them with the leader's entries.
  */
 function firstStart(
   wal: Wal,
@@ -145,7 +152,7 @@ export async function bootstrapRestart(
   stored: RestartData,
   database: OpenDatabase,
 ): Promise<BootstrappedRaft> {
-  // The survey read the log before it was locked.
+  // The startup scan read the WAL without holding its lock, so check that the WAL still has the required entry.
   const applied = { index: stored.requiredIndex, isRequired: () => true };
   const log = await openWal(walOptions(environment), stored.log, applied);
   try {
@@ -174,13 +181,14 @@ async function restartFromLog(
   correctMembers(database, { snapshot: start, log, commit: hardState.commit }, memberId);
   const tooMany = learnersRefusal([...loadMembers(database.backend).values()], config.maxLearners);
   if (tooMany !== undefined) throw new BootstrapError(tooMany);
-  // etcd applies the first entry of a new cluster while it writes it, so a crash may leave the log empty.
+  // etcd applies the first entry of a new cluster while still writing it, so a crash may leave index 1 in the database
+  // and an empty WAL.
   const isFirstMember = database.consistent.index === 1 && stored.members.has(memberId);
   const hasApplied = database.consistent.index > 0 && !isFirstMember;
   const hasBegun = contents.hardState !== undefined || hasApplied || start.index > 0;
   if (!hasBegun && config.initialClusterState === "new" && !config.forceNewCluster) {
-    // The first start ended before the log had its first entries and the hard state behind them: it starts again. (etcd
-    // then never elects a leader.)
+    // The first start was interrupted before the WAL had its first entries and their hard state, so repeat the first
+    // start. (In this case etcd never elects a leader.)
     if (config.initialCluster.size === 0)
       throw new BootstrapError(
         `the first start was cut short, and the members that discovery had found are not known: remove ${environment.dirs.root} and start again`,
@@ -197,18 +205,20 @@ async function restartFromLog(
     hardState = forced.hardState;
     entries = [...entries.filter(({ index }) => index <= forced.keptIndex), ...forced.entries];
   }
-  // A snapshot of these entries counts at the next start only with this commit index before it.
+  // Persist the higher commit index. The next start ignores a snapshot of these entries unless the WAL's commit index
+  // covers it.
   if (hardState.commit > (contents.hardState?.commit ?? 0)) await wal.save(hardState, []);
   logger.info(config.forceNewCluster ? "forcing restart member" : "restarting local member", {
     "cluster-id": idHex(clusterId),
     "local-member-id": idHex(memberId),
     "commit-index": hardState.commit,
   });
-  // It may have voted in the last term that it is known to have seen, and must not do so a second time.
+  // The WAL may have lost a vote in the last term that this member is known to have seen. Record a vote for itself, so
+  // that it cannot vote twice in that term.
   if (mark.doubtIndex > 0 && (hardState.vote === NONE || database.consistent.term > hardState.term))
     hardState = { ...hardState, term: Math.max(hardState.term, database.consistent.term), vote: memberId };
   const storage = new MemoryStorage();
-  // The configuration of raft is that of the database: entries it has seen are not applied to raft again.
+  // Raft starts with the database's configuration. Changes that the database already has are not applied to Raft again.
   const confState = confStateOf([...loadMembers(database.backend).values()]);
   storage.applySnapshot({ data: new Uint8Array(0), metadata: { confState, index: first.index, term: first.term } });
   storage.setHardState(hardState);
@@ -217,7 +227,7 @@ async function restartFromLog(
   return { wal, memberId, clusterId, storage, hasSkippedEntries, hardState, peers: [], seed: undefined };
 }
 
-/** Makes the log begin after `snapshot`, which is ahead of it, as when a leader has sent that. */
+/** Makes the log start after `snapshot`, which is ahead of the log, as if a leader had sent that snapshot. */
 export async function skipLogTo(
   options: WalOptions,
   { start, tail }: StoredData["log"],
@@ -233,7 +243,7 @@ export async function skipLogTo(
   });
 }
 
-/** Makes what can be read of the log durable, as every start does before it promises anything. */
+/** Fsyncs the readable part of the WAL, as every start does before it acknowledges anything. */
 export async function syncLog(environment: MemberEnvironment, log: StoredData["log"]): Promise<void> {
   const { wal } = await openWal(walOptions(environment), log, undefined);
   await wal.close();
@@ -262,9 +272,11 @@ async function openWal(
 }
 
 /**
- * A leader takes a change of the configuration when it has applied the last one: all but the newest are committed, also
- * where a torn write has left the entries and not the state behind them. DIVERGES: in etcd such a member may lead with
- * a majority of the old configuration, beside one of the newest.
+ * Raises the commit index to the second-newest configuration change. A leader accepts a change only after applying the
+ * previous one, so all but the newest are committed, even if a torn write kept the entries and lost the hard state
+ * after them.
+ * DIVERGES: in etcd such a member may become leader with a majority of the old configuration, while another member
+ * leads with a majority of the newest.
  */
 function knownCommitted(hardState: HardState | undefined, changes: readonly Entry[]): HardState {
   if (hardState === undefined) return NO_HARD_STATE;
@@ -272,18 +284,18 @@ function knownCommitted(hardState: HardState | undefined, changes: readonly Entr
   return { ...hardState, commit: Math.max(hardState.commit, last?.index ?? 0) };
 }
 
-/** Those that the database has not seen. */
+/** Returns the committed entries that the database has not applied. */
 function committedEntries(entries: readonly Entry[], { commit }: HardState, { consistent }: OpenDatabase): Entry[] {
   return entries.filter((entry) => entry.index > consistent.index && entry.index <= commit);
 }
 
 /**
- * --force-new-cluster: entries that remove every other member (and add this one, should it be missing) are committed on
- * top of the log.
+ * Implements --force-new-cluster: appends and commits entries that remove every other member, and that add this member
+ * if it is missing.
  *
- * DIVERGES: etcd drops what the log does not say is committed, with the last writes that clients were told of: a commit
- * index reaches the disk with the next write. Here they stay, as when this member is elected; but for a change of the
- * members, and what follows it.
+ * DIVERGES: etcd drops all entries above the WAL's commit index. That can lose acknowledged writes, because a commit
+ * index only reaches the disk with the next write. Here those entries are kept, as they would be if this member were
+ * elected. Only an uncommitted membership change, and everything after it, is dropped.
  */
 async function forceNewCluster(
   environment: MemberEnvironment,
@@ -291,7 +303,7 @@ async function forceNewCluster(
   input: { hardState: HardState; log: WalOutline; memberId: bigint; database: OpenDatabase },
 ): Promise<{ hardState: HardState; keptIndex: number; entries: readonly Entry[] }> {
   const { log } = input;
-  // A commit index alone is not synced, so the database may know of more.
+  // A change of only the commit index is not fsynced, so the database's consistent index may be higher.
   const known = Math.max(input.hardState.commit, input.database.consistent.index);
   const keptIndex = (log.changes.find(({ index }) => index > known)?.index ?? log.lastIndex + 1) - 1;
   const commit = Math.max(known, keptIndex);
@@ -301,7 +313,8 @@ async function forceNewCluster(
       "number-of-discarded-entries": log.lastIndex - keptIndex,
     });
   }
-  // A torn write may have left the first entries of a term without its hard state. Terms must not fall within a log.
+  // A torn write may have left the first entries of a term without that term's hard state. Terms must not decrease
+  // within a log.
   const term = Math.max(input.hardState.term, loggedTerm(log, log.lastIndex) ?? 0);
   const vote = term === input.hardState.term ? input.hardState.vote : NONE;
   const forced = forcedChanges({

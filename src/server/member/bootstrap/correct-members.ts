@@ -1,12 +1,12 @@
 /**
- * A member finds its raft configuration in the members of the database. Releases before 3.6 do not look there, and
- * leave it wrong:
+ * Corrects the member list in the database from the Raft log. A member derives its Raft configuration from that list.
+ * etcd before 3.6 does not, and some etcd releases leave the list wrong:
  *
- * - `etcdctl snapshot restore` of 3.4 keeps what it said of the cluster before: voters that are not there, and removed
- *   members that are back under the same ID;
- * - 3.5.1 to 3.5.19 do not write that a learner was promoted: the first member of a cluster that kubeadm made would
- *   lead alone;
- * - up to 3.5.30 and 3.6.11 a learner whose peer URLs are changed is none there any more.
+ * - `etcdctl snapshot restore` of 3.4 keeps the old cluster's records: voters that no longer exist, and removal records
+ *   for members that are back under the same ID.
+ * - 3.5.1 to 3.5.19 do not store the promotion of a learner, so the first member of a kubeadm cluster would consider
+ *   itself the only voter.
+ * - Up to 3.5.30 and 3.6.11, a learner whose peer URLs are updated is stored as a voter.
  */
 import { idHex, utf8 } from "../../../base/bytes.ts";
 import {
@@ -20,8 +20,8 @@ import { loadMembers, loadRemovedIds, saveMember } from "../../../core/membershi
 import { type Backend, Bucket } from "../../../core/mvcc/backend.ts";
 
 /**
- * Makes the members of the database those of the log, where that knows better. `ownId`: of the member that starts,
- * which is never dropped; or NONE.
+ * Updates the members in the database to match the log, if the log covers the database and yields a plausible
+ * membership. `ownId` is the ID of the starting member, which is never dropped, or NONE.
  */
 export function correctMembers(
   { backend, consistent }: { readonly backend: Backend; readonly consistent: LastApplied },

@@ -10,26 +10,30 @@ import { type Entry, EntryType } from "../../../core/raft/types.ts";
 import { ConfChange, ConfChangeType } from "../../../proto/generated/raft.ts";
 
 export interface ForcedChangesInput {
-  /** Members of the database. */
+  /** The members stored in the database. */
   readonly members: ReadonlyMap<bigint, Member>;
-  /** Committed entries that the database has not seen. */
+  /** The committed entries that the database has not applied. */
   readonly entries: readonly Entry[];
   readonly memberId: bigint;
   readonly term: number;
-  /** Index of the last committed entry; the changes follow it. */
+  /** The index of the last committed entry. The forced changes are appended after it. */
   readonly commit: number;
   readonly peerUrls: readonly string[];
 }
 
-/** Entries to append: removals of all others by ID, and the addition of this member if it was none. */
+/**
+ * Returns the entries to append: the removal of every other member in order of ID, and the addition of this member if
+ * it is not a member yet.
+ */
 export function forcedChanges(input: ForcedChangesInput): Entry[] {
   const ids = rolesBy(input);
   const changes = sortedIds(ids.keys())
     .filter((id) => id !== input.memberId)
     .map((id) => removeChange(id));
   if (!ids.has(input.memberId)) {
-    // The member that it replaced may still have its URLs, so it gets them last. DIVERGES: etcd leaves it with
-    // http://localhost:2380.
+    // Add this member with a placeholder URL and set its real URLs last, because a member that is yet to be removed may
+    // still have them.
+    // DIVERGES: etcd leaves the member with http://localhost:2380.
     const peerURLs = [`http://${idHex(input.memberId)}.invalid:2380`];
     changes.unshift(addChange(createMember({ id: input.memberId, peerURLs })));
     changes.push(updateChange(input.memberId, [...input.peerUrls]));
@@ -46,7 +50,10 @@ function rolesBy({ members, entries }: Pick<ForcedChangesInput, "members" | "ent
   return rolesAfter(rolesOf(confStateOf([...members.values()])), entries);
 }
 
-/** Why the member cannot become a cluster of its own, or undefined. (etcd panics: `removed all voters`.) */
+/**
+ * Returns why this member cannot form a cluster of its own, or undefined if it can. (etcd panics: `removed all
+ * voters`.)
+ */
 export function forceRefusal(
   input: Pick<ForcedChangesInput, "members" | "entries" | "memberId"> & { readonly removedIds: ReadonlySet<bigint> },
 ): string | undefined {

@@ -1,9 +1,9 @@
 /**
- * Keeps a start from holding a long WAL in memory (ADR 0045).
+ * Avoids loading a long WAL into memory at startup (ADR 0045).
  *
  *   snapshot                              consistent index                      commit      last
  *      | applied: stays on disk | recent  |  committed: if long, replayed first |  the rest |
- *                               ^ Raft's log in memory begins here
+ *                               ^ Raft's log in memory starts here
  */
 
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -21,7 +21,7 @@ import { ENTRY_OVERHEAD_BYTES } from "../../config/memory-budget.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import { correctMembers } from "./correct-members.ts";
 
-/** Of applied entries that a start reads, for followers that are a moment behind. */
+/** The limit on already applied entries that a start loads, for the sake of followers that lag slightly. */
 const RECENT_BYTES_MAX = 4 << 20;
 
 function memoryBytes({ offset, end, firstIndex, lastIndex }: Span): number {
@@ -29,8 +29,8 @@ function memoryBytes({ offset, end, firstIndex, lastIndex }: Span): number {
 }
 
 /**
- * The entry after which Raft's log in memory begins. `appliedIndex` is both committed and in the database. That entry
- * itself stays in memory, so that its term is compared with the database's (`ClaimedEntries`).
+ * Returns the entry after which Raft's in-memory log starts. `appliedIndex` must be both committed and in the database.
+ * The entry at `appliedIndex` is always loaded, so that `ClaimedEntries` can compare its term with the database's term.
  */
 export function memoryStart(
   { start, log }: { readonly start: LogPosition; readonly log: WalOutline },
@@ -45,7 +45,10 @@ export function memoryStart(
   return start;
 }
 
-/** Whether the log continues the database with more committed entries than a start may hold. */
+/**
+ * Returns true if the WAL continues from the database's last entry with more committed entries than a start may load
+ * into memory.
+ */
 export function isFarBehind(
   { start, contents: { log, hardState } }: Pick<IntactLog, "start" | "contents">,
   applied: LogPosition,
@@ -55,13 +58,14 @@ export function isFarBehind(
   // etcd 3.4 stores no term.
   if (term === undefined || (applied.term !== 0 && applied.term !== term)) return false;
   const spans = spansOf(log, { afterIndex: applied.index, lastIndex: hardState?.commit ?? 0 });
-  // The first and the last span may hold mostly other entries.
+  // Leave out the first and the last span (a run of entries in a WAL segment), which may lie mostly outside the range.
   return spans.slice(1, -1).reduce((sum, span) => sum + memoryBytes(span), 0) > config.startReplayBytes;
 }
 
 /**
- * Applies the committed entries to the member's database in place, as a repair does to its copy. The log must be
- * durable. Each commit leaves a valid database, so after a failure the start goes on, and meets its cause again.
+ * Applies the WAL's committed entries to the member's database in place, before Raft starts. The WAL must be durable.
+ * Each commit leaves a valid database, so a failure is only logged: the start continues, and runs into the same problem
+ * again if it persists.
  */
 export async function replayAhead(
   environment: MemberEnvironment,
@@ -72,7 +76,7 @@ export async function replayAhead(
   const commit = hardState?.commit ?? 0;
   const prepare = (backend: Backend): void => {
     const consistent = loadConsistentIndex(backend);
-    // The survey read the database before it was locked.
+    // Check again, because the startup scan read the database without holding its lock.
     if (!isFarBehind(read, consistent, config)) throw new Error("the database has changed");
     correctMembers({ backend, consistent }, { snapshot: read.start, log, commit }, Metadata.decode(metadata).nodeID);
     logger.info("the database is far behind the WAL; replaying it before the start", {

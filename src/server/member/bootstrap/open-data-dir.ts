@@ -1,4 +1,7 @@
-/** Opens the database and the WAL for a start that has been decided (etcd server/etcdserver/bootstrap.go). */
+/**
+ * Opens the database and the WAL, after the startup checks have decided how the member starts (etcd
+ * server/etcdserver/bootstrap.go).
+ */
 
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { closeAfterFailure, withClosing } from "../../../io/closing.ts";
@@ -12,7 +15,7 @@ import { type OpenDatabase, openDatabase } from "../member-state.ts";
 import { type BootstrappedRaft, bootstrapNew, bootstrapRestart, type StoredData, syncLog } from "./bootstrap.ts";
 import { isFarBehind, replayAhead } from "./long-log.ts";
 
-/** Rejects with BootstrapError, or with the typed errors of the storage. */
+/** Rejects with BootstrapError, or with one of the storage layer's typed errors. */
 export async function openDataDir(
   environment: MemberEnvironment,
   network: MemberNetwork,
@@ -23,7 +26,7 @@ export async function openDataDir(
   const initialCluster = stored === undefined ? await network.verifyFirstStart(config) : config.initialCluster;
   if (stored?.receivedPath !== undefined) await adoptReceivedDatabase(environment, stored.receivedPath, stored.log);
   if (stored !== undefined && isFarBehind(stored.log, stored.applied, config)) {
-    // Otherwise a power failure could leave the database ahead of its log.
+    // Fsync the WAL first, or a power failure could leave the database ahead of the WAL.
     await syncLog(environment, stored.log);
     await replayAhead(environment, stored.log);
   }
@@ -42,7 +45,7 @@ export async function openDataDir(
   }
 }
 
-/** The database that came with a snapshot takes the place of the present one. */
+/** Replaces the member's database file with the one that came with a snapshot. */
 export async function installReceivedDatabase(fileSystem: FileSystem, dirs: DataDir, path: string): Promise<void> {
   await fileSystem.rename(path, dirs.db);
   await fileSystem.syncDirectory(dirs.snap);
@@ -56,9 +59,11 @@ async function adoptReceivedDatabase(
   const { fileSystem, dirs, logger } = environment;
   const present = await fileSystem.open(dirs.db, "write");
   await withClosing(present, async () => {
-    // Else the member that runs here is about to install it.
+    // If the database is locked, another process runs a member in this directory, and is about to install the snapshot
+    // itself.
     if (!(await present.lock({ flockOnly: true }))) throw new BoltLockedError(dirs.db);
-    // A killed member may not have synced the snapshot's record. Without it, the newer database would leave a gap.
+    // A killed member may not have fsynced the snapshot's WAL record. If that record were lost, there would be a gap
+    // between the WAL and the newer database.
     await syncLog(environment, log);
     await installReceivedDatabase(fileSystem, dirs, path);
     logger.info("recovered v3 backend from a received snapshot", { path, "snapshot-index": log.start.index });
@@ -74,7 +79,8 @@ async function defragmentAtStart({ backend }: OpenDatabase, thresholdMegabytes: 
     try {
       await backend.defragment();
     } catch (error) {
-      // DIVERGES: etcd does not start. Nothing has changed yet, as where the disk has no room for the copy.
+      // DIVERGES: etcd fails to start. Here the start continues if the database is unchanged, for example because the
+      // disk had no space for the copy.
       if (backend.fatalError !== undefined) throw error;
       logger.warn("the database is not defragmented", { error: String(error) });
     }

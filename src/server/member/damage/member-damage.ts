@@ -1,9 +1,9 @@
 /**
- * The one place where a running member knows that its disk is damaged, and where (ADR 0057). The gate of calls, the
- * health pages, the metrics and the leader's hand-over all ask here.
+ * Records whether and where a running member's disk is damaged (ADR 0057). The check of incoming calls, the health
+ * endpoints, the metrics and the leadership transfer all read this state.
  *
- * Damage lasts as long as its file is in use: it ends when the database is replaced, or the segment is released.
- * Damage that is only a failed read also ends when the disk reads that place again (`failed-read-job.ts`).
+ * Damage lasts as long as the damaged file is in use: until the database is replaced, or the WAL segment is released.
+ * Damage that is only a failed read also clears when the same location becomes readable again (`failed-read-job.ts`).
  */
 import { DamageError } from "../../../base/errors/damage-error.ts";
 import type { Repair } from "../../../core/repair/repair-plan.ts";
@@ -13,17 +13,17 @@ import type { Logger } from "../../../io/logger.ts";
 interface DamagedMember {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Replaced when a snapshot of the leader is installed. */
+  /** The member's current state. It is replaced when a snapshot from the leader is installed. */
   readonly state: { readonly backend: { readonly path: string; readonly damage: DamageError | undefined } };
 }
 
 export class MemberDamage {
-  /** Called a turn after damage was found, and when it has ended. */
+  /** Listeners that are called in the event-loop iteration after damage is found or cleared. */
   readonly onChange: Set<(damage: DamageError | undefined) => void>;
-  /** Of this data directory, also by earlier processes. */
+  /** The past repairs of this data directory, including those by earlier processes. */
   repairs: readonly Repair[];
   readonly #member: DamagedMember;
-  /** By database. */
+  /** The hash mismatch of each outvoted database, keyed by its backend object. */
   readonly #outvoted: WeakMap<object, DamageError>;
   #wal: DamageError | undefined;
   #announced: readonly DamageError[];
@@ -43,12 +43,16 @@ export class MemberDamage {
     return backend.damage?.failedRead === undefined ? (backend.damage ?? outvoted) : (outvoted ?? backend.damage);
   }
 
-  /** No checksum tells which of its keys are wrong. */
+  /**
+   * True if the database's hash differs from that of a majority of the voters. No checksum shows which keys are wrong.
+   */
   get isOutvoted(): boolean {
     return this.#outvoted.has(this.#member.state.backend);
   }
 
-  /** The database holds wrong data under valid checksums. */
+  /**
+   * Records that a majority has a different hash at `revision`: the database holds wrong data under valid checksums.
+   */
   outvote(revision: number): void {
     const { backend } = this.#member.state;
     if (this.#outvoted.has(backend)) return;
@@ -67,12 +71,15 @@ export class MemberDamage {
     this.refresh();
   }
 
-  /** Undefined on a healthy member. */
+  /** The damage of the database or else of the WAL. Undefined on a healthy member. */
   get current(): DamageError | undefined {
     return this.database ?? this.#wal;
   }
 
-  /** Announces what has changed since the last call. May be called in the middle of a read. */
+  /**
+   * Logs damage that was found or cleared since the last call, and schedules the listeners. Safe to call during a
+   * database read.
+   */
   refresh(): void {
     const { clock, logger } = this.#member;
     const present = [this.database, this.#wal].filter((damage) => damage !== undefined);

@@ -1,6 +1,7 @@
 /**
- * What a damaged member knows about the disks of the other voters. Refusing clients, and handing over the leadership,
- * only help if an intact voter is up. A member whose files have vanished asks too. A healthy member asks nothing.
+ * Polls the other voters for the state of their disks, while this member is damaged or its files have vanished.
+ * Rejecting clients and transferring the leadership only help if an intact voter is up. A healthy member sends no
+ * requests.
  */
 import type { Member } from "../../../core/membership/member.ts";
 import type { Timer } from "../../../io/clock.ts";
@@ -20,7 +21,10 @@ export class VoterDisks implements Job {
   onResponse: (() => void) | undefined;
   readonly #member: Parts;
   readonly #requests: Pick<PeerRequests, "diskState">;
-  /** The last responses since this member is damaged. `unknown`: etcd, an earlier release, or a failed request. */
+  /**
+   * Each voter's latest response since this member became damaged. `unknown` stands for etcd, an earlier etcd-ts
+   * release, or a failed request.
+   */
   readonly #states: Map<bigint, DiskState | "unknown">;
   readonly #asking: Set<bigint>;
   #timer: Timer | undefined;
@@ -46,17 +50,20 @@ export class VoterDisks implements Job {
     this.#member.damage.onChange.delete(this.#askAll);
   }
 
-  /** Another voter is connected, and has not said that it is damaged. */
+  /** True if another voter is connected and has not reported damage. */
   get hasAlternative(): boolean {
     return this.#connected().some(({ id }) => !this.#isDamaged(id));
   }
 
-  /** A connected voter has yet to respond for the first time. */
+  /** True if some connected voter has not responded yet. */
   get isAwaitingResponse(): boolean {
     return this.#connected().some(({ id }) => !this.#states.has(id));
   }
 
-  /** The voters that would lead no better than this damaged member, or have yet to say. */
+  /**
+   * Returns the connected voters that would be no better as leader than this damaged member, or that have not responded
+   * yet.
+   */
   unfitSuccessors(): bigint[] {
     const isUnfit = (id: bigint): boolean =>
       this.#member.damage.isOutvoted
@@ -65,7 +72,10 @@ export class VoterDisks implements Job {
     return this.#connected().flatMap(({ id }) => (!this.#states.has(id) || isUnfit(id) ? [id] : []));
   }
 
-  /** The voter has responded, and has not said that its files are gone. One with damaged files still votes. */
+  /**
+   * True if the voter has responded and has not reported its files missing. A voter with damaged files counts, since it
+   * still votes.
+   */
   keepsFiles(id: bigint): boolean {
     return this.#states.has(id) && !this.#isMisplaced(id);
   }
@@ -91,7 +101,8 @@ export class VoterDisks implements Job {
       this.#wasLastResort = false;
       return;
     }
-    // It may come back as a server that does not respond to this request.
+    // Forget that a disconnected voter's files were missing: it may come back as a server that does not support this
+    // request.
     for (const id of this.#states.keys())
       if (this.#isMisplaced(id) && peers.activeSinceMs(id) === undefined) this.#states.delete(id);
     const isLastResort = damage.current !== undefined && !damage.isOutvoted && !this.hasAlternative;
@@ -109,7 +120,7 @@ export class VoterDisks implements Job {
     this.#asking.add(id);
     const state = await this.#requests.diskState(peerURLs, { clusterId: this.#member.clusterId, memberId: id });
     this.#asking.delete(id);
-    // A failed request does not show that the files are back.
+    // Keep a voter's "misplaced" state after a failed request, which does not prove that its files are back.
     if (state !== undefined || !this.#isMisplaced(id)) this.#states.set(id, state ?? "unknown");
     this.onResponse?.();
   }

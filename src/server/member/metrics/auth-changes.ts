@@ -1,6 +1,6 @@
 /**
- * The log's word on who may do what from now on: every member tells each change of users, roles and permissions when it
- * applies it, in etcd's words (server/auth/store.go). The roles of a deleted user are gone by then and left out.
+ * Logs changes of users, roles and permissions. Every member logs each change when it applies it, with etcd's messages
+ * (server/auth/store.go). The roles of a deleted user are no longer known at that point, and are omitted.
  */
 import { utf8Text } from "../../../base/bytes.ts";
 import { type RaftRequestReader, RequestField } from "../../../core/apply/raft-request.ts";
@@ -60,7 +60,7 @@ const CHANGES: ReadonlyMap<number, (body: Uint8Array, auth: AuthStore) => Change
     (body) => {
       const { name, perm } = AuthRoleGrantPermissionRequest.decode(body);
       const permission = PermissionTypeInfo.nameByValue.get(perm?.permType ?? 0);
-      // The role's name stands under "user-name" in etcd too.
+      // etcd also logs the role's name under "user-name".
       const fields = { "user-name": name, "permission-name": permission, ...rangeFields(perm) };
       return ["granted/updated a permission to a user", fields];
     },
@@ -80,7 +80,10 @@ function rangeFields(range: { readonly key: Uint8Array; readonly rangeEnd: Uint8
 
 export class AuthChanges {
   readonly #logger: Logger;
-  /** As the last request left them: one that leaves them so changed nothing. */
+  /**
+   * The auth revision and, below, the enabled flag after the last logged request. A request that changes neither is not
+   * logged.
+   */
   #revision: number;
   #isEnabled: boolean;
 
@@ -90,7 +93,7 @@ export class AuthChanges {
     this.#isEnabled = auth.enabled;
   }
 
-  /** A request was applied to `auth` and not refused; those of other services are passed over. */
+  /** Logs a request that was successfully applied to `auth`. Requests of other services are ignored. */
   applied(request: RaftRequestReader, payload: Uint8Array, auth: AuthStore): void {
     const describe = CHANGES.get(request.field);
     if (describe === undefined || (auth.revision === this.#revision && auth.enabled === this.#isEnabled)) return;

@@ -1,9 +1,9 @@
-/** What a member observes of catching up: the inputs of `upkeep/catch-up-watch.ts`, and its results. */
+/** Measurements of members that are catching up with the leader: the inputs and the results of `catch-up-watch.ts`. */
 import type { CatchUp } from "../../../base/catch-up.ts";
 import type { DatabaseTransfer } from "../../../core/catch-up/catch-up-tracker.ts";
 import { type Message, MessageType } from "../../../core/raft/types.ts";
 
-/** Counts the bytes of a database as they pass. */
+/** Counts the bytes of a database while it is sent or received. */
 export class CountedTransfer implements DatabaseTransfer {
   readonly startMs: number;
   readonly totalBytes: number | undefined;
@@ -27,7 +27,10 @@ export class CountedTransfer implements DatabaseTransfer {
 }
 
 export class CatchUpMetrics {
-  /** The highest commit index that an append has carried. That of a heartbeat is cut to what this member has. */
+  /**
+   * The highest commit index seen in an append. Heartbeats are not used, because the leader caps their commit index at
+   * this member's match index.
+   */
   leaderCommitIndex: number;
   /** The followers that have responded to a heartbeat since the last sample. */
   readonly responders: Set<bigint>;

@@ -1,4 +1,4 @@
-/** Counts what a member does without being asked. etcd has none of these families. */
+/** Metrics of the automatic maintenance that a member performs. etcd has none of these metric families. */
 import type { MetricFamilies } from "../../../api/http/metric-families.ts";
 import { FLAGS_FORM, type SettingsForm } from "../../../base/text/settings-form.ts";
 
@@ -6,17 +6,22 @@ const ACTIONS = ["defragment", "disarm", "compact", "join", "replace", "promote"
 
 export type MaintenanceAction = (typeof ACTIONS)[number];
 
-/** What would keep a member from rejoining after losing its data. */
+/** A configuration problem that would keep a member from rejoining its cluster after losing its data. */
 export type RejoinRisk = "initial-cluster" | "credentials" | "client-urls";
 
-/** How a member can get the root role. */
+/** How a joining member can authenticate with the root role. */
 export interface RootLogin {
   /**
-   * `password`: root has one. `certificate`: root has none, and certificates name users. `certificate-alone`: the same,
-   * but --join-user is in the way. `other-user`: root can use neither.
+   * - `password`: root has a password.
+   * - `certificate`: root has no password, and client certificates identify users.
+   * - `certificate-alone`: like `certificate`, but --join-user is set and would be used instead of the certificate.
+   * - `other-user`: root can log in with neither a password nor a certificate.
    */
   readonly method: "password" | "certificate" | "certificate-alone" | "other-user";
-  /** The name in the member's certificate, if making it a user with the root role would do. Otherwise empty. */
+  /**
+   * The common name in the member's certificate, if creating a user of that name with the root role would let the
+   * member join. Otherwise empty.
+   */
   readonly newUser: string;
 }
 
@@ -25,12 +30,12 @@ export class MaintenanceMetrics {
   failures: number;
   hashChecks: number;
   hasHashMismatch: boolean;
-  /** Those that were checked, and whether they are present. */
+  /** For each risk that was checked, whether it is present. */
   readonly rejoinRisks: Map<RejoinRisk, boolean>;
   isAuthEnabled: () => boolean;
   rootLogin: () => RootLogin | undefined;
   admitsClientsAsPeers: () => boolean;
-  /** The member's configured peer URLs, while its cluster has the default one in their place. */
+  /** Returns the member's configured peer URLs if the cluster has registered the default peer URL for it instead. */
   unregisteredPeerUrls: () => string | undefined;
 
   constructor() {
@@ -89,7 +94,7 @@ export function maintenanceFamilies(families: MetricFamilies, metrics: Maintenan
   );
 }
 
-/** What `etcdctl doctor` needs to know of a member's settings. */
+/** Registers the metrics through which `etcdctl doctor` learns about a member's settings. */
 export function adviceFamilies(
   families: MetricFamilies,
   metrics: MaintenanceMetrics,

@@ -1,4 +1,7 @@
-/** What a member counts: plain fields that the metrics page reads. Names after etcd's families. */
+/**
+ * A member's counters and histograms, as plain fields that the metrics endpoint reads. They are named after etcd's
+ * metrics.
+ */
 
 import { exponentialBounds, Histogram } from "../../../base/histogram.ts";
 import { BackgroundPace } from "../../../core/latency/background-pace.ts";
@@ -35,17 +38,17 @@ export class MemberMetrics {
   readonly hashRevSeconds: Histogram;
   readonly snapSaveSeconds: Histogram;
   readonly snapSyncSeconds: Histogram;
-  /** By name: "Put". */
+  /** Request latencies by the name of the request type, such as "Put". */
   readonly requestSeconds: OutcomeHistograms<string>;
-  /** By field of InternalRaftRequest. */
+  /** Apply durations by the request's field number in InternalRaftRequest. */
   readonly applySeconds: OutcomeHistograms<number>;
-  /** Time in the store of ranges that were served, and of those that failed there. */
+  /** The time that successful range requests spent in the store. The next field is the same for failed ones. */
   readonly rangeSeconds: Histogram;
   readonly failedRangeSeconds: Histogram;
   readonly snapMarshalSeconds: Histogram;
   readonly snapDatabaseSaveSeconds: Histogram;
   readonly snapDatabaseSyncSeconds: Histogram;
-  /** Promotions refused or failed on this leader, by reason. */
+  /** The number of learner promotions that were rejected or failed on this leader, by reason. */
   readonly learnerPromotionFailures: Map<string, number>;
 
   constructor() {

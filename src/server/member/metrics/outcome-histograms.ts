@@ -1,4 +1,4 @@
-/** Histograms by what was asked for, those of what went well apart from those of failures. */
+/** A set of histograms with two for each kind of request: one for successes and one for failures. */
 import { Histogram } from "../../../base/histogram.ts";
 
 export class OutcomeHistograms<Kind> {
@@ -22,7 +22,7 @@ export class OutcomeHistograms<Kind> {
     histogram.observe(value);
   }
 
-  /** Those with observations. */
+  /** Iterates over the histograms that have at least one observation. */
   *[Symbol.iterator](): Generator<{ kind: Kind; success: boolean; histogram: Histogram }> {
     for (const [kind, histogram] of this.#succeeded) yield { kind, success: true, histogram };
     for (const [kind, histogram] of this.#failed) yield { kind, success: false, histogram };

@@ -1,6 +1,6 @@
 /**
- * Requests as one line of protobuf's text form for the log, without what is secret or large: values stand as their
- * sizes, passwords and tokens not at all (etcd api/etcdserverpb/raft_internal_stringer.go).
+ * Summarizes a request for logging, as one line in protobuf's text format. Values are replaced by their sizes, and
+ * passwords and tokens are omitted (etcd api/etcdserverpb/raft_internal_stringer.go).
  *
  *   header:<ID:3632562852862290438 > put:<key:"foo" value_size:3 >
  */
@@ -17,20 +17,26 @@ import { Reader } from "../../../proto/reader.ts";
 const SECRET: ReadonlySet<string> = new Set(["password", "hashedPassword", "simple_token", "token", "hashed_password"]);
 
 /**
- * DIVERGES: etcd logs requests whole. One of 60,000 operations is a line of megabytes, which holds every member for a
- * fifth of a second.
+ * The maximum length of a summary.
+ * DIVERGES: etcd logs whole requests. A request with 60,000 operations makes a line of megabytes, which blocks every
+ * member for a fifth of a second.
  */
 const CHARACTERS_MAX = 64 * 1024;
-/** Enough to fill a summary, unless they are unknown or replace each other. */
+/**
+ * The maximum number of fields to decode. That is enough to fill a summary, unless the fields are unknown or
+ * duplicates.
+ */
 const FIELDS_MAX = 16 * 1024;
 
-/** The summary of any message. One that was cut off ends with three dots. */
+/** Returns the summary of any message. A truncated summary ends with three dots. */
 export function requestSummary<M extends object>(codec: MessageCodec<M>, message: M): string {
   const text = fieldsText(codec as unknown as MessageCodec<object>, message, CHARACTERS_MAX);
   return shortened(text, CHARACTERS_MAX);
 }
 
-/** The same of a message that is encoded in parts, of which no more is decoded than is shown. Throws ProtoError. */
+/**
+ * Summarizes an encoded message that is given in parts, decoding only as much as a summary can show. Throws ProtoError.
+ */
 export function encodedSummary<M extends object>(codec: MessageCodec<M>, ...parts: Uint8Array[]): string {
   const firsts = parts.map((part) => firstFields(codec.fields, part, FIELDS_MAX));
   const summary = requestSummary(codec, codec.decode(concatBytes(parts.map((part, at) => firsts[at] ?? part))));
@@ -38,12 +44,13 @@ export function encodedSummary<M extends object>(codec: MessageCodec<M>, ...part
 }
 
 /**
- * The summary of an entry's payload. Does not throw: the entry was applied, and its request may be too deep only with
- * this message around it.
+ * Summarizes a log entry's payload. Never throws: a request that was applied successfully may still exceed the nesting
+ * limit once it is wrapped in InternalRaftRequest.
  */
 export function raftRequestSummary(payload: Uint8Array): string {
   try {
-    // The header, which names the user, comes behind the request.
+    // The header, which names the user, is encoded after the request. Pass it separately so that it survives
+    // truncation.
     const headerStart = fieldEnd(payload, 0, payload.length);
     return encodedSummary(InternalRaftRequest, payload.subarray(0, headerStart), payload.subarray(headerStart));
   } catch (error) {
@@ -52,7 +59,7 @@ export function raftRequestSummary(payload: Uint8Array): string {
   }
 }
 
-/** Stops after more than `room` characters. */
+/** Formats the fields of a message, and stops once the text is longer than the given number of characters. */
 function fieldsText(codec: MessageCodec<object>, message: object, room: number): string {
   let out = "";
   for (const field of codec.fields) {
@@ -92,7 +99,7 @@ function fieldText(field: FieldInfo, value: unknown, room: number): string {
   }
 }
 
-/** Printable ASCII as it is, the rest in octal, as protobuf's text form does. */
+/** Escapes bytes as protobuf's text format does: printable ASCII stays, and other bytes are written in octal. */
 function bytesText(bytes: Uint8Array): string {
   const out = new Uint8Array(4 * bytes.length);
   let at = 0;
@@ -113,8 +120,11 @@ function bytesText(bytes: Uint8Array): string {
 const DELIMITED = 2;
 
 /**
- * The beginning of an encoded message, as a message: for summaries, which show little of it. 1.5 MB hold up to 750,000
- * fields, and to decode them takes some tenths of a second on every member, for each line of the log.
+ * Truncates an encoded message to its first `fieldsMax` fields, counted at every depth, so that it is still a valid
+ * message. Returns undefined if the message has no more fields than that. Throws ProtoError.
+ *
+ * A request of 1.5 MB can hold 750,000 fields. Decoding them all would take tenths of a second on every member, for
+ * each log line.
  */
 function firstFields(fields: readonly FieldInfo[], message: Uint8Array, fieldsMax: number): Uint8Array | undefined {
   const reader = new Reader(message, 0, message.length);

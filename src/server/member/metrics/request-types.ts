@@ -1,4 +1,4 @@
-/** Names of requests by their field of InternalRaftRequest, as metrics and logs give them (etcd getRequestType). */
+/** The names of request types for metrics and logs, by field number in InternalRaftRequest (etcd getRequestType). */
 import { RequestField } from "../../../core/apply/raft-request.ts";
 
 export const REQUEST_TYPE_NAMES: ReadonlyMap<number, string> = new Map(

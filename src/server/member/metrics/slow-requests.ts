@@ -1,8 +1,8 @@
 /**
- * The log's word on slow requests, and on entries refused when they were applied: `apply request took too long`
- * (--warning-apply-duration; etcd server/etcdserver/txn/util.go) and `request stats` (--warning-unary-request-duration;
- * etcd server/etcdserver/api/v3rpc/interceptor.go). Callers look at the time first and come here only with what was
- * slow: nothing is summarised otherwise.
+ * Logs slow requests, and entries that were rejected when applied. The messages for slow requests are `apply request
+ * took too long` (--warning-apply-duration; etcd server/etcdserver/txn/util.go) and `request stats`
+ * (--warning-unary-request-duration; etcd server/etcdserver/api/v3rpc/interceptor.go). Callers compare the duration
+ * with the limits first, so fast requests are never summarized.
  */
 
 import type { EtcdError } from "../../../base/errors/etcd-error.ts";
@@ -26,8 +26,8 @@ import { encodedSummary, raftRequestSummary, requestSummary } from "./request-su
 import type { SlownessLog } from "./slowness-log.ts";
 
 /**
- * A read that did not go through the log. Bytes are the encoded response; undefined after an error or for one that was
- * streamed.
+ * A finished read, which did not go through the Raft log. `response` is the encoded response, or undefined after an
+ * error or if the response was streamed.
  */
 export interface FinishedRead {
   readonly type: "Range" | "ReadonlyTxn";
@@ -60,7 +60,7 @@ export class SlowRequests {
     this.limits = { applyMs, unaryMs };
   }
 
-  /** An entry took longer than `limits.applyMs` to apply. `payload` is the entry's. */
+  /** Logs an entry that took longer than `limits.applyMs` to apply. `payload` is the entry's data. */
   applied(
     payload: Uint8Array,
     tookMs: number,
@@ -75,7 +75,7 @@ export class SlowRequests {
     this.#tookTooLong(summary, { tookMs, error, needsPeers: false });
   }
 
-  /** An entry was refused when it was applied. */
+  /** Logs an entry that was rejected when it was applied. */
   failed(payload: Uint8Array, tookMs: number, error: EtcdError): void {
     this.#logger.warn("failed to apply request", {
       took: goDurationTextMs(tookMs),
@@ -85,7 +85,7 @@ export class SlowRequests {
     });
   }
 
-  /** A read took longer than one of the limits. */
+  /** Logs a read that took longer than `limits.applyMs` or `limits.unaryMs`. */
   read(read: FinishedRead): void {
     const { type, request, response, error, tookMs } = read;
     const codec = type === "Range" ? RangeRequest : TxnRequest;
@@ -111,7 +111,7 @@ export class SlowRequests {
     );
   }
 
-  /** A unary call took longer than `limits.unaryMs`. `path` is the method's. */
+  /** Logs a unary call that took longer than `limits.unaryMs`. `path` is the gRPC method's path. */
   unary(
     path: string,
     request: Uint8Array,
@@ -160,14 +160,14 @@ function responseSummary(type: "Range" | "ReadonlyTxn", response: Uint8Array | u
   return `responses:<${parts.join(" ")}> size:${response.length}`;
 }
 
-/** Field numbers of the responses. */
+/** Field numbers in RangeResponse, DeleteRangeResponse and TxnResponse. */
 const RANGE_COUNT = 4;
 const DELETED = 2;
 const SUCCEEDED = 2;
 
 /**
- * A number or truth of a response, 0 without one. The rest is passed over: to decode 150,000 old values took a tenth of
- * a second.
+ * Reads one integer or boolean field of an encoded response, or returns 0 if it is absent. Other fields are skipped,
+ * because decoding 150,000 previous values took a tenth of a second.
  */
 function scalarOf(response: EncodedResponse | undefined, field: number): number {
   if (response === undefined) return 0;
@@ -200,7 +200,7 @@ interface RequestStats {
   readonly content: string;
 }
 
-/** Only the four methods of keys are summarised; for others etcd says -1. */
+/** Only Range, Put, DeleteRange and Txn are summarized. For other methods the counts are -1, as in etcd. */
 function statsOf(path: string, request: Uint8Array, response: EncodedResponse | undefined): RequestStats {
   const requestBytes = request.length;
   const responseBytes = response?.length ?? 0;

@@ -1,5 +1,5 @@
 /**
- * Logs what was slow with its measured cause, and sums up lines that repeat.
+ * Logs slow operations together with their measured cause, and replaces frequent repeats with a summary.
  *
  * DIVERGES: etcd logs every slow request, which adds to the load, and blames the disk without measuring it.
  */
@@ -12,14 +12,17 @@ import type { Outside } from "../member-environment.ts";
 import type { Job } from "../upkeep/job.ts";
 
 const PERIOD_MS = 60_000;
-/** Of each message in a period. */
+/** The maximum number of log lines with the same message in one period. */
 const LINES_MAX = 20;
 
 export interface SlowEvent {
   readonly tookMs: number;
-  /** It has waited for other members. */
+  /** True if the operation had to wait for other members. */
   readonly needsPeers: boolean;
-  /** Called only for a line that is written, or that is the slowest of its period so far. */
+  /**
+   * Builds the log fields. Called only if the line is logged, or if the event is the slowest omitted one of its period
+   * so far.
+   */
   fields(): LogFields;
 }
 
@@ -32,7 +35,7 @@ interface Period {
 
 type Parts = Pick<Outside, "clock" | "logger" | "cpuWait"> & {
   readonly waits: RecentWaits;
-  /** To the slowest peer. */
+  /** Returns the round-trip time to the slowest peer. */
   roundTripMs(): number;
 };
 
@@ -62,7 +65,7 @@ export class SlownessLog implements Job {
     this.#endPeriods(Number.POSITIVE_INFINITY);
   }
 
-  /** `message` may depend on the cause. */
+  /** Logs a slow event, subject to the rate limit. `message` may be a function of the diagnosed cause. */
   warn(message: string | ((cause: SlowCause) => string), { tookMs, needsPeers, fields }: SlowEvent): void {
     const { clock, logger, waits } = this.#parts;
     const roundTripMs = needsPeers ? this.#parts.roundTripMs() : 0;
@@ -108,7 +111,10 @@ export class SlownessLog implements Job {
     );
   }
 
-  /** The larger of the two counts in each interval, since one may include the other. */
+  /**
+   * Returns the total time spent waiting for a CPU. Each interval adds the larger of the run-queue wait and the cgroup
+   * throttling, since one may include the other.
+   */
   #readCpuWaitMs(): number | undefined {
     const now = this.#parts.cpuWait?.();
     if (now === undefined) return undefined;

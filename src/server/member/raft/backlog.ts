@@ -1,16 +1,18 @@
 /**
- * The bytes of entries that a member has taken and not yet applied. A follower whose disk is slower than the others'
- * holds them all in memory: beyond a bound it passes over further ones, as if the network had lost them, and its leader
- * sends them again (Raft paper, section 5.3). A leader beyond the bound lets proposals wait: its followers answer their
- * clients without it, so nothing else would slow them down.
+ * Counts the backlog: the bytes of entries that this member has accepted but not yet applied. A follower with a slower
+ * disk than its peers would hold all of those entries in memory. Above a limit it drops further appends, as if the
+ * network had lost them, and the leader resends them (Raft paper, section 5.3). A leader above the limit delays
+ * proposals: its followers respond to their clients without waiting for the leader to apply, so there would be no other
+ * back-pressure.
  *
- * DIVERGES: etcd's follower takes what its leader sends (ADR 0045). Heartbeats and votes are never passed over.
+ * DIVERGES: etcd's follower accepts everything that its leader sends (ADR 0045). Heartbeats and votes are never
+ * dropped.
  */
 import { payloadsSize } from "../../../core/raft/entry-size.ts";
 import type { Entry } from "../../../core/raft/types.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../../config/memory-budget.ts";
 
-/** What these take in memory, about. */
+/** Estimates the memory that the entries use. */
 export function heldBytes(entries: readonly Entry[]): number {
   return payloadsSize(entries) + entries.length * ENTRY_OVERHEAD_BYTES;
 }
@@ -21,8 +23,8 @@ export class Backlog {
   #bytes: number;
 
   /**
-   * `hasWork`: whether entries are being written, committed ones are still to be applied, or a leader waits for its
-   * followers.
+   * `hasWork` returns true while entries are being written, committed entries wait to be applied, or this leader waits
+   * for its followers.
    */
   constructor(bytesMax: number, hasWork: () => boolean) {
     this.#bytesMax = bytesMax;
@@ -30,24 +32,24 @@ export class Backlog {
     this.#bytes = 0;
   }
 
-  /** These go to the log. */
+  /** Counts entries that are about to be appended to the log. */
   taken(entries: readonly Entry[]): void {
     this.#bytes += heldBytes(entries);
   }
 
-  /** A snapshot has taken the place of all that was taken. */
+  /** Resets the count, because a snapshot has replaced all counted entries. */
   replaced(): void {
     this.#bytes = 0;
   }
 
-  /** After a start, these were never taken. */
+  /** Subtracts applied entries. The count stops at 0, because entries that a restart loads were never counted. */
   applied(entries: readonly Entry[]): void {
     this.#bytes = Math.max(0, this.#bytes - heldBytes(entries));
   }
 
   /**
-   * Whether further entries are to be passed over. Never while the member has nothing to do: what is counted then was
-   * replaced by other entries, or is not committed, and may become so only through the next ones.
+   * Returns true if further entries must be dropped. Always false while the member is idle: the entries still counted
+   * then were either overwritten, or are uncommitted and may need further entries in order to commit.
    */
   refuses(): boolean {
     if (this.#bytes <= this.#bytesMax) return false;

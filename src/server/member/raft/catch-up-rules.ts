@@ -1,38 +1,48 @@
 /**
- * When a lagging member gets entries from the WAL instead of a snapshot, and which segments are kept for it (ADR 0066).
+ * Decides when a lagging member is sent entries from the WAL instead of a snapshot, and which WAL segments are kept for
+ * such a member (ADR 0066).
  */
 import type { ListedSegment } from "../../../storage/wal/wal-history.ts";
 
-/** A full disk must leave space for the next segments, and for the database to grow by their writes. */
+/**
+ * Free disk space to reserve, in WAL segments: for the next segments, and for the growth of the database from their
+ * writes.
+ */
 const RESERVED_SEGMENTS = 3;
 
-/** A part of the log that reaches to its end. */
+/** How far a member lags: the size of the log from the first entry that the member lacks to the last entry. */
 export interface Lag {
   readonly entries: number;
   readonly bytes: number;
 }
 
 export interface CatchUpLimits {
-  /** --snapshot-catchup-entries: so many are always worth sending. */
+  /** --snapshot-catchup-entries. A lag of up to this many entries is always served from the log. */
   readonly entries: number;
-  /** So many bytes are too. */
+  /** A lag of up to this many bytes is also served from the log. */
   readonly bytes: number;
 }
 
 export interface LimitFacts {
   readonly catchupEntries: number;
-  /** The operator has lowered --snapshot-catchup-entries, and so asked for snapshots. */
+  /**
+   * True if the operator has set --snapshot-catchup-entries below its default, which is taken as a preference for
+   * snapshots.
+   */
   readonly isLowered: boolean;
   readonly databaseBytes: number;
-  /** The largest that the database has been since a member fell behind. That member's may still be as large. */
+  /**
+   * The peak size of the database since a member fell behind. The lagging member's database may still be that large.
+   */
   readonly peakBytes: number;
-  /** Negative if there is none. */
+  /** The backend quota, or a negative number if there is no quota. */
   readonly quotaBytes: number;
 }
 
 /**
- * The log is sent while it is smaller than a snapshot, and cannot take its receiver to the quota. A member replays
- * writes faster than the compactions between them free space, and would then raise NOSPACE for the whole cluster.
+ * The log is sent as long as it is smaller than a snapshot and cannot push the receiver's database to the quota. A
+ * member replays writes faster than the compactions between them free space, so it could otherwise raise NOSPACE for
+ * the whole cluster.
  */
 export function catchUpLimits(facts: LimitFacts): CatchUpLimits {
   const { databaseBytes, peakBytes, quotaBytes } = facts;
@@ -46,8 +56,8 @@ export function isWorthSending(lag: Lag, limits: CatchUpLimits): boolean {
 }
 
 /**
- * The bytes of the segments after the one with this entry: at most those of the later entries. Undefined if none has
- * it.
+ * Returns the size of the WAL segments after the segment that holds entry `index`, which is a lower bound on the size
+ * of the later entries. Returns undefined if no segment holds the entry.
  */
 export function bytesAfterSegmentOf(segments: readonly ListedSegment[], index: number): number | undefined {
   const at = segments.findLastIndex((segment) => segment.index <= index);
@@ -56,11 +66,11 @@ export function bytesAfterSegmentOf(segments: readonly ListedSegment[], index: n
 }
 
 export interface RetentionFacts {
-  /** Oldest first. */
+  /** The WAL segments, oldest first. */
   readonly segments: readonly ListedSegment[];
-  /** --max-wals. */
+  /** The number of segments that are always kept (--max-wals). */
   readonly keptAnyway: number;
-  /** The last entry of the member that lags most. Its term is needed too. */
+  /** The last index of the member that lags most. That entry must be kept too, because its term is needed. */
   readonly neededIndex: number;
   readonly lastIndex: number;
   readonly catchupEntries: number;
@@ -70,8 +80,9 @@ export interface RetentionFacts {
 }
 
 /**
- * How many of the newest segments to keep. One beyond --max-wals stays while a member needs it, the log after it is
- * worth sending, and the disk has space for a second database, as a defragmentation or a snapshot needs.
+ * Returns how many of the newest WAL segments to keep. A segment beyond --max-wals is kept while a member needs it, the
+ * log after it is cheaper to send than a snapshot, and the disk has space for a second database (which a
+ * defragmentation or a snapshot needs).
  */
 export function segmentsToKeep(facts: RetentionFacts): number {
   const { segments, neededIndex, lastIndex, databaseBytes } = facts;

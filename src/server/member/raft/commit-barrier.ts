@@ -1,11 +1,12 @@
 /**
- * Holds back what the leader of two voters says and applies, from the commit of the other one's removal until that
- * commit index is durable.
+ * When the leader of two voters commits the removal of the other voter, this barrier holds back the leader's outgoing
+ * messages and its applying of entries until the new commit index is durable.
  *
- * Raft lets a commit index be lost, since the next quorum finds it again. But a member that hears of its removal ends:
- * who is left of two, and has forgotten the commit in a crash, would ask for its vote for ever. Of three or more
- * voters, those who are left are a quorum of the old configuration too. A leader that is removed itself must tell at
- * once, for the same reason.
+ * Raft allows a commit index to be lost, since the next quorum recovers it. But a member exits when it learns of its
+ * removal. If the remaining voter then crashed and lost the commit index, it would request the removed member's vote
+ * forever. With three or more voters no barrier is needed, because the remaining voters are also a quorum of the old
+ * configuration. A leader that is itself removed must announce the commit at once, or the other voter would be stuck in
+ * the same way.
  */
 import type { RawNode } from "../../../core/raft/raw-node.ts";
 import { ConfChangeType, EntryType, type Message, MessageType } from "../../../core/raft/types.ts";
@@ -13,11 +14,11 @@ import type { Clock } from "../../../io/clock.ts";
 import { ConfChange } from "../../../proto/generated/raft.ts";
 
 export interface CommitBarrierOwner {
-  /** Makes durable all that the log was given. */
+  /** Fsyncs everything that was appended to the WAL. */
   sync(): Promise<void>;
-  /** Messages may leave again, and what was held is to be applied, in this order. */
+  /** Called when the barrier opens. The owner sends its queued messages, and then applies `toApply` in order. */
   opened(toApply: readonly Message[]): void;
-  /** The disk failed: the barrier stays closed. */
+  /** Called when the fsync has failed. The barrier stays closed. */
   failed(error: unknown): void;
 }
 
@@ -41,14 +42,16 @@ export class CommitBarrier {
   }
 
   /**
-   * Raft is ready with a new hard state, which the log is given in this turn. No message of that Ready has left yet.
+   * Call when a Ready has a new hard state, before any message of that Ready is sent. The hard state goes to the WAL in
+   * the same event-loop iteration.
    */
   hardStateChanged(hasSteppedDown: boolean): void {
     if (this.#isClosed || !this.#isLeftAlone(hasSteppedDown)) return;
     this.#isClosed = true;
     this.#clock.nextTurn(() => {
       this.#owner.sync().then(
-        // Applying reads the database, whose failures only a turn catches.
+        // Opening applies entries, which reads the database. Read errors are only caught in callbacks of the member's
+        // clock (`reading-turns.ts`).
         () => this.#clock.nextTurn(() => this.#open()),
         (error: unknown) => this.#owner.failed(error),
       );
@@ -56,8 +59,8 @@ export class CommitBarrier {
   }
 
   /**
-   * By a removal that this leader has committed, and not applied yet. It may have stepped down in the turn of that
-   * commit.
+   * True if this leader has committed, but not yet applied, the removal of the only other voter. The leader may have
+   * stepped down in the same event-loop iteration as the commit.
    */
   #isLeftAlone(hasSteppedDown: boolean): boolean {
     const node = this.#node;
@@ -72,14 +75,14 @@ export class CommitBarrier {
   }
 
   /**
-   * True for a heartbeat while it is closed. That is to leave without its commit index, so that a slow disk does not
-   * cost the leadership.
+   * True for a heartbeat while the barrier is closed. The caller sends the heartbeat without its commit index, so that
+   * a slow disk does not cause an election.
    */
   letsPass(message: Message): boolean {
     return this.#isClosed && message.type === MessageType.MsgHeartbeat;
   }
 
-  /** A MsgStorageApply that came while it is closed. */
+  /** Queues a MsgStorageApply until the barrier opens. */
   hold(message: Message): void {
     this.#held.push(message);
   }

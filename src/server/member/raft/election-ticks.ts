@@ -1,7 +1,8 @@
 /**
- * A member that starts among others need not wait a whole election timeout for a leader it may not have: once it is
- * connected to several of them, its election ticks are advanced by all but two, which leave a leader time to be heard.
- * Source of behaviour: etcd server/etcdserver/server.go (adjustTicks); flag initial-election-tick-advance.
+ * Shortens the first election timeout of a starting member, whose cluster may have no leader. Once the member is
+ * connected to more than one peer, its election timer is advanced by all but two ticks. The two ticks leave time for a
+ * heartbeat of an existing leader to arrive.
+ * Source of behaviour: etcd server/etcdserver/server.go (adjustTicks); flag --initial-election-tick-advance.
  */
 import { idHex } from "../../../base/bytes.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
@@ -12,7 +13,7 @@ import type { RaftDriver } from "./raft-driver.ts";
 export type ElectionTicksHost = Pick<MemberHost, "clock" | "config" | "logger" | "memberId" | "peers" | "state">;
 
 const LOOK_INTERVAL_MS = 50;
-/** etcd's time-out of a connection between peers. */
+/** How long to wait for peer connections. This is etcd's timeout for a connection between peers. */
 const LOOKING_MS = 5000;
 /** Ticks that are left before the election timeout. */
 const TICKS_LEFT = 2;
@@ -22,10 +23,10 @@ export interface ElectionTicksMember {
   readonly logger: Logger;
   readonly memberId: bigint;
   readonly electionTicks: number;
-  /** Flag initial-election-tick-advance. */
+  /** The value of --initial-election-tick-advance. */
   readonly isWanted: boolean;
   memberCount(): number;
-  /** Other members that there is a connection to. */
+  /** The number of connected peers. */
   activePeers(): number;
   tick(): void;
 }
@@ -41,7 +42,9 @@ export class ElectionTickAdvance {
     this.#looks = 0;
   }
 
-  /** When the member starts. A member of one does not wait at all (ADR 0003). */
+  /**
+   * Call when the member starts. Does nothing in a single-member cluster, whose member campaigns at once (ADR 0003).
+   */
   start(): void {
     const { clock, logger, isWanted } = this.#member;
     if (this.#member.memberCount() === 1) return;

@@ -1,17 +1,21 @@
 /**
- * Proposals of other members that reach this one while it hands its leadership over or knows no leader. Raft drops
- * them, and their clients would wait for their deadline; kept until there is a leader again, they go on to it.
- * DIVERGES: etcd lets raft drop them (ADR 0033). Likewise a change of the membership, while the leader has yet to apply
- * the one before, and all while its backlog is full (`backlog.ts`).
+ * Buffers proposals that other members forward to this member while it transfers its leadership or knows no leader.
+ * Raft would drop those proposals, and their clients would wait until their deadlines. Instead the proposals are passed
+ * on once there is a leader again.
+ * DIVERGES: etcd lets Raft drop them (ADR 0033).
  *
- * Each goes on at most once: a proposal is never doubled by it.
+ * A leader also buffers a membership change until it has applied the previous change, and all forwarded proposals while
+ * it has too many unapplied entries (`backlog.ts`). Each proposal is passed on at most once, so none is duplicated.
  */
 import type { Message } from "../../../core/raft/types.ts";
 import { heldBytes } from "./backlog.ts";
 
-/** What a message takes in memory beside its entries, about. */
+/** The approximate memory overhead of a message, excluding its entries. */
 const MESSAGE_BYTES = 256;
-/** Whoever proposed has given up by then (etcd's request timeout without the elections). */
+/**
+ * Older proposals are dropped, because their proposer has given up. This is etcd's request timeout without its
+ * allowance for elections.
+ */
 const AGE_MS_MAX = 5000;
 
 interface Held {
@@ -25,7 +29,7 @@ export class HeldProposals {
   #held: Held[];
   #bytes: number;
 
-  /** Beyond `bytesMax` further ones are dropped, as raft does. */
+  /** While more than `bytesMax` bytes are buffered, new proposals are dropped, as Raft would drop them. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
     this.#held = [];
@@ -43,12 +47,14 @@ export class HeldProposals {
     this.#bytes += bytes;
   }
 
-  /** Time passes: without a leader nobody takes them, and they may be large. */
+  /** Drops expired proposals. Without a leader they would never be released, and they may be large. */
   forgetOld(nowMs: number): void {
     if (!this.isEmpty) this.#keep(({ sinceMs }) => nowMs - sinceMs <= AGE_MS_MAX);
   }
 
-  /** Offers all that are worth going on, oldest first. Those that `take` does not take (it returns false) are kept. */
+  /**
+   * Offers each unexpired proposal to `take`, oldest first. A proposal for which `take` returns false stays buffered.
+   */
   release(nowMs: number, take: (message: Message) => boolean): void {
     this.forgetOld(nowMs);
     if (!this.isEmpty) this.#keep(({ message }) => !take(message));

@@ -1,7 +1,7 @@
 /**
- * Before a graceful stop: a leader of several voters asks another one to take over, and waits until it has (etcd
- * TryTransferLeadershipOnShutdown). One that does not take over is left for the next; all together take at most the
- * request timeout.
+ * Leadership transfer. Before a graceful stop, the leader of several voters asks another voter to take over, and waits
+ * for that (etcd TryTransferLeadershipOnShutdown). If a voter does not take over, the next voter is tried. All attempts
+ * together take at most the request timeout.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { NONE } from "../../../core/raft/types.ts";
@@ -30,19 +30,20 @@ export async function handOverLeadership(member: TransferHost): Promise<void> {
 }
 
 /**
- * The leader may be another member. Ends when it leads no more, when raft gave up, or when the transferee is gone: it
- * may be stopping as well.
+ * Transfers the leadership to `transferee`. The current leader may be another member. Resolves when there is a new
+ * leader, Raft has aborted the transfer, the transferee has disconnected (it may be stopping too), or time is up.
  */
 export async function transferTo(member: TransferHost, transferee: bigint, endMs: number): Promise<void> {
   const { clock, leader } = member;
   const logEnd = logTransfer(member, transferee);
   const startMs = clock.now();
   member.transferLeader(transferee);
-  // Until the next leader is known: what others proposed here meanwhile still goes on to it.
+  // Wait until the new leader is known, so that proposals which peers sent here in the meantime still get forwarded.
   const untilMs = Math.min(endMs, startMs + 2 * member.config.electionTicks * member.config.heartbeatIntervalMs);
   while ((member.leader === leader || member.leader === NONE) && !member.isStopping && clock.now() < untilMs) {
     const isGone = member.peers.activeSinceMs(transferee) === undefined;
-    // As raft has it now. The member hears a turn later that it was asked for its vote, which the transferee may need.
+    // Read the leader from Raft directly. `member.leader` changes one event-loop iteration after the transferee's vote
+    // request arrives, and the transferee may need this member's vote.
     const leads = member.node.leader === member.memberId;
     if (leads && (isGone || member.node.basicStatus().leadTransferee !== transferee)) break;
     await sleep(clock, POLL_MS);
@@ -50,7 +51,7 @@ export async function transferTo(member: TransferHost, transferee: bigint, endMs
   logEnd();
 }
 
-/** Says that a transfer begins; what it returns says how it ended. */
+/** Logs the start of a transfer. Returns a function that logs the outcome. */
 export function logTransfer(member: TransferLogHost, transferee: bigint): () => void {
   const { clock, leader } = member;
   const logger = member.logger.with({ "local-member-id": idHex(member.memberId) });
@@ -70,9 +71,10 @@ export function logTransfer(member: TransferLogHost, transferee: bigint): () => 
 }
 
 /**
- * Of the connected voters that were not left out, the one that lacks the fewest committed entries, and then the one
- * connected longest; or NONE.
- * DIVERGES: etcd goes by the connection alone, though no write is taken until the transferee has caught up (ADR 0032).
+ * Picks the next leader among the connected voters that are not in `leftOut`: the voter that lacks the fewest committed
+ * entries, and on a tie the one connected longest. Returns NONE if there is no candidate.
+ * DIVERGES: etcd considers only the connection time, although no write is accepted until the transferee has caught up
+ * (ADR 0032).
  */
 export function successorOf(member: SuccessorHost, leftOut: ReadonlySet<bigint>): bigint {
   const { commit } = member.node.basicStatus().hardState;

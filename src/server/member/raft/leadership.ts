@@ -1,7 +1,7 @@
 /**
- * Who leads, as this member knows it, and how far a leader may trust that: one whose process stood still (SIGSTOP, a
- * paused VM) may have been followed by another without having heard of it (etcd server/etcdserver/v3_server.go:
- * isActive, ensureLeadership).
+ * Tracks the current leader as this member knows it, and decides whether a leader can trust its own leadership. A
+ * leader whose process was paused (SIGSTOP, a paused VM) may have been replaced without knowing it (etcd
+ * server/etcdserver/v3_server.go: isActive, ensureLeadership).
  */
 
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
@@ -38,13 +38,16 @@ export class Leadership {
   /** When this member last became leader. */
   #sinceMs: number;
   /**
-   * When this member ticked: as many times as raft lets a leader go on for without a majority. The first one may be
-   * when a majority had last confirmed it instead.
+   * The times of the recent ticks, oldest first. Covers two election timeouts, which is how long Raft lets a leader
+   * continue without a quorum. The first element may instead be the time at which a quorum last confirmed the
+   * leadership.
    */
   #ticksMs: number[];
-  /** It stood still for an election, and the others are being asked. */
+  /**
+   * True while this leader, after a pause as long as an election timeout, waits for a quorum to confirm its leadership.
+   */
   #asking: boolean;
-  /** When they had last answered. */
+  /** When the last leadership check after a pause finished. */
   #answeredMs: number;
 
   constructor(member: LeadershipHost, driver: RaftDriver) {
@@ -57,12 +60,12 @@ export class Leadership {
     this.#answeredMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** NONE while there is none. */
+  /** The ID of the leader, or NONE if no leader is known. */
   get leader(): bigint {
     return this.#leader;
   }
 
-  /** Raft says who leads. */
+  /** Called when Raft's soft state (the leader, or this member's role) has changed. */
   changed({ leader, isLeader }: { leader: bigint; isLeader: boolean }): void {
     const { metrics, state, clock, reads, onLeaderChange } = this.#member;
     const isOther = leader !== this.#leader;
@@ -83,18 +86,18 @@ export class Leadership {
     for (const listener of onLeaderChange) listener();
   }
 
-  /** The line that says who leads: what operators search logs for. */
+  /** Logs the leader change. Operators search logs for this line. */
   #tellLeader(leader: bigint): void {
     const { logger, node, memberId } = this.#member;
     const text = describeLeaderChange(memberId, this.#leader, leader, node.basicStatus().hardState.term);
     if (text !== undefined) logger.with({ logger: "raft" }).info(text);
   }
 
-  /** To be called before each tick of raft. Returns false when this one comes after a pause of the whole process. */
+  /** Call before each Raft tick. Returns false if this tick is late because the whole process was paused. */
   tick(): boolean {
     const { clock, config } = this.#member;
     const isInTime = clock.now() - this.#driver.lastTickMs < 3 * config.heartbeatIntervalMs;
-    // A transfer gives a leader more time.
+    // A leadership transfer resets Raft's election timer, so earlier ticks no longer prove anything.
     if (this.#driver.node.isTransferring) this.#ticksMs = [Number.NEGATIVE_INFINITY];
     else if (this.#ticksMs.push(clock.now()) > 2 * config.electionTicks) this.#ticksMs.shift();
     this.#askAfterStandstill();
@@ -103,9 +106,10 @@ export class Leadership {
   }
 
   /**
-   * The leader has ticked in time for as long as it may go on without a majority: nobody else leads for longer than a
-   * new leader adds to all leases. DIVERGES: else the others are to confirm the leadership; etcd trusts the first tick
-   * (ADR 0031).
+   * True if the leader has ticked on time for as long as Raft lets it continue without a quorum. In that case no other
+   * member can have led for longer than the extension that a new leader gives to all leases.
+   * DIVERGES: if this is false, a quorum must confirm the leadership. etcd trusts the first tick after a pause (ADR
+   * 0031).
    */
   get hasTickedInTime(): boolean {
     const { clock, config } = this.#member;
@@ -113,10 +117,12 @@ export class Leadership {
   }
 
   /**
-   * A leader that stood still for as long as an election takes may have a successor, which would replace what it
-   * proposes: nobody would answer those calls. True until the others have said who leads. Likewise a leader that was
-   * removed or killed takes nothing any more: true until there is another one. DIVERGES: etcd proposes at once (ADR
-   * 0033).
+   * True while proposals should wait, because they would be lost and their callers would get no response:
+   * - This leader was paused for an election timeout, and may have a successor that would overwrite its entries. The
+   *   doubt lasts until a quorum has confirmed who leads.
+   * - This follower's leader was removed or killed. The doubt lasts until there is a new leader.
+   *
+   * DIVERGES: etcd proposes at once (ADR 0033).
    */
   get isInDoubt(): boolean {
     const { isLeader, state, peers } = this.#member;
@@ -128,7 +134,7 @@ export class Leadership {
   #askAfterStandstill(): void {
     const { clock, config, isLeader } = this.#member;
     if (this.#asking || !isLeader) return;
-    // The others heard of it up to a heartbeat before its last tick.
+    // The followers' last heartbeat may be one interval older than the leader's last tick, hence one tick less below.
     const knownMs = Math.max(this.#driver.lastTickMs, this.#answeredMs);
     if (clock.now() - knownMs < (config.electionTicks - 1) * config.heartbeatIntervalMs) return;
     this.#asking = true;
@@ -140,11 +146,14 @@ export class Leadership {
     this.#member.linearizableRead().then(answered, answered);
   }
 
-  /** Does this member lead? One that may have been stalled asks the others first. */
+  /**
+   * Resolves to whether this member is the leader. A member that may have been paused first confirms that with a
+   * quorum.
+   */
   async confirm(): Promise<boolean> {
     const member = this.#member;
     if (this.hasTickedInTime) return member.isLeader;
-    // Raft may know of a successor before this member has been told.
+    // Raft may know of a new leader before `changed()` has been called.
     if (member.node.leader !== member.memberId) return false;
     const askedMs = member.clock.now();
     try {
@@ -157,7 +166,9 @@ export class Leadership {
     return member.isLeader;
   }
 
-  /** Why a request that began at `startMs` was not committed in time (etcd parseProposeCtxErr). */
+  /**
+   * Returns the error for a request that started at `startMs` and was not committed in time (etcd parseProposeCtxErr).
+   */
   timeoutError(startMs: number): EtcdError {
     const { config, isLeader } = this.#member;
     const electionMs = config.electionTicks * config.heartbeatIntervalMs;
@@ -180,7 +191,7 @@ export class Leadership {
   }
 
   /**
-   * A leader that comes late with its heartbeats risks an election; it says so (etcd server/etcdserver/raft.go,
+   * Logs a warning if this leader's heartbeat is late, which risks an election (etcd server/etcdserver/raft.go,
    * processMessages).
    */
   #checkHeartbeatInTime(): void {

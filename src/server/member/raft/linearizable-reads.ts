@@ -1,5 +1,6 @@
 /**
- * Linearizable reads of a member: carries what the rounds decide (`read-index.ts`) to raft, and raft's answers back.
+ * Serves a member's linearizable reads. `read-index.ts` batches the reads into ReadIndex rounds; this class sends each
+ * round's request to Raft and passes Raft's response back.
  */
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
@@ -47,15 +48,15 @@ export class LinearizableReads {
   }
 
   /**
-   * The waiter is called once, when everything that was committed before is applied here: at once where nobody else has
-   * to be asked. Also soon after its call is cancelled.
+   * Calls `waiter` once, when this member has applied everything that was committed before now. That is immediately if
+   * this member is the only voter and is up to date. `waiter` is also called soon after `call` is cancelled.
    */
   add(waiter: ReadWaiter, call?: AskingCall): void {
     if (this.#stopped !== undefined) {
       waiter(this.#stopped);
       return;
     }
-    // The only voter knows all that was ever acknowledged: what is applied here is the latest there is.
+    // A sole voter has every acknowledged write, so its applied state is current without a ReadIndex round.
     const ownIndex = this.#driver.node.ownReadIndex();
     if (ownIndex >= 0 && this.#appliedIndex() >= ownIndex) {
       waiter(undefined);
@@ -65,13 +66,13 @@ export class LinearizableReads {
     this.#driver.schedule();
   }
 
-  /** A turn of the driver begins: all reads that wait for a round share the one request. */
+  /** Sends a ReadIndex request if one is due, shared by all waiting reads. The driver calls this each time it runs. */
   ask(nowMs: number): void {
     const suffix = this.#rounds.takeRequest(nowMs);
     if (suffix >= 0) this.#driver.readIndex(readContext(this.#ids.id(suffix)));
   }
 
-  /** Raft's answer: the read may be served once `index` is applied. */
+  /** Handles Raft's ReadIndex response: the reads may be served once `index` is applied. */
   confirmed(context: Uint8Array, index: number): void {
     if (!this.#rounds.confirm(readContextId(context), index))
       this.#logger.warn(

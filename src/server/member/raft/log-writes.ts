@@ -1,9 +1,10 @@
 /**
- * What raft wants made durable: entries, hard states and received snapshots go to the log in order, and raft's answers
- * (votes, append responses) leave only after everything that they vouch for is durable.
+ * Performs Raft's storage writes. Entries, hard states and received snapshots go to the WAL in order. Raft's responses
+ * (votes, append responses) are sent only after everything that they acknowledge is durable.
  *
- * They do not wait for a durable snapshot to be installed: after a crash, the next start installs it. A large database
- * takes so long that a leader which heard nothing would cut its log, and send one snapshot after the other.
+ * Responses to peers do not wait for a durable snapshot to be installed, because after a crash the next start installs
+ * it. Installing a large database takes so long that a leader without a response would compact its log, and then send
+ * one snapshot after another.
  */
 import {
   type Entry,
@@ -16,44 +17,48 @@ import {
 } from "../../../core/raft/types.ts";
 import type { Clock } from "../../../io/clock.ts";
 
-/** The log on disk. A rejected save is final: the member stops. */
+/** The Raft log on disk. A failed write is fatal: the member stops. */
 export interface RaftLogWriter {
   /**
-   * Resolves when durable; undefined when there is nothing to wait for. `hardState` undefined: unchanged. Without
-   * entries and with only `commit` changed nothing needs to be synced. `isAlone`: no other member waits for this one,
-   * so the loop may be held while a brief write goes on.
+   * Appends to the WAL. Returns a promise that resolves when the write is durable, or undefined if there is nothing to
+   * wait for. `hardState` is undefined if it has not changed. A change of only `commit`, without entries, needs no
+   * fsync. `isAlone` means that no other member waits for this member, so a brief write may block the event loop.
    */
   append(hardState: HardState | undefined, entries: readonly Entry[], isAlone: boolean): Promise<void> | undefined;
   /**
-   * Makes a received snapshot durable: its file, its record in the log, and behind that the hard state, without whose
-   * commit index the record does not count at a restart.
+   * Makes a received snapshot durable: first its file, then its WAL record, then the hard state. A restart ignores the
+   * record unless the hard state's commit index covers it.
    */
   saveSnapshot(snapshot: Snapshot, hardState: HardState | undefined, entries: readonly Entry[]): Promise<void>;
 }
 
-/** Who hears of durable writes. */
+/** Is notified of durable writes. */
 export interface LogConsumer {
-  /** Entries became durable in memory and on disk up to here. */
+  /** Called when a write is durable, so that its contents can be added to Raft's in-memory storage. */
   appended(entries: readonly Entry[], snapshot: Snapshot | undefined, hardState: HardState | undefined): void;
   /** Replaces the state by the snapshot that was saved, then calls `done`. */
   applySnapshot(snapshot: Snapshot, done: () => void): void;
 }
 
-/** Who owns the writes. */
+/** The callbacks from {@link LogWrites} to the Raft driver. */
 export interface LogWritesOwner {
   /** True for a leader that is the only voter. */
   isAlone(): boolean;
-  /** What raft wanted said once the write was durable; `isCommitOnly`: nothing but the commit index was written. */
+  /**
+   * Delivers the responses that Raft attached to a write that is now durable. `isCommitOnly` is true if the write
+   * changed only the commit index.
+   */
   deliver(responses: readonly Message[], isCommitOnly: boolean): void;
-  /** The disk failed: nothing may be acknowledged any more. */
+  /** Called when a write has failed. Nothing may be acknowledged after that. */
   failed(error: unknown): void;
 }
 
 /**
- * What the log tells raft once a snapshot is installed. Raft must hear of that before it hears of entries behind it.
+ * A snapshot installation in progress. Raft must get the MsgStorageAppendResp for the snapshot before any for later
+ * entries, so the later responses are held until the installation is done.
  */
 interface Installation {
-  /** The newest one vouches for all before it. */
+  /** The newest held MsgStorageAppendResp. It implies all earlier ones. */
   newestAnswer: Message | undefined;
 }
 
@@ -66,14 +71,14 @@ export class LogWrites {
   readonly #owner: LogWritesOwner;
   #stopped: boolean;
   #lastHardState: HardState;
-  /** Saves that are not durable yet. */
+  /** The number of writes that are not durable yet. */
   #writing: number;
-  /** Clock time at which the oldest of them began to wait for nothing but the disk. */
+  /** When the oldest unfinished write reached the head of the queue. */
   #progressMs: number;
   #lastWrite: Promise<unknown>;
-  /** A received snapshot on its way to the disk: what follows it in the log waits for it. */
+  /** The unfinished write of a received snapshot. Later log writes wait for it. */
   #snapshotWrite: Promise<void> | undefined;
-  /** Of the newest durable snapshot, until it is installed. */
+  /** The installation of the newest durable snapshot, while it is in progress. */
   #installation: Installation | undefined;
 
   constructor(
@@ -97,17 +102,20 @@ export class LogWrites {
     return this.#writing > 0;
   }
 
-  /** For how long the disk has not ended a write that it was given, milliseconds. */
+  /**
+   * Returns how long the oldest unfinished write has been waiting for the disk, in milliseconds. 0 if there is no such
+   * write.
+   */
   stallMs(): number {
     return this.#writing === 0 ? 0 : this.#clock.now() - this.#progressMs;
   }
 
-  /** Nobody hears of anything any more. */
+  /** Suppresses the callbacks of all unfinished writes. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** A MsgStorageAppend of raft. */
+  /** Performs the write that a MsgStorageAppend from Raft requests. */
   append(message: Message): void {
     const hardState = this.#changedHardState(message);
     const snapshot = isEmptySnapshot(message.snapshot) ? undefined : message.snapshot;
@@ -116,7 +124,7 @@ export class LogWrites {
       entries.length > 0 || snapshot !== undefined || (hardState !== undefined && this.#mustSync(hardState));
     if (hardState !== undefined) this.#lastHardState = hardState;
     if (!mustSync && responses.length === 0) {
-      // Only the commit index moved: it goes out with the next durable write.
+      // Only the commit index has changed. It reaches the disk with the next synced write.
       this.#append(hardState, entries)?.catch(this.#onError);
       this.#consumer.appended(entries, undefined, hardState);
       return;
@@ -125,14 +133,15 @@ export class LogWrites {
     const write =
       snapshot === undefined ? this.#append(hardState, entries) : this.#saveWithSnapshot(snapshot, hardState, entries);
     if (write === undefined && this.#writing === 0) {
-      // Everything is durable already: raft goes on in this turn.
+      // Everything is durable already, so Raft can continue in this event-loop iteration.
       this.#consumer.appended(entries, undefined, hardState);
       this.#answer(responses, isCommitOnly);
       return;
     }
     if (this.#writing++ === 0) this.#progressMs = this.#clock.now();
-    // The responses vouch for everything appended so far, also by writes that are still under way. One that waited for
-    // a snapshot would else be heard of behind a later one that became durable with it.
+    // The responses acknowledge everything appended so far, so they also wait for earlier unfinished writes. Otherwise
+    // a write that was queued after a snapshot could be reported after a later write that became durable at the same
+    // time.
     const saved = this.#writing === 1 && write !== undefined ? write : Promise.all([this.#lastWrite, write]);
     this.#lastWrite = saved;
     saved.then(
@@ -180,7 +189,7 @@ export class LogWrites {
     const before = this.#snapshotWrite;
     if (before === undefined) return this.#log.append(hardState, entries, this.#owner.isAlone());
     const write = before.then(() => this.#log.append(hardState, entries, false));
-    // Maybe nobody waits for this write when the snapshot's fails: the owner hears of that one.
+    // Avoid an unhandled rejection if the snapshot's write fails. That failure is reported to the owner separately.
     write.catch(() => undefined);
     return write;
   }

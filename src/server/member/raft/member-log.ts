@@ -1,6 +1,6 @@
 /**
- * Raft's log as a member keeps it: on disk first, then in memory, from where raft reads it. How far it is committed is
- * known here as soon as raft says so, before anything is applied.
+ * A member's Raft log. Writes go to the WAL first, and then to the in-memory storage from which Raft reads. The commit
+ * index is updated as soon as Raft reports it, before the entries are applied.
  */
 import type { MemoryStorage } from "../../../core/raft/memory-storage.ts";
 import type { Entry, HardState, Snapshot } from "../../../core/raft/types.ts";
@@ -30,7 +30,7 @@ export class MemberLog implements RaftLogWriter {
     return this.#committedIndex;
   }
 
-  /** True when there is no room for the next segment. */
+  /** True if the disk has no space for the next WAL segment. */
   get outOfSpace(): boolean {
     return this.#wal.outOfSpace;
   }
@@ -43,7 +43,7 @@ export class MemberLog implements RaftLogWriter {
     return this.#wal.append(hardState, entries, isAlone);
   }
 
-  /** Makes durable how far the log is committed, too. */
+  /** Fsyncs the WAL, including the latest commit index. */
   sync(): Promise<void> {
     return this.#wal.sync();
   }
@@ -52,7 +52,7 @@ export class MemberLog implements RaftLogWriter {
     return this.#snapshots.saveReceived(snapshot, hardState, entries);
   }
 
-  /** What was saved is durable: raft may read it. */
+  /** Adds a write that has become durable to the in-memory storage, where Raft can read it. */
   appended(entries: readonly Entry[], snapshot: Snapshot | undefined, hardState: HardState | undefined): void {
     if (snapshot !== undefined) this.#storage.applySnapshot(snapshot);
     if (entries.length > 0) this.#storage.append(entries as Entry[]);
@@ -62,7 +62,7 @@ export class MemberLog implements RaftLogWriter {
     }
   }
 
-  /** Everything up to `index` is committed. */
+  /** Records that everything up to `index` is committed. */
   committed(index: number): void {
     if (index > this.#committedIndex) this.#committedIndex = index;
   }

@@ -1,6 +1,6 @@
 /**
- * Raft as a member runs it: the driver over its log, who leads, and the two ways in, proposals and linearizable reads.
- * What raft decides goes to {@link RaftDecisions}.
+ * The Raft side of a member: the driver, the log, leadership tracking, proposals and linearizable reads. Committed
+ * entries and snapshots are passed to {@link RaftDecisions}.
  */
 
 import { idHex } from "../../../base/bytes.ts";
@@ -33,17 +33,17 @@ type RaftHost = ElectionTicksHost &
   >;
 
 export interface RaftDecisions {
-  /** Applies in order; calls `done` when everything is applied. */
+  /** Applies committed entries in order, and calls `done` when all of them are applied. */
   applyEntries(entries: readonly Entry[], done: () => void): void;
-  /** Puts the state that came with it in the place of the present one. */
+  /** Replaces the member's state with the database that came with the snapshot, and then calls `done`. */
   applySnapshot(snapshot: Snapshot, done: () => void): void;
-  /** Sends the database that the message stands for; resolves to whether it has arrived. */
+  /** Sends a MsgSnap together with the database. Resolves to true if the follower has received it. */
   sendSnapshot(message: Message): Promise<boolean>;
 }
 
 export class MemberRaft {
   readonly ids: RequestIdGenerator;
-  /** A snapshot database received from the leader is stored by this. */
+  /** Stores snapshots, and the databases that are received from the leader. */
   readonly snapshotFiles: SnapshotFiles;
   readonly log: MemberLog;
   readonly driver: RaftDriver;
@@ -127,41 +127,38 @@ export class MemberRaft {
     this.#soleVoter.campaignIfAlone();
   }
 
-  /** Callers that wait for an answer go on waiting until {@link refuseRequests}. */
+  /** Stops Raft. Pending proposals and reads keep waiting until {@link refuseRequests} is called. */
   stop(): void {
     this.#heartbeat?.cancel();
     this.#electionTicks.stop();
     this.driver.stop();
   }
 
-  /** After {@link stop}, when nothing is applied any more. */
+  /** Closes the log. Call after {@link stop}, once no more entries are being applied. */
   async close(): Promise<void> {
     await this.#catchUp.entries.close();
     await this.log.close();
   }
 
-  /** A message of a peer. */
+  /** Handles a Raft message from a peer. */
   step(message: Message): void {
     this.#member.metrics.catchUp.received(message);
     this.driver.step(message);
     if (message.from === this.driver.node.leader) this.#catchUp.needed.received(message);
   }
 
-  /**
-   * Tells those who wait for raft, and those who still come, that the member stops: nothing that it proposes or asks
-   * will be confirmed.
-   */
+  /** Fails all pending and future proposals and reads with "server stopped", since Raft will confirm none of them. */
   refuseRequests(): void {
     this.reads.stop();
     this.pending.close(etcdError("Stopped"));
   }
 
-  /** A heartbeat: time passes for raft, and for everybody who waits for it. */
+  /** Runs once per heartbeat interval. Ticks Raft, and checks the timeouts of proposals, reads and snapshot retries. */
   #tick(): void {
     const isInTime = this.leadership.tick();
     this.#catchUp.tick();
     this.driver.tick();
-    // After a pause of the whole process what the disk ended meanwhile was not heard of yet.
+    // Skip the disk check after a pause of the whole process: writes that finished meanwhile still look stalled.
     if (isInTime) this.#unwritable.tick(this.driver.writeStallMs(), this.driver.isBacklogFull);
     this.proposer.tick((startMs) => this.leadership.timeoutError(startMs));
     const nowMs = this.#member.clock.now();
@@ -178,7 +175,9 @@ export class MemberRaft {
     });
   }
 
-  /** Members that were removed are told nothing; a snapshot goes its own way, with the database. */
+  /**
+   * Sends Raft's messages, except those to removed members. A MsgSnap is sent separately, together with the database.
+   */
   #send(messages: readonly Message[]): void {
     const { peers, state } = this.#member;
     const out: Message[] = [];
@@ -205,8 +204,8 @@ export class MemberRaft {
 }
 
 /**
- * The only voter has nobody to wait for: it stands for election as soon as raft lets it. etcd fast-forwards its ticks
- * instead and still waits a random part of an election timeout (ADR 0003).
+ * Makes the only voter of a cluster campaign as soon as Raft allows it. etcd fast-forwards its ticks instead, and still
+ * waits for a random part of an election timeout (ADR 0003).
  */
 class SoleVoter {
   readonly #memberId: bigint;
@@ -221,12 +220,12 @@ class SoleVoter {
     this.#campaigned = false;
   }
 
-  /** To be called when the member starts and whenever entries were applied; stands at most once. */
+  /** Call when the member starts, and whenever entries were applied. Campaigns at most once. */
   campaignIfAlone(): void {
     const { node } = this.#driver;
     if (this.#campaigned || node.leader !== NONE) return;
     const { config, applied, hardState } = node.status();
-    // Raft refuses while a change of the membership waits to be applied, as those of a new cluster do.
+    // Raft refuses to campaign while a membership change is unapplied, as the first entries of a new cluster are.
     if (applied < hardState.commit) return;
     const { voters, votersOutgoing } = config.confState();
     if (voters.length !== 1 || voters[0] !== this.#memberId || votersOutgoing.length > 0) return;
@@ -242,15 +241,16 @@ const PAUSE_MS_MIN = 500;
 const PAUSE_MS_MAX = 8000;
 
 /**
- * When raft hears that a snapshot has failed. It sends the next one right after that.
+ * Backs off after failed snapshot transfers. Raft sends the next snapshot as soon as it learns of a failure, so this
+ * class delays the failure report.
  *
- * DIVERGES: etcd tells it at once. A follower without room for the database would be sent it ten times a second, and
- * its disk would always be full.
+ * DIVERGES: etcd reports the failure at once. A follower without space for the database would be sent it ten times a
+ * second, and its disk would always be full.
  */
 export class SnapshotRetries {
   /** For each follower whose last snapshot failed: the pause after its next failure. */
   readonly #pausesMs: Map<bigint, number>;
-  /** The clock time at which raft is to be told. */
+  /** By follower: the clock time at which to report the failure to Raft. */
   readonly #dueMs: Map<bigint, number>;
 
   constructor() {
@@ -258,7 +258,9 @@ export class SnapshotRetries {
     this.#dueMs = new Map();
   }
 
-  /** Raft sends another one, in a later term say: it no longer waits to hear of the last. */
+  /**
+   * Cancels a pending failure report, because Raft is already sending another snapshot (in a later term, for example).
+   */
   began(to: bigint): void {
     this.#dueMs.delete(to);
   }
@@ -267,14 +269,17 @@ export class SnapshotRetries {
     this.#pausesMs.delete(to);
   }
 
-  /** The first failure is due at once; pauses double from then on. */
+  /**
+   * Schedules the report of a failure. The first failure is reported at once, and the pause doubles with each further
+   * one.
+   */
   failed(to: bigint, nowMs: number): void {
     const pauseMs = this.#pausesMs.get(to) ?? 0;
     this.#dueMs.set(to, nowMs + pauseMs);
     this.#pausesMs.set(to, Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, 2 * pauseMs)));
   }
 
-  /** The followers of whose failures raft is to hear now. */
+  /** Removes and returns the followers whose failures must now be reported to Raft. */
   takeDue(nowMs: number): bigint[] {
     const due: bigint[] = [];
     for (const [to, dueMs] of this.#dueMs) if (dueMs <= nowMs && this.#dueMs.delete(to)) due.push(to);

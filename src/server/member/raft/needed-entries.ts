@@ -1,18 +1,24 @@
 /**
- * The oldest entry that some member still needs. The leader knows it from its followers' progress, and tells them in
- * `rejectHint` of its heartbeats, because any of them may lead next. etcd ignores that field there, and sends 0, which
- * means that any entry may be needed (ADR 0066).
+ * Tracks the oldest log entry that some member still needs, so that its WAL segment is kept. The leader computes the
+ * index from its followers' progress. Since any follower may become leader, the leader sends the index in the
+ * `rejectHint` field of its heartbeats. etcd ignores that field in heartbeats and sends 0, which here means that any
+ * entry may be needed (ADR 0066).
  */
 import type { RawNode } from "../../../core/raft/raw-node.ts";
 import { type Message, MessageType } from "../../../core/raft/types.ts";
 
 export class NeededEntries {
-  /** The index of the snapshot that a follower is receiving or has received, until it has caught up. */
+  /**
+   * By follower: the index of the snapshot that the follower is receiving or has received. Kept until it has caught up.
+   */
   readonly #snapshots: Map<bigint, number>;
-  /** From the last leader. It stands for the followers that this leader has not heard from. */
+  /**
+   * The needed index according to the previous leader. It is assumed for followers that have not yet responded to this
+   * leader.
+   */
   #heardIndex: number;
   #index: number;
-  /** A member that needs entries before this one gets a snapshot anyway. */
+  /** The first index in the WAL. A member that needs earlier entries gets a snapshot anyway, and is not counted. */
   #firstIndexOnDisk: number;
 
   constructor() {
@@ -22,12 +28,15 @@ export class NeededEntries {
     this.#firstIndexOnDisk = 0;
   }
 
-  /** Every member has the log up to here, or is too far behind to be served from it. 0 if that is not known. */
+  /**
+   * The index up to which every member has the log, ignoring members that lag too far to be served from the WAL. 0 if
+   * unknown.
+   */
   get index(): number {
     return this.#index;
   }
 
-  /** Whether a snapshot was spent on this follower, so that another one would begin its catching up again. */
+  /** True if the follower is catching up from a snapshot. A second snapshot would make it start over. */
   followsSnapshot(follower: bigint): boolean {
     return this.#snapshots.has(follower);
   }
@@ -52,7 +61,10 @@ export class NeededEntries {
     this.#firstIndexOnDisk = index;
   }
 
-  /** To be called at each tick. `firstIndexInMemory`: a follower that needs nothing older has caught up. */
+  /**
+   * Recomputes the index. Call at each tick. A follower counts as caught up if it needs no entry before
+   * `firstIndexInMemory`.
+   */
   update(node: RawNode, firstIndexInMemory: number): void {
     if (node.leader !== node.id) {
       this.#snapshots.clear();

@@ -1,6 +1,7 @@
 /**
- * Requests that were proposed and wait for their entry to be applied here. Found by the suffix of the request ID.
- * One timeout for all, looked at with every tick, so that expiry costs no timer per request.
+ * The table of requests that this member has proposed and that wait for their entry to be applied. The key is the
+ * request's `suffix`: the low 48 bits of its ID (`request-id.ts`). All requests have the same timeout, which is checked
+ * at every tick, so no request needs a timer of its own.
  */
 
 import { IdTable } from "../../../base/collections/id-table.ts";
@@ -11,31 +12,31 @@ import type { ServerCall } from "../../../net/transport/grpc/server-call.ts";
 import type { OutcomeHistograms } from "../metrics/outcome-histograms.ts";
 import { REQUEST_TYPE_NAMES } from "../metrics/request-types.ts";
 
-/** The call of a client that asks. */
+/** The gRPC call on whose behalf a proposal or a read is made. */
 export type AskingCall = Partial<Pick<ServerCall, "cancelled" | "deadlineMs" | "connection">>;
 
 export interface PendingRequest {
-  /** Called exactly once: with the encoded response, or with the error that refused it or ended the wait. */
+  /** Called exactly once, with either the encoded response or an error (a rejection, a timeout or a shutdown). */
   settle(response: EncodedResponse | undefined, error: EtcdError | undefined, applied?: AppliedRequest): void;
-  /** True once nobody wants the response any more; the request is then not proposed late. */
+  /** True once the caller no longer wants the response. If the request is still queued, it is then not proposed. */
   readonly abandoned?: boolean;
   /**
-   * Once it is cancelled the request is not proposed late either. One that was proposed is still answered: the caller
-   * may have to clean up.
+   * The client's call. If the call is cancelled while the request is still queued, the request is not proposed. A
+   * request that was already proposed still gets its response, because the caller may have to clean up.
    */
   readonly call?: AskingCall | undefined;
   /**
-   * Enters the log ahead of this member's other waiting proposals: right behind what the log held when `call` was last
-   * looked at.
+   * If true, the request is proposed ahead of this member's other queued proposals. Its entry then directly follows
+   * what the log held when `call.cancelled` was last checked.
    */
   readonly goesFirst?: boolean;
-  /** Where the request came from, for the log. */
+  /** The client's address, for the slow-request log. */
   readonly remoteAddress?: string | undefined;
-  /** Hears when it is proposed and when its result is there. */
+  /** A tracing span. It gets one event when the request is proposed, and another when the result is known. */
   readonly span?: Span | undefined;
 }
 
-/** More about an applied request, for the few callers that want it. */
+/** Extra details about an applied request, which few callers need. */
 export interface AppliedRequest {
   /** The compaction that the request started. */
   readonly compaction: { readonly isDone: boolean } | undefined;
@@ -46,7 +47,7 @@ export interface PendingSlot {
   readonly id: number;
   readonly startMs: number;
   readonly request: PendingRequest;
-  /** Which request of InternalRaftRequest; 0 for a change of the membership. */
+  /** The request's field number in InternalRaftRequest, or 0 for a membership change. */
   readonly field: number;
 }
 
@@ -57,8 +58,8 @@ export class PendingRequests {
   #closedWith: EtcdError | undefined;
 
   /**
-   * `seconds` (etcd_server_request_duration_seconds) gets the requests that ended without a response too: a cluster
-   * without a leader has no others.
+   * `seconds` is etcd_server_request_duration_seconds. Requests that fail before they are applied are recorded in it
+   * too, because in a cluster without a leader all requests fail that way.
    */
   constructor(timeoutMs: number, seconds: OutcomeHistograms<string>) {
     this.#slots = new IdTable();
@@ -71,7 +72,7 @@ export class PendingRequests {
     return this.#slots.size;
   }
 
-  /** Settles the request in this turn once {@link close} was called. */
+  /** Registers a request. After {@link close}, the request fails immediately instead. */
   add(suffix: number, startMs: number, request: PendingRequest, field: number = 0): void {
     if (this.#closedWith !== undefined) request.settle(undefined, this.#closedWith);
     else this.#slots.add({ id: suffix, startMs, request, field });
@@ -82,26 +83,28 @@ export class PendingRequests {
     return this.#slots.get(suffix) !== undefined;
   }
 
-  /** True while somebody waits for this request. */
+  /** True while the request is pending and its caller still wants the response. */
   isWanted(suffix: number): boolean {
     const slot = this.#slots.get(suffix);
     return slot !== undefined && !slot.request.abandoned;
   }
 
-  /** As {@link isWanted}, for a request that has yet to be proposed. */
+  /**
+   * Like {@link isWanted}, but also false if the client's call was cancelled. For requests that are not proposed yet.
+   */
   isWorthProposing(suffix: number): boolean {
     const request = this.#slots.get(suffix)?.request;
     return request !== undefined && !request.abandoned && request.call?.cancelled !== true;
   }
 
-  /** Takes the request out, for its outcome. */
+  /** Removes the request from the table and returns it. The caller must settle it. */
   take(suffix: number): PendingSlot | undefined {
     return this.#slots.delete(suffix);
   }
 
   /**
-   * Settles what has waited longer than the timeout, the oldest first; `errorFor` gets the time each request started.
-   * Returns how many.
+   * Fails the requests that have timed out, oldest first, and returns their number. `errorFor` makes the error from a
+   * request's start time.
    */
   expire(nowMs: number, errorFor: (startMs: number) => EtcdError): number {
     if (this.#slots.size === 0) return 0;
@@ -111,7 +114,7 @@ export class PendingRequests {
     return expired.length;
   }
 
-  /** Settles a request of which nothing came; false when it is settled already. */
+  /** Fails a request with `error`. Returns false if the request was already settled. */
   fail(suffix: number, nowMs: number, error: EtcdError): boolean {
     const slot = this.take(suffix);
     if (slot === undefined) return false;
@@ -121,7 +124,7 @@ export class PendingRequests {
     return true;
   }
 
-  /** Settles everything with one error, also what comes later (the member stops). */
+  /** Fails all pending requests, and all that are added later, with `error`. Used when the member stops. */
   close(error: EtcdError): void {
     this.#closedWith = error;
     const all = this.#slots.all();

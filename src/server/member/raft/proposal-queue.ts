@@ -1,6 +1,6 @@
 /**
- * Proposals on their way into raft: those of this member's clients, and those that other members sent on to their
- * leader. While raft would drop them they wait here (ADR 0033).
+ * Queues proposals before they enter Raft: those of this member's clients, and those that other members have forwarded.
+ * Proposals stay in the queue for as long as Raft would drop them (ADR 0033).
  */
 import { asConfChangeV2 } from "../../../core/raft/conf-change.ts";
 import { entryConfChange } from "../../../core/raft/conf-change-codec.ts";
@@ -16,14 +16,19 @@ import {
 } from "../../../core/raft/types.ts";
 import { HeldProposals } from "./held-proposals.ts";
 
-/** A leader of etcd passes over a change of the membership until it has applied what it found in its log. */
+/**
+ * How long to delay a membership change after a leadership transfer. A new etcd leader ignores such changes until it
+ * has applied the entries that were in its log.
+ */
 const TICKS_AFTER_HANDOVER = 3;
 
-/** Who waits for the proposals of this member, each known by the suffix of its request ID. */
+/** Tracks the requests behind this member's own proposals. `suffix` is the low 48 bits of a request's ID. */
 export interface ProposalOwner {
-  /** Ends the request once nobody waits for it, and says whether it did: its proposal is then not submitted. */
+  /**
+   * Cancels the request if its caller no longer waits. Returns true in that case, and the proposal is not submitted.
+   */
   cancelIfUnwanted(suffix: number): boolean;
-  /** Raft did not take the proposal. */
+  /** Called when Raft has dropped the proposal. */
   dropped(suffix: number): void;
 }
 
@@ -32,12 +37,12 @@ export class ProposalQueue {
   readonly #owner: ProposalOwner;
   #proposals: { readonly entry: Entry; readonly suffix: number }[];
   #changes: { readonly change: ConfChange; readonly suffix: number }[];
-  /** Of other members. */
+  /** The proposals that other members have forwarded. */
   readonly #held: HeldProposals;
-  /** For so many more ticks under a leader, their changes of the membership wait. */
+  /** Forwarded membership changes wait for this many more ticks. Only ticks with a known leader count. */
   #pauseTicks: number;
 
-  /** `heldBytesMax`: of the proposals of other members. */
+  /** `heldBytesMax` limits the memory for proposals that other members have forwarded. */
   constructor(node: RawNode, owner: ProposalOwner, heldBytesMax: number) {
     this.#node = node;
     this.#owner = owner;
@@ -61,18 +66,19 @@ export class ProposalQueue {
     this.#changes.push({ change, suffix });
   }
 
-  /** Keeps a MsgProp of another member. */
+  /** Buffers a MsgProp from another member. */
   hold(message: Message, nowMs: number): void {
     this.#held.add(message, nowMs);
   }
 
   /**
-   * A change of the membership from a member that may have applied the last one already, while this leader's disk still
-   * writes that. Raft would pass over it, and its client wait for the timeout. Not so before the last one is committed:
-   * what --strict-reconfig-check said of it does not hold behind the other. One of our own has waited before it was
-   * checked.
+   * True if a forwarded membership change must stay queued. Its sender may already have applied the previous change
+   * while this leader is still writing that change to disk. Raft would then ignore the new change, and its client would
+   * time out. The new change is not queued while the previous one is uncommitted: its --strict-reconfig-check ran
+   * against the old membership, and would no longer be valid. This member's own changes have already waited before that
+   * check.
    *
-   * Likewise the removal of the leader of two voters, until the other one leads.
+   * The removal of the leader of two voters also stays queued, until the other voter leads.
    */
   mustWait({ entries }: Message): boolean {
     if (!entries.some(({ type }) => type !== EntryType.EntryNormal)) return false;
@@ -82,9 +88,11 @@ export class ProposalQueue {
   }
 
   /**
-   * DIVERGES: etcd's leader commits its own removal, and ends. If the other one has not heard of that commit, or
-   * forgets it in a crash, it asks for the vote of the removed one for ever. A member of ours has the leader hand over
-   * before it proposes that; one of etcd does not.
+   * True if the entries would remove this member while it leads a cluster of two voters.
+   *
+   * DIVERGES: etcd's leader commits its own removal and exits. If the other voter has not learned of that commit, or
+   * loses it in a crash, it requests the removed member's vote forever. An etcd-ts member has the leadership
+   * transferred before it proposes such a removal, but an etcd member does not.
    */
   #removesLeaderOfTwo(entries: readonly Entry[]): boolean {
     const { id, leader, voterCount } = this.#node;
@@ -96,7 +104,7 @@ export class ProposalQueue {
     });
   }
 
-  /** Time passes: those that wait for a leader would pile up while there is none. */
+  /** Drops cancelled and expired proposals, which would pile up while there is no leader. Call at every tick. */
   tick(nowMs: number): void {
     if (this.#proposals.length > 0) this.#forgetUnwanted();
     if (this.#changes.length > 0) this.#changes = this.#changes.filter((c) => !this.#owner.cancelIfUnwanted(c.suffix));
@@ -105,7 +113,8 @@ export class ProposalQueue {
   }
 
   /**
-   * Gives raft all that it takes. The proposals of a turn form one message, so one batch on disk and on each stream.
+   * Passes every proposal that need not wait to Raft. This member's proposals of one event-loop iteration form one
+   * message, and so one batch on disk and on each peer stream.
    */
   submit(nowMs: number): void {
     let mustHandOver = false;
@@ -119,7 +128,7 @@ export class ProposalQueue {
     });
     if (this.#changes.length > 0) this.#submitChanges();
     if (this.#proposals.length > 0) this.#submitProposals();
-    // Last: from here on raft drops what is proposed.
+    // The leadership transfer comes last, because Raft drops proposals during a transfer.
     if (mustHandOver && this.#pauseTicks === 0) this.#handOver();
   }
 
@@ -139,7 +148,7 @@ export class ProposalQueue {
       for (const p of proposals) this.#owner.dropped(p.suffix);
   }
 
-  /** A leader that was just elected has to apply what the last one left first. */
+  /** Proposes the queued membership changes. A new leader first has to apply the entries of earlier terms. */
   #submitChanges(): void {
     if (this.#node.confChangeObstacle === "earlier entries") return;
     for (const { change, suffix } of this.#changes.splice(0)) {
@@ -150,7 +159,7 @@ export class ProposalQueue {
 
   #forgetUnwanted(): void {
     const waiting = this.#proposals;
-    // A request that ends here may propose the next one.
+    // Start a new array, because the callback of a cancelled request may add another proposal during the loop.
     this.#proposals = [];
     for (const proposal of waiting) if (!this.#owner.cancelIfUnwanted(proposal.suffix)) this.#proposals.push(proposal);
   }

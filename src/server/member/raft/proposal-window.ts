@@ -1,44 +1,51 @@
 /**
- * Bounds the bytes that a member has proposed and not yet applied. The log and the streams between members keep their
- * order, so whatever is in them delays every later write and linearizable read. What waits here delays nobody, and
- * costs the cluster nothing if its client gives up. Connections take turns.
+ * Limits the bytes that a member has proposed and not yet applied (the window). The log and the peer streams are
+ * ordered, so everything in them delays all later writes and linearizable reads. A proposal that waits here instead
+ * delays no other request, and costs the cluster nothing if its client gives up. Client connections are served
+ * round-robin.
  *
- * DIVERGES: etcd proposes all that comes (ADR 0052).
+ * DIVERGES: etcd proposes every request at once (ADR 0052).
  *
  * Invariants:
- * - A proposal leaves at most once.
- * - Nothing waits while the window has room, as of the last `advance`.
+ * - A proposal is submitted at most once.
+ * - No proposal waits while the window has free space, as of the last `advance`.
  */
 import type { MemoryBudget } from "../../config/memory-budget.ts";
 import { WindowSize } from "./window-size.ts";
 
-/** A proposal may be lost, with its leader say, and nobody tells. After so long it no longer takes room. */
+/**
+ * A proposal can be lost silently, for example when the leader fails. After this time it no longer counts against the
+ * window.
+ */
 const COUNTED_MS_MAX = 2000;
-/** A proposal is late when it has less time left than so many times what the last one took. */
+/**
+ * A proposal counts as late if the time to its deadline is less than this factor times the latency of the last
+ * proposal.
+ */
 const TIME_MARGIN = 2;
-/** What a waiting call takes in memory beside its data, about. */
+/** The approximate memory overhead of a waiting call, excluding its data. */
 const CALL_BYTES = 2048;
-/** Of the room for waiting, what is kept for the first proposal of each connection. */
+/** The share of the queue's capacity that is reserved for the first waiting proposal of each connection. */
 const RESERVED_SHARE = 1 / 8;
 
 export interface WindowedProposal {
   readonly data: Uint8Array;
-  /** Of its request ID. */
+  /** The low 48 bits of the request ID. */
   readonly suffix: number;
-  /** Clock time at which its request fails. */
+  /** The clock time at which the request times out. */
   readonly deadlineMs: number;
-  /** The same for all of one client's connection. */
+  /** Identifies the client connection. Only compared by identity. */
   readonly connection: unknown;
 }
 
-/** The last proposal that is let in may exceed each. */
+/** The limits of the window and of its queue. Each is soft: the last admitted proposal may exceed it. */
 export type WindowLimits = Pick<MemoryBudget, "proposalWindowBytes" | "waitingProposalBytes">;
 
 export interface ProposalWindowOwner {
   propose(data: Uint8Array, suffix: number): void;
   /** False once the request was applied or has failed. */
   isPending(suffix: number): boolean;
-  /** Ends the request once nobody waits for it, and says whether it did. May add another one. */
+  /** Cancels the request if its caller no longer waits, and returns true in that case. May re-enter `add()`. */
   cancelIfUnwanted(suffix: number): boolean;
 }
 
@@ -46,12 +53,14 @@ export class ProposalWindow {
   readonly #size: WindowSize;
   readonly #waitingBytesMax: number;
   readonly #owner: ProposalWindowOwner;
-  /** By connection, in the order of their turns. Each has some, the oldest first. */
+  /**
+   * The waiting proposals by connection, in round-robin order. Each queue is non-empty, with the oldest proposal first.
+   */
   readonly #waiting: Map<unknown, WindowedProposal[]>;
   #waitingBytes: number;
   #inFlight: { readonly suffix: number; readonly bytes: number; readonly sinceMs: number }[];
   #inFlightBytes: number;
-  /** For how long the last one that has ended was in flight. */
+  /** How long the most recently finished proposal was in flight. */
   #tookMs: number;
 
   constructor(limits: WindowLimits, owner: ProposalWindowOwner, baseDelay?: { readonly ms: number }) {
@@ -69,7 +78,10 @@ export class ProposalWindow {
     return this.#inFlight.length === 0;
   }
 
-  /** Proposes it now, or when there is room. False when too much waits already: it is not taken. */
+  /**
+   * Submits the proposal now, or queues it until the window has space. Returns false, and rejects the proposal, if the
+   * queue is full.
+   */
   add(proposal: WindowedProposal, nowMs: number): boolean {
     const queue = this.#waiting.get(proposal.connection);
     if (queue === undefined && !this.#isFull) {
@@ -83,18 +95,18 @@ export class ProposalWindow {
     return true;
   }
 
-  /** Requests may have ended: others take their room. */
+  /** Removes finished proposals from the window, and fills the free space with waiting proposals. */
   advance(nowMs: number): void {
     if (this.#inFlight.length === 0) return;
     this.#forgetEnded(nowMs);
     if (this.#waiting.size === 0) return;
-    // In the order of their arrival alone, each would get its turn just before its deadline once too many come, and
-    // none would succeed.
+    // Prefer proposals that can still meet their deadline, and then the newest. In plain FIFO order under overload,
+    // each proposal would be submitted just before its deadline, and none would succeed.
     this.#fill(firstInTime(nowMs + TIME_MARGIN * this.#tookMs), nowMs);
     this.#fill((queue) => queue.length - 1, nowMs);
   }
 
-  /** Time passes: those whose clients are gone free their memory. */
+  /** Drops waiting proposals whose clients have gone, to free their memory. Call at every tick. */
   tick(nowMs: number): void {
     for (const [connection, queue] of this.#waiting) {
       for (const proposal of queue.splice(0)) {
@@ -120,7 +132,7 @@ export class ProposalWindow {
     });
   }
 
-  /** Goes round the connections while there is room. */
+  /** Submits proposals, round-robin over the connections, while the window has space. */
   #fill(choose: Choice, nowMs: number): void {
     for (const [connection, queue] of this.#waiting) {
       if (this.#isFull) return;
@@ -128,7 +140,7 @@ export class ProposalWindow {
       if (at < 0) continue;
       const proposal = queue.splice(at, 1)[0]!;
       this.#waitingBytes -= waitingBytes(proposal);
-      // To the end of the map, where this loop meets it again.
+      // Move the connection to the end of the map, where this loop visits it again.
       this.#waiting.delete(connection);
       if (queue.length > 0) this.#waiting.set(connection, queue);
       if (!this.#owner.cancelIfUnwanted(proposal.suffix)) this.#propose(proposal, nowMs);
@@ -146,10 +158,13 @@ function waitingBytes({ data }: WindowedProposal): number {
   return data.length + CALL_BYTES;
 }
 
-/** The place of a connection's next proposal, which is then taken out; -1 for none. */
+/** Picks the next proposal to remove from a connection's queue. Returns its index, or -1 for none. */
 type Choice = (queue: readonly WindowedProposal[]) => number;
 
-/** Looks at each proposal once, however often it is asked: tens of thousands may be late. */
+/**
+ * Picks the oldest proposal whose deadline is not before `deadlineMsMin`. Remembers how many proposals it has skipped
+ * in each queue, because tens of thousands may be late.
+ */
 function firstInTime(deadlineMsMin: number): Choice {
   const lateCounts = new Map<readonly WindowedProposal[], number>();
   return (queue) => {

@@ -1,6 +1,6 @@
 /**
- * Requests -> raft proposals: limits, IDs, waiting (etcd server/etcdserver/v3_server.go,
- * processInternalRaftRequestOnce).
+ * Turns requests into Raft proposals: checks the limits, assigns request IDs, and registers the waiting callers (etcd
+ * server/etcdserver/v3_server.go, processInternalRaftRequestOnce).
  */
 
 import { type EtcdError, etcdError, textError } from "../../../base/errors/etcd-error.ts";
@@ -17,13 +17,18 @@ import { ProposalWindow, type ProposalWindowOwner, type WindowLimits } from "./p
 import type { RaftDriver } from "./raft-driver.ts";
 import type { RequestIdGenerator } from "./request-id.ts";
 
-/** Committed entries that may wait to be applied before proposals are refused. */
+/** Proposals are rejected while more committed entries than this wait to be applied. */
 const APPLY_LAG_MAX = 5000;
-/** What lease revocations may use beyond that with the feature gate PriorityRequest. */
+/** The higher limit on unapplied entries for lease revocations, with the feature gate PriorityRequest. */
 const PRIORITY_APPLY_LAG_MAX = 10_000;
-/** Writes up to this share of a window's least size, normally 8 KiB, are proposed at once. */
+/**
+ * Writes up to this share of the minimum proposal window (normally 8 KiB) bypass the windows and are proposed at once.
+ */
 const SMALL_SHARE = 1 / 256;
-/** Those up to this share, normally 64 KiB, have a window of their own, so that they do not wait for the largest. */
+/**
+ * Writes up to this share of the minimum proposal window (normally 64 KiB) have a window of their own, so that they do
+ * not wait for the largest writes.
+ */
 const MEDIUM_SHARE = 1 / 32;
 
 export class Proposer {
@@ -35,13 +40,13 @@ export class Proposer {
   readonly #priorityRequests: boolean;
   /** How many committed entries are not applied yet. */
   readonly #applyLag: () => number;
-  /** Why the member takes no such request for now; field 0 is a change of the membership. */
+  /** Returns an error if the member currently rejects requests of this type. Field 0 stands for a membership change. */
   readonly #refusal: (field: number) => EtcdError | undefined;
   readonly #windowBytes: number;
   readonly #baseDelay: BaseDelay;
   readonly #mediumWrites: ProposalWindow;
   readonly #largeWrites: ProposalWindow;
-  /** Requests that were not committed, as far as this member knows. */
+  /** The number of proposals that were cancelled, were dropped or timed out. */
   failed: number;
 
   constructor(options: {
@@ -75,15 +80,15 @@ export class Proposer {
     this.failed = 0;
   }
 
-  /** Requests that wait. */
+  /** The number of pending requests. */
   get pending(): number {
     return this.#pending.size;
   }
 
   /**
-   * Proposes the encoded request, on behalf of `identity`: undefined without authentication. `request` is copied before
-   * this returns, unless it was allocated with headroom (`base/memory/headroom.ts`): then it becomes the log entry in
-   * place, and must not be changed. `waiting` is settled once, maybe in this turn with a refusal.
+   * Proposes the encoded request on behalf of `identity`, which is undefined without authentication. `request` is
+   * copied before this returns, unless it was allocated with headroom (`headroom.ts`): then its buffer becomes the log
+   * entry, and must not be modified. `waiting` is settled exactly once, synchronously if the request is rejected.
    */
   propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: PendingRequest): void {
     const refusal = this.#refusal(field) ?? this.#lagRefusal(field);
@@ -100,7 +105,8 @@ export class Proposer {
     const nowMs = this.#clock.now();
     this.#pending.add(suffix, nowMs, waiting, field);
     waiting.span?.event("Send raft proposal");
-    // Only clients send these. The member's own requests, such as checkpoints of leases, rely on their order.
+    // Only puts and transactions, which come from clients, go through the windows. The member's own requests, such as
+    // lease checkpoints, must stay in order.
     const isWrite = field === RequestField.Put || field === RequestField.Txn;
     const isLarge = data.length > SMALL_SHARE * this.#windowBytes;
     if (isWrite && this.#mediumWrites.isEmpty && this.#largeWrites.isEmpty)
@@ -117,7 +123,7 @@ export class Proposer {
       this.#pending.fail(suffix, nowMs, etcdError("RequestTooManyRequests"));
   }
 
-  /** Entries were applied: writes that wait may have room now. */
+  /** Call after entries were applied: the windows may now have space for waiting writes. */
   applied(): void {
     const nowMs = this.#clock.now();
     this.#baseDelay.advance(nowMs, this.#pending);
@@ -131,7 +137,7 @@ export class Proposer {
     return this.#applyLag() > lagMax ? etcdError("RequestTooManyRequests") : undefined;
   }
 
-  /** As {@link propose}, for callers off the hot path. Rejects with EtcdError. */
+  /** The promise form of {@link propose}, for callers off the hot path. Rejects with EtcdError. */
   request(
     field: RequestField,
     request: Uint8Array,
@@ -151,8 +157,8 @@ export class Proposer {
   }
 
   /**
-   * For a follower's copy, past all limits and refusals. The requests enter the log together and in order, or not at
-   * all. Rejects with the first error, once all have ended.
+   * Proposes the writes that --follow copies from another cluster, bypassing all limits and checks. The requests enter
+   * the log together and in order, or not at all. Once all have finished, rejects with the first error, if any.
    */
   requestAll(requests: readonly LogRequest[], identity: AuthInfo | undefined): Promise<void> {
     const nowMs = this.#clock.now();
@@ -173,7 +179,7 @@ export class Proposer {
     });
   }
 
-  /** Proposes a change of the membership; resolves once raft knows that it is applied. Rejects with EtcdError. */
+  /** Proposes a membership change. Resolves once Raft knows that the change is applied. Rejects with EtcdError. */
   changeMembership(change: Omit<ConfChange, "id">, call?: AskingCall): Promise<void> {
     const refusal = this.#refusal(0);
     if (refusal !== undefined) return Promise.reject(refusal);
@@ -187,20 +193,20 @@ export class Proposer {
     });
   }
 
-  /** For the driver: a request that is no longer worth proposing ends here. Returns whether it did. */
+  /** Cancels a queued request if its caller no longer waits. Returns true if the request must not be proposed. */
   cancelIfUnwanted(suffix: number): boolean {
     if (this.#pending.isWorthProposing(suffix)) return false;
     if (this.#pending.fail(suffix, this.#clock.now(), etcdError("Canceled"))) this.failed++;
     return true;
   }
 
-  /** For the driver: raft did not take the proposal. */
+  /** Fails a request whose proposal Raft has dropped. Called by the driver. */
   dropped(suffix: number): void {
     this.failed++;
     this.#pending.take(suffix)?.request.settle(undefined, textError(GrpcCode.Unknown, "raft proposal dropped"));
   }
 
-  /** Time passes: gives up on requests that waited too long. */
+  /** Fails the requests that have timed out. Call at every tick. */
   tick(errorFor: (startMs: number) => EtcdError): void {
     const nowMs = this.#clock.now();
     this.failed += this.#pending.expire(nowMs, errorFor);
@@ -210,30 +216,31 @@ export class Proposer {
 }
 
 /**
- * How long a write takes that has no large ones ahead of it: the round trip between members, and their syncs. One write
- * is timed at a time.
+ * Measures the base delay: the latency of a write with no large writes ahead of it, which is the round trip between
+ * members plus their fsyncs. Only one write is timed at a time.
  */
 class BaseDelay {
   #ms: number | undefined;
   #timed: { readonly suffix: number; readonly sinceMs: number; readonly isLarge: boolean } | undefined;
 
-  /** 0 until a write has ended. */
+  /** The base delay in milliseconds, or 0 until the first timed write has finished. */
   get ms(): number {
     return this.#ms ?? 0;
   }
 
-  /** A write is proposed while no large one is in flight. */
+  /** Starts timing this write, unless another write is being timed. Call only while no large write is in flight. */
   proposed(suffix: number, nowMs: number, isLarge: boolean): void {
     this.#timed ??= { suffix, sinceMs: nowMs, isLarge };
   }
 
-  /** Requests may have ended. */
+  /** Updates the delay if the timed write is no longer pending. */
   advance(nowMs: number, pending: { has(suffix: number): boolean }): void {
     const timed = this.#timed;
     if (timed === undefined || pending.has(timed.suffix)) return;
     this.#timed = undefined;
     const tookMs = Math.max(1, nowMs - timed.sinceMs);
-    // One stall says little, and a large write may only have been slow because it is large.
+    // A small write can at most double the estimate, since one stall means little. A large write can only lower the
+    // estimate, since its size may be why it was slow.
     this.#ms = Math.min(tookMs, (this.#ms ?? tookMs) * (timed.isLarge ? 1 : 2));
   }
 }

@@ -1,14 +1,15 @@
 /**
- * Drives one raft node: gathers the proposals and messages of a turn, takes what raft is ready with, and hands it on:
- * messages to the transport, entries to the log on disk, committed entries to the applier (etcd
- * server/etcdserver/raft.go, with raft's asynchronous storage writes: followers are sent to while our own disk still
- * writes, thesis 10.2.1).
+ * Drives one Raft node. It collects the proposals and messages of one event-loop iteration, and then processes Raft's
+ * Ready: messages go to the transport, new entries to the WAL, and committed entries to the apply loop (etcd
+ * server/etcdserver/raft.go). Storage writes are asynchronous, so a leader replicates to its followers while its own
+ * disk is still writing (Raft thesis, section 10.2.1).
  *
  * Invariants:
- * - What raft lets us say only after a write (votes, append responses) leaves only after that write is durable.
- * - Committed entries are applied once, in order, and only those that are durable here (raft holds back the rest).
- * - The leader of two voters neither applies nor tells of the other one's removal before its commit index is durable.
- * - Nothing of raft is called from inside raft: callbacks are scheduled through `schedule`.
+ * - A response that depends on a write (a vote, an append response) is sent only after that write is durable.
+ * - Committed entries are applied once, in order, and only when they are durable locally (Raft holds back the rest).
+ * - The leader of two voters neither applies nor announces the other voter's removal before the commit index is
+ *   durable.
+ * - Raft is never re-entered: work that follows from a callback is deferred with `schedule`.
  */
 import { assert } from "../../../base/assert.ts";
 import type { RawNode } from "../../../core/raft/raw-node.ts";
@@ -33,8 +34,8 @@ import { RaftOutbox } from "./raft-outbox.ts";
 import { SplitVote } from "./split-vote.ts";
 
 /**
- * Raft hands out about a megabyte of committed entries, and the next as soon as these are applied. A follower may be
- * hundreds behind.
+ * Limits the applying done in one event-loop iteration. Raft returns committed entries in batches of about a megabyte,
+ * each as soon as the previous batch is applied, and a follower may be hundreds of batches behind.
  */
 const APPLIED_BATCHES_PER_TURN = 4;
 
@@ -42,21 +43,18 @@ export interface RaftTransport {
   send(messages: readonly Message[]): void;
 }
 
-/** What the owner does with raft's output. */
+/** The callbacks that receive Raft's output. */
 export interface RaftConsumer extends LogConsumer, ProposalOwner {
-  /** A turn of the loop begins: the time to ask raft for read indexes. */
+  /** Called each time the driver runs, before it processes Raft's Ready. This is when to send ReadIndex requests. */
   turn(): void;
-  /**
-   * True while the leader that this member knows may have been followed by another, or was removed: proposals wait
-   * until it knows.
-   */
+  /** True while the known leader may have been replaced, or was removed. Proposals stay queued during that time. */
   isInDoubt(): boolean;
-  /** Applies in order; calls `done`, in this or a later turn, when everything is applied. */
+  /** Applies committed entries in order. Calls `done`, synchronously or later, when all of them are applied. */
   applyEntries(entries: readonly Entry[], done: () => void): void;
   readState(context: Uint8Array, index: number): void;
-  /** Leader, term or role changed. `leader` is NONE while there is none. */
+  /** Called when the leader or this member's role has changed. `leader` is NONE if no leader is known. */
   softState(state: { leader: bigint; isLeader: boolean }): void;
-  /** The disk failed: nothing may be acknowledged any more. */
+  /** Called when the disk has failed or Raft has thrown. Nothing may be acknowledged after that. */
   fatal(error: unknown): void;
 }
 
@@ -73,12 +71,14 @@ export class RaftDriver {
   readonly #splitVote: SplitVote;
   readonly #barrier: CommitBarrier;
   #scheduled: boolean;
-  /** In `onTurn`, which looks at raft again before it ends. */
+  /**
+   * True while `#onTurn` runs. It checks Raft for a new Ready before it returns, so no further run needs scheduling.
+   */
   #turning: boolean;
   #stopped: boolean;
   #leader: bigint;
   #lastTickMs: number;
-  /** The newest answer of our own log that raft was told. */
+  /** The newest MsgStorageAppendResp that was passed to Raft. */
   #logAnswer: Message | undefined;
 
   constructor(options: {
@@ -89,7 +89,7 @@ export class RaftDriver {
     transport: RaftTransport;
     consumer: RaftConsumer;
     hardState: HardState;
-    /** Bytes of entries that are not applied, beyond which a member takes no more. */
+    /** The limit on the bytes of unapplied entries. Above it, the member accepts no more entries. */
     backlogBytes: number;
   }) {
     this.#id = options.id;
@@ -102,7 +102,7 @@ export class RaftDriver {
     });
     this.#backlog = new Backlog(options.backlogBytes, () => {
       const { applied, hardState } = this.#node.basicStatus();
-      // A leader needs no further proposal to commit what it has: its term begins with an entry of its own.
+      // A leader can commit its whole log without further proposals, because its term starts with an entry of its own.
       const last = this.#node.leader === this.#id ? this.#node.lastIndex : hardState.commit;
       return this.#writes.isWriting || applied < last;
     });
@@ -133,43 +133,47 @@ export class RaftDriver {
     return this.#node;
   }
 
-  /** Clock time of the latest tick: a leader that has not ticked for long must not trust its leadership. */
+  /** The clock time of the latest tick. A leader that has not ticked for a long time must not trust its leadership. */
   get lastTickMs(): number {
     return this.#lastTickMs;
   }
 
-  /** For how long the disk has not ended a write that it was given, milliseconds. */
+  /** Returns how long the oldest unfinished WAL write has been waiting for the disk, in milliseconds. */
   writeStallMs(): number {
     return this.#writes.stallMs();
   }
 
-  /** So much waits to be applied that no more is taken. */
+  /** True while so many entries wait to be applied that no more are accepted. */
   get isBacklogFull(): boolean {
     return this.#backlog.refuses();
   }
 
   /**
-   * Queues a proposal for the end of this turn. It waits longer while there is no certain leader, while the leadership
-   * is handed over, and while this leader's backlog is full. `suffix`: the low bits of the request's ID
-   * (`request-id.ts`), by which the consumer is told if it is dropped.
+   * Queues a proposal until the end of this event-loop iteration. The proposal stays queued while the leader is unknown
+   * or in doubt, during a leadership transfer, and while this leader has too many unapplied entries. `suffix` is the
+   * low 48 bits of the request ID (`request-id.ts`), and is passed to the consumer if the proposal is dropped.
    */
   propose(data: Uint8Array, suffix: number, goesFirst = false): void {
     this.#proposals.add(data, suffix, goesFirst);
     this.schedule();
   }
 
-  /** As {@link propose}, for a change of the membership. */
+  /** Like {@link propose}, for a membership change. */
   proposeConfChange(change: ConfChange, suffix: number): void {
     this.#proposals.addConfChange(change, suffix);
     this.schedule();
   }
 
-  /** From the consumer's `turn` only: raft is looked at right after it. */
+  /**
+   * Requests a read index. Call only from the consumer's `turn()` callback, since this schedules no run of the driver.
+   */
   readIndex(context: Uint8Array): void {
     this.#node.readIndex(context);
   }
 
-  /** A message of a peer. Raft refuses some (from members it does not know, say); that is ordinary. */
+  /**
+   * Handles a message from a peer. It is normal for Raft to ignore some messages, such as those from unknown members.
+   */
   step(message: Message): void {
     if (this.#stopped) return;
     if (message.type === MessageType.MsgProp && (!this.#takesProposals || this.#proposals.mustWait(message))) {
@@ -177,8 +181,8 @@ export class RaftDriver {
       return;
     }
     if (message.type === MessageType.MsgApp && message.entries.length > 0 && this.isBacklogFull) return;
-    // What a peer sends can break an invariant, when this member lost its log say. Whoever called cannot stop the
-    // member.
+    // A peer's message can violate a Raft invariant, for example if this member has lost its log. The caller cannot
+    // stop the member, so the error is handled here.
     try {
       this.#node.step(message);
     } catch (error) {
@@ -191,8 +195,8 @@ export class RaftDriver {
 
   tick(): void {
     this.#lastTickMs = this.#clock.now();
-    // The time for an election does not run while our own disk writes: on a slow one, each would be given up before its
-    // votes are durable.
+    // Without a leader, the election timer pauses while the WAL is writing. Otherwise, on a slow disk, every election
+    // would time out before its votes are durable.
     if (this.#node.leader !== NONE || !this.#writes.isWriting) this.#node.tick();
     else this.#splitVote.waitedForDisk();
     this.#outbox.tick();
@@ -201,8 +205,8 @@ export class RaftDriver {
   }
 
   /**
-   * A tick for which no time has passed (`election-ticks.ts`). It counts also while the log is written, as it often is
-   * at a start.
+   * An extra tick that advances the election timer (`election-ticks.ts`). Unlike `tick()`, it also counts while the WAL
+   * is writing, which is common during startup.
    */
   skipTick(): void {
     this.#node.tick();
@@ -223,14 +227,14 @@ export class RaftDriver {
     this.schedule();
   }
 
-  /** Messages to this member do not arrive. */
+  /** Reports to Raft that messages to member `id` do not arrive. */
   reportUnreachable(id: bigint): void {
     if (this.#stopped) return;
     this.#node.reportUnreachable(id);
     this.schedule();
   }
 
-  /** What became of the snapshot that this member was sent. */
+  /** Reports to Raft whether the snapshot for member `id` was delivered. */
   reportSnapshot(id: bigint, status: "finish" | "failure"): void {
     if (this.#stopped) return;
     this.#node.reportSnapshot(id, status);
@@ -250,13 +254,13 @@ export class RaftDriver {
     this.#proposals.clear();
   }
 
-  /** Raft or the log is broken: nothing more is done with them. */
+  /** Stops the driver after a fatal error in Raft or the WAL, and reports the error. */
   #fail(error: unknown): void {
     this.stop();
     this.#consumer.fatal(error);
   }
 
-  /** Looks at raft at the end of this turn. */
+  /** Schedules the processing of Raft's Ready for the end of this event-loop iteration. */
   schedule(): void {
     if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;
@@ -277,9 +281,9 @@ export class RaftDriver {
   };
 
   /**
-   * Raft drops proposals otherwise, or loses them to a newer leader. Raft may have lost its leader in this turn, or
-   * found one of which the consumer has yet to hear: it cannot know then whether that one is still there. A leader with
-   * too much to apply has no memory for them.
+   * True if proposals may be passed to Raft now. Without a stable leader, Raft would drop them or a newer leader would
+   * overwrite them. Raft's leader must also be the one last reported to the consumer, or `isInDoubt()` would judge the
+   * wrong member. A leader with too many unapplied entries has no memory for more proposals.
    */
   get #takesProposals(): boolean {
     const { leader, isTransferring } = this.#node;
@@ -287,7 +291,7 @@ export class RaftDriver {
     return leader !== NONE && leader === this.#leader && !isTransferring && !this.#consumer.isInDoubt();
   }
 
-  /** True when it had entries to apply. */
+  /** Processes one Ready. Returns true if it had committed entries to apply. */
   #processReady(): boolean {
     const ready = this.#node.ready();
     const wasLeader = this.#leader === this.#id;
@@ -307,7 +311,7 @@ export class RaftDriver {
       else if (this.#barrier.letsPass(message)) this.#transport.send([{ ...message, commit: 0 }]);
       else this.#outbox.add(message);
     }
-    // First, as the others' disks are further away than ours, and applying takes its time.
+    // Send first, because the followers' writes need a network round trip, and applying takes time.
     this.#sendOutbox();
     for (const message of work) {
       if (message.to === LOCAL_APPEND_THREAD) this.#append(message);
@@ -334,12 +338,16 @@ export class RaftDriver {
     this.#consumer.applyEntries(message.entries, () => {
       this.#backlog.applied(message.entries);
       this.#deliver(message.responses);
-      // A change of the membership may have waited for this, or proposals for a shorter backlog.
+      // Queued proposals may have waited for this batch: for a membership change to be applied, or for fewer unapplied
+      // entries.
       if (!this.#proposals.isEmpty) this.schedule();
     });
   }
 
-  /** What raft wanted said once the work was done: to itself at once, to others through the transport. */
+  /**
+   * Delivers the responses that Raft attached to a finished append or apply. Those for this member are stepped at once,
+   * and those for peers go to the outbox.
+   */
   #deliver(responses: readonly Message[], isCommitOnly = false): void {
     if (this.#stopped) return;
     for (const response of responses) {
@@ -351,9 +359,9 @@ export class RaftDriver {
   }
 
   /**
-   * Raft hears once of each entry that is durable. While a write goes on, everything behind it vouches for the same
-   * entry again, and raft would log each repetition, ten and more a second under load. What is dropped here raft would
-   * pass over: within one term, entries of one term are not replaced.
+   * Passes a local response to Raft, dropping a repeated MsgStorageAppendResp. While one write is in progress, every
+   * later write acknowledges the same entry again, and Raft would log each repetition: ten or more a second under load.
+   * Raft would ignore the dropped responses anyway, because entries are never replaced within one term.
    */
   #stepOwn(response: Message): void {
     if (response.type === MessageType.MsgStorageAppendResp) {

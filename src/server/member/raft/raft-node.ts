@@ -1,4 +1,4 @@
-/** The raft node of a member, with etcd's settings (etcd server/etcdserver/bootstrap.go, raftConfig). */
+/** Creates a member's Raft node with etcd's settings (etcd server/etcdserver/bootstrap.go, raftConfig). */
 import { assert } from "../../../base/assert.ts";
 import type { OlderEntries } from "../../../core/raft/older-entries.ts";
 import { RawNode } from "../../../core/raft/raw-node.ts";
@@ -11,7 +11,10 @@ import type { BootstrappedRaft } from "../bootstrap/bootstrap.ts";
 
 const MAX_SIZE_PER_MESSAGE = 1024 * 1024;
 const MAX_INFLIGHT_MESSAGES = 512;
-/** What is in flight must fit into a stream's queue, or the excess is dropped and sent again. 500 MB/s at 100 ms. */
+/**
+ * The in-flight entries must fit into a peer stream's queue, or the excess is dropped and resent. This limit allows 500
+ * MB/s at a round trip of 100 ms.
+ */
 const INFLIGHT_BYTES_MAX = (3 / 4) * STREAM_QUEUE_BYTES_MAX;
 
 export function createRaftNode(
@@ -37,7 +40,8 @@ export function createRaftNode(
     asyncStorageWrites: true,
     maxSizePerMsg: MAX_SIZE_PER_MESSAGE,
     maxInflightMsgs: MAX_INFLIGHT_MESSAGES,
-    // DIVERGES: etcd has no such bound. A follower like this member would pass over more (`backlog.ts`).
+    // DIVERGES: etcd does not limit the in-flight bytes. An etcd-ts follower with the same memory would drop anything
+    // beyond this limit (`backlog.ts`).
     maxInflightBytes: Math.max(MAX_SIZE_PER_MESSAGE, Math.min(config.catchupBytes, INFLIGHT_BYTES_MAX)),
     inflightEntryBytes: ENTRY_OVERHEAD_BYTES,
     checkQuorum: true,

@@ -1,27 +1,27 @@
 /**
- * Raft's messages to other members, gathered until they leave in one write per member. What says the same as a later
- * message, or less, is joined with it: under load a leader makes three appends for a follower in one turn of the loop,
- * and the follower as many acknowledgements.
+ * Collects Raft's outgoing messages, so that each peer gets them in one write, and merges redundant messages. Under
+ * load a leader produces three appends per follower in one event-loop iteration, and the follower as many
+ * acknowledgements.
  *
- * A receiver cannot tell the result from the messages one by one, except that some were slow:
- * - appends that continue each other are one append with the entries of both and the newer commit index
- * - an acknowledgement vouches for everything before it, so the newest is enough
- * - of heartbeats and their answers the newest counts, as the reads that it names include the earlier ones
+ * To the receiver, the result looks like the original messages with some of them delayed:
+ * - Consecutive appends become one append with the entries of both and the newer commit index.
+ * - An acknowledgement implies all earlier ones, so only the newest is sent.
+ * - Only the newest heartbeat or heartbeat response is sent, since its ReadIndex context covers the earlier reads too.
  *
- * An acknowledgement that repeats the one before it (the answer to an append that only moved the commit index) waits
- * for company: it leaves with the next message to that member, at the latest with the next tick.
+ * An acknowledgement that repeats the previous one (the response to an append that only advanced the commit index) is
+ * deferred. It is sent with the next message to that peer, or at the next tick at the latest.
  */
 import { payloadsSize } from "../../../core/raft/entry-size.ts";
 import { type Message, MessageType } from "../../../core/raft/types.ts";
 
-/** What raft's own appends carry at most (etcd maxSizePerMsg). */
+/** The size limit of a merged append, the same as for Raft's own appends (etcd maxSizePerMsg). */
 const JOINED_BYTES_MAX = 1024 * 1024;
 
 export class RaftOutbox {
   #messages: Message[];
   /** The newest acknowledgement to each member. */
   readonly #acknowledged: Map<bigint, Message>;
-  /** Members to whom it is to be repeated. */
+  /** The members for which a repeat of the newest acknowledgement is deferred. */
   readonly #repeats: Set<bigint>;
 
   constructor() {
@@ -53,7 +53,9 @@ export class RaftOutbox {
     messages.push(message);
   }
 
-  /** The answer to an append that only moved the commit index: it waits when it says nothing new. */
+  /**
+   * Adds the response to an append that only advanced the commit index. It is deferred if it acknowledges nothing new.
+   */
   addCommitAnswer(message: Message): void {
     const before = this.#acknowledged.get(message.to);
     const isRepeated =
@@ -66,13 +68,13 @@ export class RaftOutbox {
     else this.add(message);
   }
 
-  /** Time passes: what waits for company has waited long enough. */
+  /** Queues all deferred acknowledgements for sending. Call at every tick. */
   tick(): void {
     for (const to of this.#repeats) this.#messages.push(this.#acknowledged.get(to)!);
     this.#repeats.clear();
   }
 
-  /** All that is to leave now; none of it is left. */
+  /** Removes and returns the messages to send now. */
   take(): readonly Message[] {
     const messages = this.#messages;
     if (messages.length === 0) return messages;
@@ -86,7 +88,7 @@ export class RaftOutbox {
   }
 }
 
-/** One message that does what both do; undefined: there is none. Both are of one type and term and go to one member. */
+/** Merges two messages with the same type, term and recipient. Returns undefined if they cannot be merged. */
 function join(earlier: Message, later: Message): Message | undefined {
   switch (later.type) {
     case MessageType.MsgApp:
@@ -95,7 +97,7 @@ function join(earlier: Message, later: Message): Message | undefined {
       return earlier.reject || later.reject || later.index < earlier.index ? undefined : later;
     case MessageType.MsgHeartbeat:
     case MessageType.MsgHeartbeatResp:
-      // One without a context confirms no read.
+      // A heartbeat or response without a context confirms no read, so it cannot replace one that has a context.
       return later.context.length === 0 && earlier.context.length > 0 ? undefined : later;
     default:
       return undefined;

@@ -1,17 +1,21 @@
 /**
- * Linearizable reads: all reads that arrive while a round is under way share the next one (etcd
- * server/etcdserver/read). A round asks raft for a read index and ends when that index is applied here. It is repeated
- * every 500 ms, sent again at the first commit of a term and to another leader, and fails with Timeout after the
- * request timeout. DIVERGES: etcd fails it with LeaderChanged when another leader appears (ADR 0033).
+ * Batches linearizable reads into ReadIndex rounds: all reads that arrive during one round share the next (etcd
+ * server/etcdserver/read). A round requests a read index from Raft, and finishes when this member has applied that
+ * index. The request is resent every 500 ms, at the first commit of a term, and when the leader changes. The round
+ * fails with Timeout after the request timeout.
+ * DIVERGES: etcd fails the round with LeaderChanged when the leader changes (ADR 0033).
  *
- * The class decides; its owner carries messages: `takeRequest()` gives the context to hand to raft.
+ * This class does no I/O. Its owner calls `takeRequest()` and passes the request to Raft.
  */
 
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import { uint64Bytes } from "../../../base/uint64.ts";
 import type { AskingCall } from "./pending-requests.ts";
 
-/** Called once: undefined when the read may be served from the applied state now, or when its call is cancelled. */
+/**
+ * Called once per read. `error` is undefined if the read may now be served from the applied state, and also if the
+ * client's call was cancelled.
+ */
 export type ReadWaiter = (error: EtcdError | undefined) => void;
 
 interface WaitingRead {
@@ -19,7 +23,7 @@ interface WaitingRead {
   readonly call: AskingCall | undefined;
 }
 
-/** Raft is asked again when it has not answered for this long. */
+/** A ReadIndex request is resent after this long without a response. */
 export const RETRY_MS = 500;
 
 export interface ReadIndexCounters {
@@ -33,14 +37,14 @@ export class ReadIndexRounds {
   readonly counters: ReadIndexCounters;
   /** Reads that wait for the next round. */
   #queued: WaitingRead[];
-  /** Reads of the round under way. */
+  /** The reads of the current round. */
   #current: WaitingRead[];
   #requestIds: Set<number>;
-  /** Set when raft must be asked (again). */
+  /** True if a ReadIndex request must be sent or resent. */
   #mustSend: boolean;
   #startMs: number;
   #sentMs: number;
-  /** Index that must be applied before the round ends; -1 while raft has not answered. */
+  /** The index that must be applied before the round finishes, or -1 until Raft has responded. */
   #confirmedIndex: number;
 
   constructor(options: { timeoutMs: number; nextId: () => number }) {
@@ -64,7 +68,9 @@ export class ReadIndexRounds {
     this.#queued.push({ waiter, call });
   }
 
-  /** Starts a round if one is due and returns the ID to ask raft with, or -1 when there is nothing to ask. */
+  /**
+   * Starts a round if one is due. Returns the ID of the ReadIndex request to send, or -1 if there is nothing to send.
+   */
   takeRequest(nowMs: number): number {
     if (this.#current.length === 0) {
       if (this.#queued.length === 0) return -1;
@@ -83,7 +89,7 @@ export class ReadIndexRounds {
     return id;
   }
 
-  /** Raft's answer. Returns false for an answer to an older round (counted as slow). */
+  /** Records Raft's ReadIndex response. Returns false for a response to an older round, which is counted as slow. */
   confirm(id: number, index: number): boolean {
     if (this.#current.length === 0 || this.#confirmedIndex >= 0) return true;
     if (!this.#requestIds.has(id)) {
@@ -94,14 +100,17 @@ export class ReadIndexRounds {
     return true;
   }
 
-  /** Ends the round when its index is applied. Returns true when reads were released (a next round may be due). */
+  /**
+   * Finishes the round if its index is applied. Returns true if reads were released, in which case a new round may be
+   * due.
+   */
   applied(appliedIndex: number): boolean {
     if (this.#confirmedIndex < 0 || appliedIndex < this.#confirmedIndex) return false;
     this.#finish(undefined);
     return true;
   }
 
-  /** A new leader: answers on the way are worthless. */
+  /** Marks the request for resending, since no response can be expected from the old leader. */
   leaderChanged(): void {
     if (this.#current.length === 0 || this.#confirmedIndex >= 0) return;
     this.counters.readIndexesFailed++;
@@ -113,10 +122,11 @@ export class ReadIndexRounds {
   }
 
   /**
-   * Time passes: repeats or gives up, and says which of the two. The owner should look for a request to send then.
+   * Retries or times out the current round if that is due, and returns which it did. The owner should then call
+   * `takeRequest()`.
    *
-   * A confirmed round waits for its entries as long as somebody leads. DIVERGES: not longer. In a member that was cut
-   * off between the two, etcd's reads wait until it is connected again.
+   * Once a round has its read index, it waits for the entries without a timeout, but only while there is a leader.
+   * DIVERGES: if a member is partitioned after it got the read index, etcd's reads wait until it reconnects.
    */
   tick(nowMs: number, hasLeader: boolean): "retrying" | "timed out" | undefined {
     const isConfirmed = this.#confirmedIndex >= 0;
@@ -132,7 +142,8 @@ export class ReadIndexRounds {
   }
 
   /**
-   * Lets go the reads whose clients have gone: while the storage stands still a round does not end, and others come.
+   * Releases the reads whose calls were cancelled. While the disk is stalled no round finishes, and reads would pile
+   * up.
    */
   dropCancelled(): void {
     const cancelled: WaitingRead[] = [];
@@ -142,7 +153,7 @@ export class ReadIndexRounds {
       return false;
     };
     this.#queued = this.#queued.filter(isWanted);
-    // One stays, and the round with it: raft's answer is on its way.
+    // Keep the first read, so that the round stays active: Raft's response is still to come.
     this.#current = this.#current.filter((read, i) => i === 0 || isWanted(read));
     for (const { waiter } of cancelled) waiter(undefined);
   }
@@ -164,12 +175,13 @@ export class ReadIndexRounds {
 }
 
 /**
- * Read index requests carry their whole ID as 8 bytes, as etcd's do. The member's part matters to a leader of etcd 3.6
- * or older, which tells reads apart by these bytes alone: of two equal ones it drops the second, or confirms it by late
- * answers to the heartbeats for the first.
+ * Encodes a request ID as the 8-byte context of a ReadIndex request, as etcd does. The member ID prefix matters to a
+ * leader running etcd 3.6 or older, which identifies reads by the context alone. Given two equal contexts, such a
+ * leader drops the second read, or confirms it with late heartbeat responses that were meant for the first.
  */
 export function readContext(id: bigint): Uint8Array {
-  // No DataView or subarray, here and below: they move so small an array off the heap, at ten times the cost.
+  // Avoid DataView and subarray, here and in `readContextId`: they make V8 move a small array off the heap, at ten
+  // times the cost.
   const context = uint64Bytes(Number(BigInt.asUintN(48, id)));
   const memberPart = Number(id >> 48n);
   context[0] = memberPart >>> 8;
@@ -177,7 +189,7 @@ export function readContext(id: bigint): Uint8Array {
   return context;
 }
 
-/** The suffix of the ID in a context; -1 when it holds no ID. */
+/** Returns the low 48 bits of the request ID in a ReadIndex context, or -1 if the context holds no ID. */
 export function readContextId(context: Uint8Array): number {
   if (context.length !== 8) return -1;
   let suffix = 0;

@@ -1,11 +1,12 @@
 /**
- * Two members that stand for election within the same few milliseconds vote for themselves and win nothing. Raft lets
- * both wait a whole election timeout and a random part of another; with three members, one of them down, that is a
- * cluster without a leader for three timeouts. A candidate that was refused a vote stands again sooner, once in a time
- * without a leader: should the reason be another one (a newer log), the others get their turn.
+ * Shortens the recovery from a split vote. Two members that campaign within the same few milliseconds vote for
+ * themselves, and neither wins. Raft makes both wait for a full election timeout plus a random part of another. With
+ * three members and one of them down, the cluster then has no leader for three timeouts. Here a candidate whose vote
+ * request is rejected campaigns again sooner. It does so only once per leaderless period, so that other members get
+ * their chance if the rejection had another cause (the voter has a newer log).
  *
- * A third member may be writing the vote that decides. Its disk is taken to be like ours: it is given twice the time
- * that we have waited for our own.
+ * A third member may still be writing the deciding vote. Its disk is assumed to be as fast as the local disk, so it is
+ * given twice the time that this member has waited for its own writes.
  */
 import type { RawNode } from "../../../core/raft/raw-node.ts";
 import { type Message, MessageType } from "../../../core/raft/types.ts";
@@ -13,7 +14,7 @@ import { type Message, MessageType } from "../../../core/raft/types.ts";
 export class SplitVote {
   readonly #node: RawNode;
   #stoodAgain: boolean;
-  /** Ticks that met a write of our own log, in this time without a leader. */
+  /** The number of ticks in this leaderless period at which a local WAL write was in progress. */
   #writeTicks: number;
 
   constructor(node: RawNode) {
@@ -31,7 +32,7 @@ export class SplitVote {
     this.#writeTicks++;
   }
 
-  /** To be called when raft has taken a message of a peer. */
+  /** Call after Raft has stepped a message from a peer. */
   stepped(message: Message): void {
     if (message.type !== MessageType.MsgVoteResp || !message.reject || this.#stoodAgain) return;
     this.#stoodAgain = this.#node.standAgainSoon(2 * this.#writeTicks);

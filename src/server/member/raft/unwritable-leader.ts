@@ -1,21 +1,26 @@
 /**
- * A leader whose disk takes no writes hands its leadership over: it can neither make durable nor apply what it
- * proposes, and its clients wait. So does one whose disk is damaged, but not to a voter that is damaged too.
- * DIVERGES: etcd's leader stays, as heartbeats need no disk (ADR 0032).
+ * Makes a leader transfer its leadership when its disk is full or stalled. Such a leader can neither persist nor apply
+ * its proposals, so its clients would wait. A leader with a damaged disk also transfers, but not to a voter that is
+ * damaged too.
+ * DIVERGES: etcd's leader stays, since heartbeats need no disk (ADR 0032).
  *
- * The database may be on another disk than the log. It is given more time: a commit writes much more, and nobody waits
- * for it until the backlog is full.
+ * The database may be on a different disk than the WAL, and gets a longer timeout: its commits are much larger, and no
+ * request waits for them until the backlog of unapplied entries is full.
  *
- * Each voter is asked once until the disk is well again, or others have led for a minute, so that members on one full
- * disk do not pass the leadership round. A database that is too slow for the writes is well when it has kept up for a
- * minute, not after each commit. One that then stands still asks all anew. While a write of the log stands still only
- * those are asked that have written more, either all that they were sent or something since the last tick: members
- * whose disks stand still together gain nothing by an election, which has to be written too. Nor do those whose disks
- * are all slow, and each new leader prolongs all leases: until a write has lasted for the request timeout, nobody is
- * asked who was late within that time.
+ * These rules keep the leadership from circulating among members that have the same problem, such as a shared full
+ * disk:
+ * - Each voter is tried once. The list of tried voters is reset when the disk recovers, when this member has been a
+ *   follower for a minute, and when a stall first reaches the request timeout.
+ * - A database that is too slow for the write load counts as recovered after keeping up for a minute, not after each
+ *   commit.
+ * - During a WAL stall, a voter is tried only if it has written more than the leader, and has either written all it was
+ *   sent or made progress since the last tick. If all disks are stalled, an election gains nothing, and needs disk
+ *   writes itself.
+ * - Until a WAL stall reaches the request timeout, no voter is tried that was itself slow within that time. If all
+ *   disks are slow, a transfer gains nothing, and every new leader extends all leases.
  *
- * A follower whose disk stands still has nothing to hand over, but says so as the leader does: its own requests fail
- * for no other reason.
+ * A follower with a stalled disk has nothing to transfer. It logs the same stall warning, to explain why its requests
+ * fail.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
@@ -32,19 +37,22 @@ export type UnwritableLeaderHost = SuccessorHost &
     "config" | "damage" | "isLeader" | "logger" | "misplacement" | "outOfSpace" | "transferLeader" | "voterDisks"
   >;
 
-/** After so long as a follower, or with a database that keeps up, a member asks all voters anew. */
+/**
+ * The list of tried voters is reset after this long as a follower, and is kept until the database has kept up for this
+ * long.
+ */
 const FORGET_TRIED_MS = 60_000;
 
 export class UnwritableLeader {
   readonly #member: UnwritableLeaderHost;
   readonly #tried: Set<bigint>;
-  /** While a write stands still: what each member had written at the last tick. */
+  /** During a WAL stall: each member's match index at the last tick. */
   #written: Map<bigint, number>;
   readonly #late: LateFollowers;
   readonly #toldStalls: Set<string>;
-  /** Since it last led, as counted by ticks. */
+  /** The time since this member last led, counted in ticks. */
   #followedMs: number;
-  /** Since its database last held up proposals, likewise. */
+  /** The time since a slow database commit last delayed proposals, counted in ticks. */
   #keptUpMs: number;
 
   constructor(member: UnwritableLeaderHost) {
@@ -57,7 +65,7 @@ export class UnwritableLeader {
     this.#keptUpMs = Number.POSITIVE_INFINITY;
   }
 
-  /** To be called at every tick of raft. `writeStallMs`: for how long the disk has not ended a write of the log. */
+  /** Call at every Raft tick. `writeStallMs` is how long the oldest unfinished WAL write has been waiting. */
   tick(writeStallMs: number, isBacklogFull: boolean): void {
     const member = this.#member;
     const commitStallMs = member.state.backend.stallMs();
@@ -79,10 +87,11 @@ export class UnwritableLeader {
       this.#written.clear();
       return;
     }
-    // A voter that comes back is asked anew: damaged members may have had to lead without it.
+    // Try a voter again after it reconnects: a damaged member may have had to lead only because that voter was down.
     if (isDamaged)
       for (const id of this.#tried) if (member.peers.activeSinceMs(id) === undefined) this.#tried.delete(id);
-    // Raft gives a transfer up after an election timeout; until then another one would only begin it anew.
+    // Raft aborts a transfer after an election timeout. Starting another transfer before that would only reset the
+    // timer.
     if (!member.isLeader || member.node.basicStatus().leadTransferee !== NONE) return;
     const isOnlyDamaged = !(isLogStalled || isDatabaseStalled || isUnwritable);
     const leftOut = isLogStalled && !refusesWrites ? this.#leftOut(writeStallMs) : this.#tried;
@@ -103,8 +112,8 @@ export class UnwritableLeader {
   }
 
   /**
-   * Once, when requests begin to run out of time, and all voters may be asked anew; how long the write took is logged
-   * at its end.
+   * Logs one warning when a stall reaches the request timeout, and resets the list of tried voters. The duration of the
+   * write is logged elsewhere, when the write finishes.
    */
   #noteStandstill(what: "log" | "database", stallMs: number): void {
     const { config, logger } = this.#member;
@@ -128,7 +137,7 @@ export class UnwritableLeader {
     const { commit } = node.basicStatus().hardState;
     const leftOut = new Set(this.#tried);
     node.withProgress(({ id, match, next, state }) => {
-      // If that is not committed, others stand still as well.
+      // If the follower's last entry is uncommitted, the disks of other members are stalled too.
       const hasWrittenAll = state === ProgressState.StateReplicate && match === next - 1 && match === commit;
       const isWriting = match > (before.get(id) ?? match);
       const isSlowToo = writeStallMs < patienceMs && this.#late.wasLate(id, patienceMs);
@@ -139,21 +148,24 @@ export class UnwritableLeader {
 }
 
 interface Follower {
-  /** The entry that it is timed by, and when that was first seen to be sent. */
+  /**
+   * The index of the entry whose acknowledgement is being timed. `sentMs` is the first tick at which it had been sent.
+   */
   index: number;
   sentMs: number;
   lateMs: number;
 }
 
 /**
- * Which followers have lately kept their leader waiting, as it sees from tick to tick. Where all disks are slow, one of
- * them has just ended a write whenever the leader's takes long; that does not make it the better leader.
+ * Tracks which followers were recently slow to acknowledge entries, sampled at each tick of the leader. If all disks
+ * are slow, some follower has always just finished a write while the leader's write is stalled. That does not make the
+ * follower a better leader.
  */
 export class LateFollowers {
-  /** A follower is late once it has left an entry unanswered for so long. */
+  /** A follower counts as late once it has left an entry unacknowledged for this long. */
   readonly #waitMsMax: number;
   readonly #followers: Map<bigint, Follower>;
-  /** As counted by ticks: a pause of the leader is nobody else's fault. */
+  /** The time, counted in ticks, so that a pause of the leader's process does not make followers look late. */
   #nowMs: number;
 
   constructor(waitMsMax: number) {
@@ -162,7 +174,7 @@ export class LateFollowers {
     this.#nowMs = 0;
   }
 
-  /** To be called at every tick, also while another member leads. */
+  /** Call at every tick, even while another member leads. */
   tick(node: RawNode, isLeader: boolean, tickMs: number): void {
     this.#nowMs += tickMs;
     if (!isLeader) {

@@ -1,4 +1,7 @@
-/** Connects the WAL with the members that lag: a leader serves them from it, and every member keeps what they need. */
+/**
+ * Uses the WAL to catch up lagging members. A leader sends them entries from its WAL, and every member keeps the
+ * segments that they need.
+ */
 import { payloadsSize } from "../../../core/raft/entry-size.ts";
 import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
 import { DEFAULT_CATCHUP_ENTRIES } from "../../config/member-config.ts";
@@ -16,10 +19,10 @@ export class WalCatchUp {
   readonly entries: WalEntries;
   readonly #member: Member;
   readonly #parts: Parts;
-  /** The largest size of the database since all members were last level. */
+  /** The peak size of the database since the last time that no member lagged. */
   #peakBytes: number;
 
-  /** `loaded`: Raft may go on with a follower that has waited for the disk. */
+  /** `loaded` is called when a WAL read has finished, so that Raft can resume replication to the waiting follower. */
   constructor(member: Member, parts: Parts, loaded: () => void) {
     const { raft, config, logger, metrics } = parts;
     this.#member = member;
@@ -55,7 +58,7 @@ export class WalCatchUp {
     this.entries.tick();
   }
 
-  /** How many segments a purge is to leave: --max-wals, or more for a member that lags. Rejects with FileError. */
+  /** Returns how many WAL segments a purge must keep: --max-wals, or more if a member lags. Rejects with FileError. */
   async segmentsToKeep(): Promise<number> {
     const { raft, config, metrics, fileSystem, dirs } = this.#parts;
     const segments = await raft.wal.history.segments();

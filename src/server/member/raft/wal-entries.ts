@@ -1,6 +1,7 @@
 /**
- * Gives the leader the entries that lagging followers need and that only the WAL still has (ADR 0066). It reads a few
- * spans ahead of each follower, in the thread pool. A segment that cannot be read costs that follower a snapshot.
+ * Supplies the leader with entries that lagging followers need and that are no longer in memory, by reading the WAL
+ * (ADR 0066). For each follower it reads ahead a few spans (runs of consecutive entries in a segment), in the thread
+ * pool. If a segment cannot be read, the follower gets a snapshot.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -13,9 +14,12 @@ import { bytesAfterSegmentOf, type CatchUpLimits, isWorthSending } from "./catch
 
 /** More than Linux's largest default TCP window (6 MiB), so distance limits a catch-up no more than it limits TCP. */
 const INFLIGHT_BYTES_MAX = 8 << 20;
-/** For each follower, being read or waiting to be sent. Node's pool has four threads, and the WAL's writes need one. */
+/**
+ * The number of spans per follower that are being read or wait to be sent. Node's thread pool has four threads, and the
+ * WAL's writes need one of them.
+ */
 const SPANS_AHEAD = 2;
-/** What was read for a follower is dropped after so many ticks without a request for it. */
+/** The entries read ahead for a follower are dropped after this many ticks without a request from Raft. */
 const IDLE_TICKS_MAX = 50;
 
 export interface WalEntriesParts {
@@ -24,13 +28,13 @@ export interface WalEntriesParts {
   readonly logger: Logger;
   limits(): CatchUpLimits;
   followsSnapshot(follower: bigint): boolean;
-  /** A read has ended, with or without success. */
+  /** Called when a read has finished, successfully or not. */
   loaded(): void;
-  /** These entries go to a follower. */
+  /** Called with the entries that are about to be sent to a follower. */
   sent(entries: readonly Entry[]): void;
 }
 
-/** Entries that are being read, or have been. */
+/** A range of entries from the WAL. `entries` is undefined until the read has finished. */
 interface Batch {
   readonly firstIndex: number;
   readonly lastIndex: number;
@@ -38,9 +42,9 @@ interface Batch {
 }
 
 interface Cursor {
-  /** Consecutive. */
+  /** The batches read ahead for the follower, in log order and without gaps. */
   batches: Batch[];
-  /** The `next` for which a search of older segments has ended without finding the entry. */
+  /** The follower's `next` index for which a search of older segments has failed. That search is not repeated. */
   unservedNext: number;
   idleTicks: number;
 }
@@ -50,7 +54,7 @@ export class WalEntries implements OlderEntries {
   readonly #parts: WalEntriesParts;
   readonly #cursors: Map<bigint, Cursor>;
   readonly #reads: Set<Promise<void>>;
-  /** The last entry that could not be read. */
+  /** The index of the last entry that could not be read. */
   #unreadableIndex: number;
   #isSearching: boolean;
   #isClosed: boolean;
@@ -65,7 +69,8 @@ export class WalEntries implements OlderEntries {
   }
 
   termBefore(follower: bigint, next: number): number | "loading" | "snapshot" {
-    // The log does not tell the whole history: a restored database has keys that no entry has put there.
+    // A follower with an empty log always gets a snapshot, because a restored database has keys that no entry has
+    // written.
     if (next === 1 || next <= this.#unreadableIndex) return "snapshot";
     const { history } = this.#parts;
     const cursor = this.#cursorOf(follower);
@@ -99,7 +104,7 @@ export class WalEntries implements OlderEntries {
       if (++cursor.idleTicks > IDLE_TICKS_MAX) this.#cursors.delete(follower);
   }
 
-  /** No file is open when this resolves. */
+  /** Waits for all reads in progress. No file is open once this resolves. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all(this.#reads);
@@ -118,7 +123,10 @@ export class WalEntries implements OlderEntries {
     return parts.followsSnapshot(follower) || isWorthSending({ entries, bytes }, parts.limits());
   }
 
-  /** Indexes the segments from before this start, back to the entry before `next`, unless a snapshot is cheaper. */
+  /**
+   * Indexes the segments that were written before this member started, back to the entry before `next`, unless a
+   * snapshot is cheaper.
+   */
   async #search(follower: bigint, next: number): Promise<void> {
     const { history } = this.#parts;
     const isMissing = (): boolean => history.index.termBefore(next) === undefined;
@@ -140,7 +148,8 @@ export class WalEntries implements OlderEntries {
       const index = (batches.at(-1)?.lastIndex ?? next - 1) + 1;
       const span = history.index.spanOf(index);
       if (span === undefined || index >= storage.firstIndex()) return;
-      // Later entries are in memory. They may not be durable yet, and another leader may replace them.
+      // Read only entries that are no longer in memory. Later entries may not be durable yet, and a new leader may
+      // overwrite them.
       const lastIndex = Math.min(span.lastIndex, storage.firstIndex() - 1);
       const batch: Batch = { firstIndex: span.firstIndex, lastIndex, entries: undefined };
       batches.push(batch);

@@ -1,37 +1,54 @@
 /**
- * How many bytes a full proposal window has in flight: as many as take four times as long as the least size. Where
- * writes wait for a slow sync or a distant member, more of them take no longer, and the size grows. Where a processor,
- * disk or link is saturated, it stays near four times the least.
+ * Adapts the size of a proposal window (`proposal-window.ts`), which is the bytes in flight. It aims for the size at
+ * which the latency is four times the latency at the minimum size. If writes wait for a slow fsync or a distant member,
+ * more writes in flight add no latency, so the window grows. If a CPU, disk or link is saturated, the window stays near
+ * four times the minimum.
  *
- * The least size follows the delay of single writes, so that a burst needs no rounds of growth at a distance either.
+ * The minimum size scales with the latency of a single write (the base delay), so that even with distant members a
+ * burst need not wait for the window to grow.
  *
- * Source: delay-based congestion control (TCP Vegas), with BBR's return to a small window to measure the delay anew.
+ * Source: delay-based congestion control (TCP Vegas), with BBR's periodic return to a small window to measure the delay
+ * again.
  */
 
-/** Well above two: a write waits for one sync or for two, however much is written. */
+/**
+ * The target latency, as a multiple of the latency at the minimum size. It is well above two, because a write waits for
+ * either one or two fsyncs regardless of the load.
+ */
 const DELAY_FACTOR = 4;
-/** Well within the time for which a proposal takes room. */
+/** The cap on the target latency. It is well below the time after which the window treats a proposal as lost. */
 const DELAY_MS_MAX = 1000;
-/** Times the least size. Both windows of a follower then fit into the queue of its stream to the leader, about. */
+/**
+ * The maximum size, as a multiple of `bytesMin`. At that size a follower's two windows (for medium and for large
+ * writes) roughly fit into the queue of its stream to the leader.
+ */
 const GROWTH_MAX = 16;
-/** After so many the size begins anew: the last measurement may have met a stall. */
+/**
+ * After this many measurement rounds the window returns to its minimum size, in case a stall distorted the measured
+ * latency.
+ */
 const ROUNDS_MAX = 16;
-/** The least size has `bytesMin` for each such part of the base delay: normally 260 MB/s. */
+/** The minimum size is `bytesMin` per this many milliseconds of base delay, which normally allows 260 MB/s. */
 const BASE_DELAY_UNIT_MS = 8;
-/** It has no more than the last round carried in so long: a distant link may also be narrow. */
+/**
+ * The minimum size grows to at most what the last round's throughput delivers in this time, since a link with high
+ * latency may also have low bandwidth.
+ */
 const LEAST_DELAY_MS_MAX = 250;
 
 export class WindowSize {
   readonly #bytesMin: number;
   readonly #baseDelay: { readonly ms: number };
-  /** 0 while it has the least size. */
+  /** The size that the window has grown to, or 0 while it has its minimum size. */
   #grownBytes: number;
-  /** Of the last round. */
+  /** The throughput of the last round. */
   #bytesPerMs: number;
-  /** The least mean delay of a round since it had the least size. */
+  /** The lowest mean latency of any round since the window last had its minimum size. */
   #baseMs: number;
   #rounds: number;
-  /** It has one size, and lasts until so many bytes were proposed and have ended. */
+  /**
+   * The current measurement round. A round lasts until one window's worth of bytes has been proposed and has finished.
+   */
   #round: { readonly startMs: number; bytes: number; proposals: number; sumMs: number };
 
   constructor(bytesMin: number, baseDelay: { readonly ms: number } = { ms: 0 }) {
@@ -53,7 +70,7 @@ export class WindowSize {
     return Math.max(this.#bytesMin, Math.min(forDelay, this.#bytesPerMs * LEAST_DELAY_MS_MAX));
   }
 
-  /** A proposal has ended while others waited for room. */
+  /** Records the latency of a proposal that finished while other proposals waited for space in the window. */
   observe({ bytes, sinceMs }: { readonly bytes: number; readonly sinceMs: number }, nowMs: number): void {
     const round = this.#round;
     if (sinceMs < round.startMs) return;

@@ -1,12 +1,13 @@
 /**
- * The file `member/saved-index` as a sequence of verified chunks (docs/internals/saved-index.md).
+ * Reads and writes `member/saved-index`, the key index that a clean stop saves (docs/internals/saved-index.md). The
+ * file is a sequence of checksummed chunks:
  *
  *   offset 0  length    u32  of the data; 0 in the last chunk
  *          4  inverse   u32  ~length, so that a damaged length allocates nothing
  *          8  checksum  u32  CRC32C of the data, continued from the previous chunk's
  *         12  data
  *
- * The file is never synced or renamed: whatever a crash leaves of it fails a checksum, or lacks the last chunk.
+ * The file is never fsynced or renamed. A file that a crash left incomplete fails a checksum, or lacks the last chunk.
  */
 import { utf8 } from "../../../base/bytes.ts";
 import { encodeMeta, type Meta, SEALED_META_BYTES } from "../../../codec/bolt/meta.ts";
@@ -15,7 +16,10 @@ import type { File } from "../../../io/file-system.ts";
 import { crc32c } from "../../../storage/crc32c.ts";
 import type { DataDir } from "../../../storage/data-dir.ts";
 
-/** The first chunk. Raise its number if the records change, or what a start derives from the database. */
+/**
+ * The first chunk: the format version. Increment it if the records change, or if a start derives different data from
+ * the database.
+ */
 export const FORMAT: Uint8Array = utf8("etcd-ts saved index 1\n");
 const HEADER_BYTES = 12;
 
@@ -23,7 +27,10 @@ export function savedIndexPath(dirs: DataDir): string {
   return `${dirs.member}/saved-index`;
 }
 
-/** The second chunk: the meta page. Its seal has the root's checksum, which depends on every page in use. */
+/**
+ * Returns the second chunk: the database's meta page, which ties the file to one state of the database. The meta page
+ * includes the root page's checksum, which depends on every page in use.
+ */
 export function bindingOf(meta: Meta): Uint8Array {
   const bytes = new Uint8Array(SEALED_META_BYTES);
   encodeMeta(meta, bytes);
@@ -43,7 +50,7 @@ export class ChunkWriter {
     return this.#position;
   }
 
-  /** An empty chunk ends the file. Rejects with FileError. */
+  /** Appends a chunk. An empty chunk marks the end of the file. Rejects with FileError. */
   async write(data: Uint8Array): Promise<void> {
     this.#checksum = crc32c(data, this.#checksum);
     const header = new DataView(new ArrayBuffer(HEADER_BYTES));
@@ -65,7 +72,10 @@ export class ChunkReader {
     this.#file = file;
   }
 
-  /** Valid until the next call; empty at the end. Rejects with UnusableIndexError or FileError. */
+  /**
+   * Returns the next chunk, which is valid until the next call. An empty chunk marks the end of the file. Rejects with
+   * UnusableIndexError or FileError.
+   */
   async read(): Promise<Uint8Array> {
     const damaged = new UnusableIndexError(`it is damaged or incomplete at offset ${this.#position}`);
     const header = new DataView(new ArrayBuffer(HEADER_BYTES));

@@ -1,6 +1,7 @@
 /**
- * Loads the index that a clean stop has saved, while the database is being opened (ADR 0064). The file is only a cache:
- * at any doubt it is ignored. It serves one start at most, so the start after a failure reads the whole database.
+ * Loads the key index that a clean stop has saved, while the database is being opened (ADR 0064). The file is only a
+ * cache, and is ignored if anything about it is suspect. It is used for one start at most, so the start after a crash
+ * reads the whole database.
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -21,7 +22,7 @@ interface Loaded {
 }
 
 export class IndexLoader implements PageMapSource {
-  /** Set if {@link pageMapOf} has returned a map. */
+  /** The loaded key index. Set only if {@link pageMapOf} has returned a map. */
   store: SavedStore | undefined;
   readonly prefetchBytesMax: number;
   readonly #environment: Environment;
@@ -34,7 +35,10 @@ export class IndexLoader implements PageMapSource {
     this.#watchedPrefixes = watchedPrefixes;
   }
 
-  /** Removes the file. Never rejects. */
+  /**
+   * Loads the saved index and removes its file. Returns the map of database pages, or undefined if the file is missing
+   * or unusable. Never rejects.
+   */
   async pageMapOf(found: FoundMeta): Promise<PageMap | undefined> {
     const { clock, dirs, fileSystem, logger } = this.#environment;
     const path = savedIndexPath(dirs);
@@ -53,7 +57,8 @@ export class IndexLoader implements PageMapSource {
 
   async #load(path: string, { meta, damage, hasDoubtfulSeal }: FoundMeta): Promise<Loaded> {
     const { config, fileSystem } = this.#environment;
-    // It drops the other members, whose copies a repair would need.
+    // --force-new-cluster drops the other members, whose databases would be needed to repair damage that is found
+    // later.
     if (config.forceNewCluster) throw new UnusableIndexError("--force-new-cluster needs a verified database");
     if (config.scrubIntervalMs === 0) throw new UnusableIndexError("--scrub-interval is 0");
     if (meta.rootChecksum === undefined) throw new UnusableIndexError("the database has changed");

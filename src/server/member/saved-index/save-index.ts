@@ -1,6 +1,6 @@
 /**
- * Saves the index at a clean stop, so that the next start need not read the whole database (ADR 0064). Whatever goes
- * wrong here costs only the time of that start.
+ * Saves the key index at a clean stop, so that the next start need not read the whole database (ADR 0064). A failure
+ * here only makes that start slower.
  */
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -16,24 +16,26 @@ import { bindingOf, ChunkWriter, FORMAT, savedIndexPath } from "./index-file.ts"
 
 export const SAVE_MS_MAX = 5000;
 const CHUNK_BYTES = 1 << 20;
-/** Left free, in segments of the WAL: the next start reserves two. */
+/** The disk space to leave free, in WAL segments. The next start preallocates two segments. */
 const RESERVE_SEGMENTS = 4;
 
 type Environment = Pick<MemberEnvironment, "clock" | "config" | "dirs" | "fileSystem" | "logger">;
 type State = Pick<MemberState, "backend" | "store" | "lessor" | "hasOrphans">;
 
 /**
- * The backend was closed, and its last commit has succeeded. Resolves within {@link SAVE_MS_MAX}, and never rejects.
+ * Call after the backend is closed and its last commit has succeeded. Resolves within {@link SAVE_MS_MAX}, and never
+ * rejects.
  */
 export async function saveIndex(environment: Environment, state: State): Promise<void> {
   const { clock, config, logger } = environment;
-  // Without the scrubber, only a start verifies the whole database.
+  // Skip small databases. Also skip if the background scrubber is off, because then only a full read at startup
+  // verifies the database.
   if (state.backend.sizeInUseBytes < config.savedIndexDatabaseBytesMin || config.scrubIntervalMs === 0) return;
   const path = savedIndexPath(environment.dirs);
   const startMs = clock.now();
   const late = new AbortController();
   const outcome = settlement<number>();
-  // A write that hangs must not hold up the stop either.
+  // Use a timer, so that even a write that hangs cannot delay the shutdown.
   const timer = clock.setTimer(SAVE_MS_MAX, () => {
     late.abort(new UnusableIndexError(`it takes more than ${SAVE_MS_MAX / 1000} s`));
     outcome.reject(late.signal.reason as Error);
@@ -49,12 +51,12 @@ export async function saveIndex(environment: Environment, state: State): Promise
   }
 }
 
-/** Resolves to the length of the file. */
+/** Writes the file, and resolves to its length. */
 async function writeFile({ config, dirs, fileSystem }: Environment, state: State, late: AbortSignal): Promise<number> {
   const { backend } = state;
   if (backend.fatalError !== undefined) throw backend.fatalError;
   if (!backend.hasChecksums) throw new UnusableIndexError("the database has no checksums yet");
-  // Only the database knows their leases, which may be granted again.
+  // Only the database records the lease IDs of those keys, and a lease with such an ID may be granted again.
   if (state.hasOrphans) throw new UnusableIndexError("some keys have a lease that does not exist");
   const path = savedIndexPath(dirs);
   const freeBytes = (await fileSystem.availableBytes?.(dirs.member)) ?? Number.POSITIVE_INFINITY;
@@ -76,7 +78,7 @@ async function writeFile({ config, dirs, fileSystem }: Environment, state: State
   }
 }
 
-/** Each is valid until the next one. */
+/** Yields the chunks of the file. Each chunk is valid only until the next one is requested. */
 function* chunksOf({ backend, store, lessor }: State): Generator<Uint8Array, void, void> {
   const out = new RecordWriter(CHUNK_BYTES);
   function* section(steps: ChunkSteps): Generator<Uint8Array, void, void> {

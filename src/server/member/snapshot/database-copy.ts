@@ -1,4 +1,7 @@
-/** The database as another member gets it for its repair. It needs no leader: the receiver judges whether it fits. */
+/**
+ * Streams a copy of the database to another member that is repairing itself. No leader is needed: the receiver decides
+ * whether it can use the copy.
+ */
 import { createHash } from "node:crypto";
 import type { DatabaseCopy } from "../../../net/peer/peer-server.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
@@ -7,10 +10,13 @@ import type { MemberHost } from "../member-host.ts";
 
 type DatabaseCopyHost = Pick<MemberHost, "damage" | "isStopping" | "memberId" | "state">;
 
-/** Hashed and sent in one turn. */
+/** The number of bytes that are hashed and sent in one event-loop iteration. */
 const CHUNK_BYTES = 128 * 1024;
 
-/** Rejects, as do the chunks before their checksum, once the member knows that its database is damaged or outvoted. */
+/**
+ * Opens the copy. Rejects if the member knows that its database is damaged or differs from the majority's. If that is
+ * found during the transfer, the stream fails before its final chunk, the checksum.
+ */
 export async function openDatabaseCopy(member: DatabaseCopyHost): Promise<DatabaseCopy> {
   const requireIntact = (): void => {
     if (member.damage.database !== undefined) throw member.damage.database;
@@ -31,7 +37,7 @@ export async function openDatabaseCopy(member: DatabaseCopyHost): Promise<Databa
       yield chunk;
     }
     requireIntact();
-    // A closed snapshot ends early, or skips its last check.
+    // A backend snapshot that was closed stops early or skips its last check, so its data must not get a checksum.
     if (bytes < snapshot.sizeBytes || member.state.backend !== backend || member.isStopping)
       throw new Error("the database was closed");
     yield hash.digest();

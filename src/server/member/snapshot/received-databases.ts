@@ -1,10 +1,10 @@
 /**
- * Databases that leaders send with their snapshots. One needs room beside the member's own database, until it takes
- * that one's place.
+ * Stores the databases that leaders send with their snapshots. Until it is installed, a received database needs disk
+ * space in addition to the member's own database.
  *
- * DIVERGES: etcd takes whatever comes. Here the log goes first, and files that nothing needs make room: a follower on a
- * tight disk comes back by itself. And a database is read through before raft hears of it: else one leader's bad disk
- * would cost its followers their good databases.
+ * DIVERGES: etcd stores whatever arrives. Here the WAL has priority for disk space, and unneeded files are deleted to
+ * free space, so a follower with a nearly full disk recovers by itself. A received database is also verified before
+ * Raft sees the snapshot. Otherwise a leader with a bad disk would replace its followers' good databases.
  */
 import type { DatabaseTransfer } from "../../../core/catch-up/catch-up-tracker.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -21,15 +21,15 @@ export interface ReceivedDatabasesParts {
   readonly clock: Clock;
   readonly snapshotter: Snapshotter;
   readonly wal: Wal;
-  /** Raft's, which is at least the index of every snapshot that it has taken. */
+  /** Returns Raft's commit index, which is at least the index of every snapshot that Raft has accepted. */
   commitIndex(): number;
-  /** As `SnapshotFiles.makeRoom`. */
+  /** Frees disk space by deleting old WAL segments. Resolves to true if any were deleted. See `SnapshotFiles`. */
   makeRoom(): Promise<boolean>;
 }
 
 export class ReceivedDatabases {
   readonly #parts: ReceivedDatabasesParts;
-  /** Those under way; they never reject. */
+  /** The transfers in progress, each keyed by a promise that resolves when the transfer finishes or fails. */
   readonly #receipts: Map<Promise<void>, DatabaseTransfer>;
 
   constructor(parts: ReceivedDatabasesParts) {
@@ -37,20 +37,20 @@ export class ReceivedDatabases {
     this.#receipts = new Map();
   }
 
-  /** Resolves when those that are under way have ended. */
+  /** Resolves when the transfers in progress have finished or failed. */
   get idle(): Promise<unknown> {
     return Promise.all(this.#receipts.keys());
   }
 
-  /** The newest one that is under way. */
+  /** The newest transfer in progress. */
   get transfer(): DatabaseTransfer | undefined {
     return [...this.#receipts.values()].at(-1);
   }
 
   /**
-   * Keeps the database of the snapshot with this index, as {@link Snapshotter.saveDatabase}. Raft must be given the
-   * snapshot in the turn in which this resolves: later the file counts as one that raft did not want. `check` takes the
-   * place of the usual one, and may change the file. `totalBytes` is what the sender has announced.
+   * Stores the database of the snapshot at `index`, like {@link Snapshotter.saveDatabase}. Pass the snapshot to Raft in
+   * the event-loop iteration in which this resolves, or the file may be deleted as unused. `check` replaces the default
+   * verification, and may modify the file. `totalBytes` is the size that the sender has announced.
    */
   receive(
     index: number,
@@ -66,12 +66,15 @@ export class ReceivedDatabases {
     return receipt;
   }
 
-  /** That of the snapshot with this index, if it is there. Rejects with FileError. */
+  /** Removes the database of the snapshot at `index`, if it exists. Rejects with FileError. */
   remove(index: number): Promise<void> {
     return this.#parts.snapshotter.releaseDatabases((found) => found === index);
   }
 
-  /** Those that raft has not taken, unless one is under way. Rejects with FileError. */
+  /**
+   * Removes the databases whose snapshots Raft has not accepted, unless a transfer is in progress. Rejects with
+   * FileError.
+   */
   removeUnused(): Promise<void> {
     const { snapshotter, commitIndex } = this.#parts;
     return snapshotter.releaseDatabases((found) => found > commitIndex() && this.#receipts.size === 0);
@@ -83,18 +86,18 @@ export class ReceivedDatabases {
     check: (path: string) => Promise<void>,
   ): Promise<number> {
     const { snapshotter, wal, commitIndex, makeRoom } = this.#parts;
-    // Such as that of a leader that was deposed while it sent it.
+    // First remove unused databases, such as one from a leader that was deposed during the transfer.
     await snapshotter.releaseDatabases((found) => found > commitIndex() && this.#receipts.size === 1);
     try {
       return await snapshotter.saveDatabase(index, this.#behindTheLog(chunks), check);
     } catch (error) {
-      // For the leader's next attempt.
+      // Free disk space for the leader's next attempt.
       if (isOutOfSpace(error) || wal.waitsForRoom) await makeRoom();
       throw error;
     }
   }
 
-  /** Rejects where a start on that file would. */
+  /** Verifies a received database. Rejects if a member could not start from that file. */
   async #check(path: string): Promise<void> {
     const { fileSystem, clock } = this.#parts;
     const visit = entryCheck(path);
@@ -115,8 +118,8 @@ export class ReceivedDatabases {
   }
 
   /**
-   * A database is installed behind what the log has yet to write. If it took the room that this waits for, both would
-   * wait for ever.
+   * Aborts the transfer if the WAL is waiting for disk space. A database is installed only after the pending WAL
+   * writes, so taking the space that they need would cause a deadlock.
    */
   #yieldToLog(): void {
     if (this.#parts.wal.waitsForRoom) throw new Error("the disk is full: the log waits for room");

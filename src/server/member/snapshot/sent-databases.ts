@@ -1,8 +1,8 @@
 /**
- * Gives followers the database that a MsgSnap stands for (etcd server/etcdserver/server.go, sendMergedSnap).
+ * Sends the database to a follower together with a MsgSnap (etcd server/etcdserver/server.go, sendMergedSnap).
  *
- * DIVERGES: a leader whose file cannot be read back hands over, or the follower would never catch up (ADR 0032). It
- * judges that by its own disk: a refusal may be the follower's fault.
+ * DIVERGES: a leader that cannot read its own database transfers its leadership, or the follower would never catch up
+ * (ADR 0032). The leader verifies its own file first, because a rejected snapshot may be the follower's fault.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { loadConsistentIndex } from "../../../core/apply/consistent-index.ts";
@@ -21,13 +21,16 @@ import { isReadFailure } from "../reading-turns.ts";
 export type SentDatabasesHost = SuccessorHost &
   Pick<MemberHost, "clock" | "isLeader" | "isStopping" | "logger" | "metrics" | "transferLeader">;
 
-/** Members with the same damage would pass the leadership around for ever, and each change prolongs all leases. */
+/**
+ * The limit on leadership transfers. Members with the same damage would otherwise pass the leadership around forever,
+ * and each leader change extends all leases.
+ */
 const HANDOVERS_MAX = 3;
 
 export class SentDatabases {
   readonly #member: SentDatabasesHost;
   readonly #storage: MemoryStorage;
-  /** Who was asked to take over since a database was last delivered. */
+  /** The members that were asked to take over the leadership since a database was last delivered. */
   #asked: bigint[];
 
   constructor(member: SentDatabasesHost, storage: MemoryStorage) {
@@ -37,8 +40,8 @@ export class SentDatabases {
   }
 
   /**
-   * Sends the database as it is now; resolves to whether the follower has it. Rejects when it cannot be committed or
-   * read.
+   * Sends the current database. Resolves to true if the follower has received it. Rejects if the database cannot be
+   * committed or read.
    */
   async send(message: Message): Promise<boolean> {
     const { clock, logger, metrics, peers } = this.#member;
@@ -47,15 +50,15 @@ export class SentDatabases {
     const transfer = new CountedTransfer(clock.now(), database.sizeBytes);
     sending.set(message.to, transfer);
     try {
-      // Entries were applied while the snapshot was being made. Its index is the one inside it, or they would be
-      // applied twice.
+      // Use the database's own consistent index, not the message's index. More entries were applied since Raft created
+      // the message, and the follower would apply them twice.
       const { index, term: storedTerm } = loadConsistentIndex(database.reader);
-      // A database of etcd 3.4 has none until an entry is applied to it. No entries would ever match behind a wrong
-      // one.
+      // A database from etcd 3.4 stores no term until an entry is applied to it. With a wrong term, no later append
+      // would match on the follower.
       const term = storedTerm > 0 ? storedTerm : this.#storage.term(index);
       if (typeof term !== "number") return false;
       const membership = loadMembership(database.reader);
-      // From the members, not from the configuration stored beside them: in a restored backup that is the old
+      // Derive the configuration from the member list. In a restored backup, the stored ConfState is still the old
       // cluster's.
       const confState = confStateOf(membership.members);
       const merged: Message = {
@@ -71,14 +74,16 @@ export class SentDatabases {
       if (sending.get(message.to) === transfer) sending.delete(message.to);
       database.close();
     }
-    // A transfer that the other end broke off says nothing about the file.
+    // Check the file only if it was read to the end or to an error. A transfer that the follower aborted says nothing
+    // about the file.
     if (database.isExhausted) await this.#handOverIfDamaged(message.to);
     return false;
   }
 
   async #pin(): Promise<BoltSnapshot> {
     const database = await this.#member.state.backend.snapshot();
-    // One buffer for all pieces: with a fresh one each V8 would collect the whole heap again and again.
+    // Reuse one buffer for all chunks. Allocating a buffer per chunk would trigger one full garbage collection after
+    // another.
     const memory = new Uint8Array(SNAPSHOT_PIECE_BYTES);
     database.allocate = (bytes) => memory.subarray(0, bytes);
     return database;
@@ -101,7 +106,7 @@ export class SentDatabases {
     member.transferLeader(transferee);
   }
 
-  /** Reads the file as a backup would. */
+  /** Reads and verifies the whole database, as a backup would. Returns the read error, if any. */
   async #findDamage(): Promise<Error | undefined> {
     const database = await this.#pin();
     try {

@@ -1,6 +1,6 @@
 /**
- * Raft snapshots on disk: the .snap file first, then its record in the log, then what lies before it may go
- * (etcd server/storage/storage.go).
+ * Stores Raft snapshots on disk. The order is: write the .snap file, record the snapshot in the WAL, and only then
+ * release older files (etcd server/storage/storage.go).
  */
 import type { Entry, HardState, Snapshot } from "../../../core/raft/types.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -14,7 +14,7 @@ import type { MemberConfig } from "../../config/member-config.ts";
 import type { MemberMetrics } from "../metrics/member-metrics.ts";
 import { ReceivedDatabases } from "./received-databases.ts";
 
-/** How many files are kept; 0: all. */
+/** How many files of each kind are kept. 0 keeps all. */
 type FileLimits = Pick<MemberConfig, "maxSnapshots" | "maxWals">;
 
 export class SnapshotFiles {
@@ -26,12 +26,15 @@ export class SnapshotFiles {
   readonly #segmentsToKeep: () => Promise<number>;
   readonly #metrics: MemberMetrics;
   readonly #snapshotter: Snapshotter;
-  /** Of the newest snapshot in the log: a start takes the record that stands last, and reads the entries behind it. */
+  /**
+   * The index of the newest snapshot recorded in the WAL. An older snapshot must not be recorded after it, because a
+   * start uses the last record and reads the entries after that.
+   */
   #recordedIndex: number;
   readonly #room: RoomWait;
-  /** The file of a received snapshot; never rejects. */
+  /** Resolves when the .snap file of a received snapshot has been written or has failed. Never rejects. */
   #saving: Promise<void>;
-  /** The WAL's tail at the last {@link purgeSegments}; undefined if segments were released since. */
+  /** The WAL's last segment as of the last {@link purgeSegments}, or undefined if segments were released since. */
   #purgedTail: File | undefined;
 
   constructor(options: {
@@ -43,7 +46,7 @@ export class SnapshotFiles {
     metrics: MemberMetrics;
     config: FileLimits;
     commitIndex(): number;
-    /** `maxWals`, or more while a member that lags needs them. */
+    /** Returns how many WAL segments to keep: `maxWals`, or more while a lagging member needs them. */
     segmentsToKeep(): Promise<number>;
   }) {
     this.#clock = options.clock;
@@ -75,13 +78,13 @@ export class SnapshotFiles {
     });
   }
 
-  /** A snapshot of our own, of entries that the database holds durably. */
+  /** Saves a snapshot that this member has taken. The database must already hold the snapshot's entries durably. */
   async save(snapshot: Snapshot): Promise<void> {
     const startMs = this.#clock.now();
     await this.#snapshotter.save(snapshot);
     this.#metrics.snapSaveSeconds.observe((this.#clock.now() - startMs) / 1000);
     const { index } = snapshot.metadata!;
-    // One of the leader was installed meanwhile.
+    // A newer snapshot from the leader was recorded in the meantime.
     if (index < this.#recordedIndex) return;
     await this.#record(snapshot);
     await this.#releaseSegments(index);
@@ -95,20 +98,21 @@ export class SnapshotFiles {
   }
 
   /**
-   * A snapshot from the leader; its database was received before. A restart passes over a record that is ahead of the
-   * commit index, so the hard state has to be durable too, though only its commit index may have changed, before
-   * anything that the record replaces may go.
+   * Saves a snapshot from the leader, whose database has already been received. A restart ignores a snapshot record
+   * above the commit index. So the hard state is fsynced too, even if only its commit index has changed, before older
+   * WAL segments are released.
    */
   async saveReceived(snapshot: Snapshot, hardState: HardState | undefined, entries: readonly Entry[]): Promise<void> {
-    // Behind another one its turn may come after the end.
+    // A save that was queued after another one may only start after `close()`.
     if (this.#room.isEnded) throw new Error("a received snapshot was not saved: the member stops");
-    // A follower whose disk is full waits, as it does for records of the log.
+    // If the disk is full, wait for free space, as WAL writes do.
     const saved = this.#room.write(() => this.#snapshotter.save(snapshot));
     this.#saving = saved.catch(() => undefined);
     await saved;
     await this.#record(snapshot);
     const { index } = snapshot.metadata!;
-    // A torn write may leave the entries without the hard state behind them: they would not continue the old log.
+    // Write the snapshot's commit index before the entries. Otherwise a torn write could keep the entries and lose the
+    // hard state after them, leaving a gap after the old log.
     if (hardState !== undefined && entries.length > 0) await this.#wal.save({ ...hardState, commit: index }, []);
     await this.#wal.save(hardState, entries);
     await this.#wal.sync();
@@ -120,16 +124,19 @@ export class SnapshotFiles {
     this.#purgedTail = undefined;
   }
 
-  /** Before the log is closed, and when nobody sends anything any more: no file is written when this resolves. */
+  /**
+   * Waits until no file is being written. Call after the peer connections have stopped, and before the WAL is closed.
+   */
   async close(): Promise<void> {
     this.#room.end();
     await Promise.all([this.#saving, this.databases.idle]);
   }
 
   /**
-   * Removes files beyond the limits. DIVERGES: etcd leaves as many received databases as snapshots. Here they go when
-   * more is applied than they hold: an installation that waits for a slow disk still needs its own, however many have
-   * come behind it.
+   * Removes snapshot files and WAL segments beyond the limits.
+   * DIVERGES: etcd keeps as many received databases as snapshots. Here a received database is removed once the applied
+   * index is beyond it. An installation that waits for a slow disk still needs its database, however many newer ones
+   * have arrived.
    */
   async purge(appliedIndex: number): Promise<void> {
     const { maxSnapshots, maxWals } = this.#limits;
@@ -139,8 +146,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Removes segments beyond the limit if one was added or released since the last call, and otherwise does no I/O.
-   * DIVERGES: etcd purges only every 30 s. Heavy writes leave gigabytes in that time, whose deletion stalls the WAL.
+   * Removes WAL segments beyond the limit if a segment was added or released since the last call. Otherwise does no
+   * I/O.
+   * DIVERGES: etcd purges only every 30 s. Heavy writes leave gigabytes in that time, and deleting them stalls the WAL.
    */
   async purgeSegments(): Promise<void> {
     const { maxWals } = this.#limits;
@@ -150,9 +158,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Removes all segments of the log that a start would not read, unless every one is to be kept; true when there were
-   * any. They are the reserve of a full disk: for the work that gets a member out of that, not for more writes. Never
-   * rejects.
+   * Frees disk space by removing all WAL segments that a restart would not read, unless --max-wals is 0. Resolves to
+   * true if any were removed, and never rejects. Those segments are the reserve for a full disk: use it for work that
+   * recovers space, not for more writes.
    */
   async makeRoom(): Promise<boolean> {
     try {

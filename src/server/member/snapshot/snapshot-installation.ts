@@ -1,10 +1,10 @@
 /**
- * A snapshot of the leader takes the place of everything that this member had replicated (etcd
- * server/etcdserver/server.go, applySnapshot). Raft has saved it and its database was received before; nothing is
- * applied meanwhile.
+ * Installs a snapshot from the leader, which replaces this member's whole replicated state (etcd
+ * server/etcdserver/server.go, applySnapshot). By then the snapshot is saved and its database is received. No entries
+ * are applied during the installation.
  *
- * The order matters: the old database writes no more before the new one is opened in its place, and every part that
- * held the old state goes on with the new one before anybody hears of the new index.
+ * The order matters. The old database is retired, so that it cannot touch the file's path again, before the new one is
+ * opened there. Every component switches to the new state before any listener is notified of the new applied index.
  */
 
 import { assert } from "../../../base/assert.ts";
@@ -58,9 +58,9 @@ export interface InstallerParts {
 export class SnapshotInstaller {
   readonly #member: InstallerHost;
   readonly #parts: InstallerParts;
-  /** The newest installation, and all before. */
+  /** Resolves when the newest installation, and all earlier ones, have finished. */
   #installed: Promise<void>;
-  /** The newest snapshot, until its installation begins. */
+  /** The newest snapshot, until its installation starts. */
   #waiting: Snapshot | undefined;
 
   constructor(member: InstallerHost, parts: InstallerParts) {
@@ -76,9 +76,9 @@ export class SnapshotInstaller {
   }
 
   /**
-   * In its turn: what was committed before may still be applied, and an earlier snapshot, of another leader perhaps,
-   * still be installed. One that a newer one has overtaken by then is skipped: raft hands out no entries to apply while
-   * the newer one is pending.
+   * Queues the installation after the committed entries that are still being applied, and after any earlier snapshot
+   * (perhaps from another leader). A snapshot is skipped if a newer one has arrived by then. That is safe, because Raft
+   * returns no entries to apply while the newer snapshot is pending.
    */
   install(snapshot: Snapshot, done: () => void): void {
     if (this.#waiting !== undefined) this.#discard(this.#waiting);
@@ -97,8 +97,8 @@ export class SnapshotInstaller {
   }
 
   /**
-   * At once, or databases would fill the disk of a member that hangs. A start takes the newer snapshot, which is
-   * durable.
+   * Removes a skipped snapshot's database at once, or such files would fill the disk of a stalled member. A restart
+   * uses the newer snapshot, which is already durable.
    */
   #discard({ metadata }: Snapshot): void {
     const { snapshotFiles, logger } = this.#member;

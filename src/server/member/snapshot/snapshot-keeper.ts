@@ -1,10 +1,10 @@
 /**
- * When raft's log is cut: snapshots in memory every hundred entries, on disk every --snapshot-count or `snapshotBytes`,
- * and the whole database for a follower that is too far behind (etcd server/etcdserver/server.go: snapshot,
- * compactRaftLog).
+ * Decides when to take snapshots and compact the Raft log: in memory every hundred entries, and on disk every
+ * --snapshot-count entries or `snapshotBytes` bytes. Also sends the database to a follower that is too far behind (etcd
+ * server/etcdserver/server.go: snapshot, compactRaftLog).
  *
- * Invariant: the database is durable up to a snapshot's index, in both of its meta pages, before anything below it is
- * let go.
+ * Invariant: the database is durable up to a snapshot's index, in both of its meta pages, before any WAL segment below
+ * that index is released.
  */
 import { idHex } from "../../../base/bytes.ts";
 import type { MemoryStorage } from "../../../core/raft/memory-storage.ts";
@@ -17,9 +17,12 @@ import { SentDatabases, type SentDatabasesHost } from "./sent-databases.ts";
 export type SnapshotKeeperHost = SentDatabasesHost &
   Pick<MemberHost, "appliedIndex" | "config" | "confState" | "snapshotFiles">;
 
-/** Applied entries between compactions of raft's log in memory. */
+/** The number of applied entries between compactions of the in-memory Raft log. */
 const MEMORY_COMPACTION_ENTRIES = 100;
-/** Of applied entries: what a compaction leaves at most, and what brings the next one. */
+/**
+ * A compaction of the in-memory log keeps at most this many bytes of applied entries. Applying this many more bytes
+ * triggers the next compaction.
+ */
 const KEPT_BYTES = 4 << 20;
 
 export class SnapshotKeeper {
@@ -27,12 +30,12 @@ export class SnapshotKeeper {
   readonly #storage: MemoryStorage;
   readonly #databases: SentDatabases;
   #diskIndex: number;
-  /** Of the entries that were applied since the last snapshot on disk; a start applies them again. */
+  /** The bytes of the entries applied since the last snapshot on disk. A restart has to read those entries again. */
   #bytesBehind: number;
   #memoryIndex: number;
   /**
-   * What each applied entry takes in memory, the newest last; the sum; and the data that was applied since the last
-   * compaction.
+   * The memory size of each applied entry that is still in the log, oldest first. `#keptBytes` is their sum, and
+   * `#newBytes` is the data applied since the last log compaction.
    */
   #lengths: number[];
   #keptBytes: number;
@@ -40,8 +43,8 @@ export class SnapshotKeeper {
   #force: boolean;
   #saving: Promise<void>;
   /**
-   * The snapshot that is being saved, and the next. A newer one takes the place of that: on a slow disk they would pile
-   * up, and a stop waits for all.
+   * At most two snapshots: the one being saved, and the next. A newer snapshot replaces the second, because on a slow
+   * disk they would pile up, and a shutdown waits for all of them.
    */
   readonly #unsaved: Snapshot[];
 
@@ -65,12 +68,12 @@ export class SnapshotKeeper {
     return this.#saving;
   }
 
-  /** The next opportunity makes one on disk (a downgrade needs that). */
+  /** Forces a snapshot to disk at the next opportunity. A downgrade needs that. */
   force(): void {
     this.#force = true;
   }
 
-  /** A snapshot of the leader took the place of everything up to its index. */
+  /** Resets the counters after a snapshot from the leader was installed at `index`. */
   installed(index: number): void {
     this.#diskIndex = index;
     this.#bytesBehind = 0;
@@ -80,7 +83,7 @@ export class SnapshotKeeper {
     this.#newBytes = 0;
   }
 
-  /** Entries behind the last snapshot on disk that are still in memory. */
+  /** Returns the entries after the last snapshot on disk that are still in memory. */
   entriesSinceSnapshot(): Entry[] {
     const first = Math.max(this.#storage.firstIndex(), this.#diskIndex + 1);
     const last = this.#storage.lastIndex();
@@ -89,12 +92,12 @@ export class SnapshotKeeper {
     return Array.isArray(entries) ? entries : [];
   }
 
-  /** To be called after these entries were applied. */
+  /** Takes a snapshot and compacts the log if that is due. Call after `entries` were applied. */
   snapshotIfNeeded(entries: readonly Entry[]): void {
     const { appliedIndex: applied, config, confState, logger, memberId, state } = this.#member;
-    // DIVERGES: etcd counts entries only. A start verifies the log after the last snapshot, and only a snapshot
-    // releases its segments: ten thousand entries of a megabyte would be ten gigabytes.
-    // Counted here, not where the log is written: a slow database may be far behind the log.
+    // DIVERGES: etcd counts only entries, not bytes. A start verifies the WAL after the last snapshot, and only a
+    // snapshot releases WAL segments, so ten thousand entries of a megabyte would mean ten gigabytes. Bytes are counted
+    // when applied rather than when written, because a slow database may be far behind the WAL.
     for (const { data } of entries) {
       this.#bytesBehind += data.length;
       this.#lengths.push(data.length + ENTRY_OVERHEAD_BYTES);
@@ -106,7 +109,7 @@ export class SnapshotKeeper {
       ((this.#force || isLong) && applied !== this.#diskIndex) || applied - this.#diskIndex > config.snapshotCount;
     const isDue = applied > this.#memoryIndex + MEMORY_COMPACTION_ENTRIES || this.#newBytes > KEPT_BYTES;
     if (!toDisk && !isDue) return;
-    // Entries that are committed and applied but whose own write is still under way are not in the storage yet.
+    // Applied entries whose local WAL write is still in progress are not in Raft's storage yet.
     if (applied > this.#storage.lastIndex()) return;
     const snapshot = this.#storage.createSnapshot(applied, confState, state.cluster.snapshotData());
     if (snapshot instanceof RaftError) return;
@@ -139,8 +142,8 @@ export class SnapshotKeeper {
       logger.info("saved snapshot to disk", { "snapshot-index": snapshot.metadata?.index });
     } catch (error) {
       if (this.#member.isStopping) return;
-      // No room, or no folder: nothing was let go, and the next one comes. Failed writes of the log end the member
-      // through its own saves.
+      // The disk may be full, or the directory missing. Nothing was released, and a later snapshot will try again. A
+      // failed WAL stops the member at its next append.
       logger.warn("failed to save snapshot", { error: String(error) });
     } finally {
       this.#unsaved.shift();
@@ -148,9 +151,10 @@ export class SnapshotKeeper {
   }
 
   /**
-   * DIVERGES: etcd keeps five thousand entries however long they are, and all of them around a snapshot. Here a
-   * follower gets older entries from the WAL (ADR 0066). Few entries also die in V8's young generation, with the
-   * buffers that their requests came in.
+   * Compacts the in-memory Raft log.
+   * DIVERGES: etcd keeps five thousand entries regardless of their size, and compacts nothing while it sends a
+   * snapshot. Here a follower gets older entries from the WAL (ADR 0066). Keeping few entries also lets V8 collect
+   * them, and the buffers of their requests, in its young generation.
    */
   #compact(applied: number): void {
     const { logMemoryEntries, snapshotCatchupEntries } = this.#member.config;
@@ -162,7 +166,7 @@ export class SnapshotKeeper {
     this.#storage.compact(applied - lengths.length);
   }
 
-  /** Gives a follower the database as it is now; resolves to whether it has it. */
+  /** Sends the current database to a follower. Resolves to true if the follower has received it. */
   async send(message: Message): Promise<boolean> {
     try {
       return await this.#databases.send(message);

@@ -1,10 +1,12 @@
 /**
- * Runs the steps of compactions one after another beside everything else: a batch, a commit, a pause (etcd
- * server/storage/mvcc/kvstore_compaction.go).
+ * Runs MVCC compactions in the background, one at a time, in steps: delete a batch, commit, pause (etcd
+ * server/storage/mvcc/kvstore_compaction.go). A "span" is a key range of the database that is scanned with one pinned
+ * reader.
  *
- * DIVERGES: etcd commits after each batch, with two syncs, though most entries of a Kubernetes cluster stay. Here
- * deletions go with the backend's regular commits until they would fill a batch, and beside busy writers for longer:
- * waiting for their large commits made a compaction slower than they are.
+ * DIVERGES: etcd commits after each batch that it scans, with two fsyncs, although in a Kubernetes cluster most scanned
+ * entries are kept. Here deletions are written by the backend's regular commits. The compaction forces a commit only
+ * once its deletions would fill a batch, and less often under heavy writes: waiting for their large commits made
+ * compaction slower than the writers.
  */
 
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
@@ -20,15 +22,18 @@ import type { BoltBackend } from "../../../storage/bolt/backend.ts";
 import { BackendOutOfSpaceError } from "../../../storage/bolt/errors.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
 
-/** Time to wait when it is not the job's turn. */
+/** The polling interval while a compaction has to wait. */
 const WAIT_MS = 10;
 const OUT_OF_SPACE_RETRY_MS = 1000;
-/** How long one reader is kept: pages that become free are not used again while it may need them. */
+/** How long one pinned reader is kept. Freed pages cannot be reused while a reader may still need them. */
 const READER_MS_MAX = 1000;
-/** So many may go with the commit of each put. On a full disk, where only small commits may fit, there are no puts. */
+/**
+ * For each concurrent put, this many deletions are left to the regular commits, and do not count towards a forced
+ * commit. On a full disk, where only small commits may fit, there are no puts, so all deletions count.
+ */
 const DELETIONS_PER_PUT = 8;
 
-/** The database as a compaction sees it. */
+/** The part of the backend that a compaction uses. */
 export type CompactedBackend = Pick<BoltBackend, "commit" | "pinCommitted" | "sizeBytes" | "sizeInUseBytes">;
 
 export class CompactionRunner {
@@ -38,30 +43,36 @@ export class CompactionRunner {
   readonly #sleepMs: number;
   readonly #makeRoom: () => Promise<boolean>;
   readonly #watchers: LaggingWatchers | undefined;
-  /** etcd_debugging_mvcc_db_compaction_*. */
+  /** This field and the next are the histograms etcd_debugging_mvcc_db_compaction_*. */
   readonly pauseMs: Histogram;
   readonly totalMs: Histogram;
   /** etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds. */
   readonly indexPauseMs: Histogram;
   keysTotal: number;
   lastUnixSeconds: number;
-  /** Asked before each span, when all deletions so far are committed and no reader is pinned. */
+  /**
+   * The compaction pauses while this returns true. It is checked before each key range is scanned, when all deletions
+   * so far are committed and no reader is pinned.
+   */
   mustWait: () => boolean = () => false;
-  /** Clients that wait for the end of a compaction. Changed by them. */
+  /** The number of clients that wait for a compaction to finish. The Compact handler updates it. */
   awaiting: number = 0;
   #stopped: boolean;
-  /** The database in use: jobs on another one end. */
+  /** The current database. Compactions of any other database are aborted. */
   #backend: CompactedBackend | undefined;
   readonly #pauses: Pauses;
   #running: Promise<void>;
-  /** Weak: a job keeps its store, which a snapshot may replace. */
+  /**
+   * The completion promise of each job. The map is weak because a job references its store, which a snapshot may
+   * replace.
+   */
   readonly #ends: WeakMap<CompactionJob, Promise<void>>;
 
   constructor(options: {
     clock: Clock;
     logger: Logger;
     config: Pick<MemberConfig, "compactionBatchLimit" | "compactionSleepIntervalMs">;
-    /** The disk is full. True when something was removed from it. */
+    /** Called when the disk is full, to free space. Resolves to true if any file was removed. */
     makeRoom(): Promise<boolean>;
     watchers?: LaggingWatchers;
   }) {
@@ -83,7 +94,7 @@ export class CompactionRunner {
     this.#ends = new WeakMap();
   }
 
-  /** This database took the place of the one before. */
+  /** Switches to a new database, which aborts the compactions of the previous one. */
   moveTo(backend: CompactedBackend): void {
     if (this.#backend === backend) return;
     this.#backend = backend;
@@ -91,8 +102,8 @@ export class CompactionRunner {
   }
 
   /**
-   * Resolves when the job's deletions are done (not yet necessarily durable); rejects when the runner stops before, or
-   * the database is replaced. A job may be given again.
+   * Queues a compaction. Resolves when its deletions are done, though not necessarily durable. Rejects if the runner
+   * stops or the database is replaced first. Passing the same job again returns the same promise.
    */
   run(job: CompactionJob, backend: CompactedBackend): Promise<void> {
     this.moveTo(backend);
@@ -114,12 +125,14 @@ export class CompactionRunner {
     return this.#stopped || this.#backend !== backend;
   }
 
-  /** The pauses may be hours long (--compaction-sleep-interval): stopping ends them. */
+  /**
+   * Sleeps for `ms`. A pause may last for hours (--compaction-sleep-interval), so stopping the runner interrupts it.
+   */
   #pause(backend: CompactedBackend, ms: number): Promise<void> {
     return this.#isOver(backend) ? Promise.resolve() : this.#pauses.wait(ms);
   }
 
-  /** On a full disk the deletions stay buffered, and more of them wait until there is room. */
+  /** Commits the backend. On a full disk the deletions stay buffered, and this retries until there is space. */
   async #commit(backend: CompactedBackend): Promise<void> {
     while (!this.#isOver(backend)) {
       try {
@@ -133,8 +146,9 @@ export class CompactionRunner {
   }
 
   /**
-   * All entries are read, those that stay too, for the hash. So they come past the cache, and are read ahead in slices:
-   * hundreds of megabytes in this way take neither what others read nor the loop.
+   * Scans the key bucket and deletes the compacted entries. Entries that are kept are read too, for the hash. The scan
+   * bypasses the page cache and reads ahead in short time slices, so hundreds of megabytes neither evict the pages of
+   * other readers nor block the event loop.
    */
   async #deleteEntries(job: CompactionJob, backend: CompactedBackend): Promise<void> {
     let next: Uint8Array | undefined = EMPTY_BYTES;
@@ -171,7 +185,8 @@ export class CompactionRunner {
         return this.#commit(backend).then(() => this.#pause(backend, this.#sleepMs));
       };
       let doomed = job.doomedEntries;
-      // The next commit copies what stays of such a leaf. Reading and verifying it again took a tenth of the CPU.
+      // True for a leaf page that loses some but not all entries. Such a page is cached, because the next commit copies
+      // its remaining entries. Reading and verifying those pages again took a tenth of the CPU time.
       const isLeafRewritten = (entries: number): boolean => {
         const lost = job.doomedEntries - doomed;
         doomed += lost;
@@ -183,7 +198,7 @@ export class CompactionRunner {
         reader.release();
       }
       if (next !== undefined && job.isSpanFull && !this.#isOver(backend)) this.#deleteBatch(job, false);
-      // The scan asks for pauses between pages, so a batch that is full in the last one has not had its own.
+      // The scan only pauses between pages, so a batch that became full in the last page has not had its pause yet.
       if (next !== undefined || job.batchEntries >= this.#batchLimit) await this.#pause(backend, this.#sleepMs);
     }
     if (!this.#isOver(backend)) this.#deleteBatch(job, true);
@@ -195,7 +210,7 @@ export class CompactionRunner {
     this.pauseMs.observe(this.#clock.now() - startMs);
   }
 
-  /** As many steps on the index as fit; returns what is to be done next. */
+  /** Runs as many steps of the key index compaction as fit into one time slice, and returns what to do next. */
   #slice(job: CompactionJob, slices: Slices): CompactionStep {
     const startMs = this.#clock.now();
     let step = job.step();
@@ -235,19 +250,25 @@ export class CompactionRunner {
   }
 }
 
-/** Without any catching up: their clients do not read. */
+/**
+ * A compaction stops waiting for lagging watchers after this long without progress, which means that their clients do
+ * not read.
+ */
 const IDLE_MS_MAX = 2000;
-/** A client that is slower than the writers never catches up. */
+/** The longest total wait for lagging watchers. A client that is slower than the writers never catches up. */
 const WAIT_MS_MAX = 15_000;
-/** While a client waits for the deletions: etcdctl gives up after 5 s. */
+/**
+ * The longest wait for lagging watchers while a client waits for the compaction to finish. etcdctl times out after 5 s.
+ */
 const AWAITED_MS_MAX = 2000;
 
 type LaggingWatchers = Pick<WatchHub, "needsHistoryBelow" | "catchUpSteps">;
 
 /**
- * Delays the deletions of a compaction for watchers that this member made catch up: their stream's queue was full, or a
- * write had too many events. etcd has up to 128 responses of any size in memory for them, out of a compaction's reach.
- * Reads and new watches below the revision are refused at once all the same (ADR 0043).
+ * Delays the deletions of one compaction while watchers are still catching up from the store. Watchers fall behind when
+ * their stream's queue is full, or when a write has too many events. etcd instead buffers up to 128 responses of any
+ * size for them, which a compaction cannot affect. Reads and new watches below the compacted revision are still
+ * rejected at once (ADR 0043).
  */
 export class WatcherGrace {
   readonly #hub: LaggingWatchers;

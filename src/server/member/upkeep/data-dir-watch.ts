@@ -1,9 +1,10 @@
 /**
- * Notices that the member's files were removed, moved or replaced while it runs. It could go on writing to them, but
- * its next start would not find what it has acknowledged. So it takes no writes until they are back, and leaves alone
- * what has their names now. Reads and backups go on: what it holds open may be the last copy.
+ * Detects that the member's files were removed, moved or replaced while it runs. The member could keep writing to its
+ * open files, but its next start would not find the acknowledged writes. So it rejects writes until the files are back,
+ * and does not touch whatever is now at their paths. Reads and backups continue, since the open files may be the last
+ * copy of the data.
  *
- * DIVERGES: etcd exits within 30 s if a folder is missing, and notices nothing else (ADR 0047).
+ * DIVERGES: etcd exits within 30 s if a directory is missing, and detects nothing else (ADR 0047).
  */
 import { type EtcdError, textError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -13,22 +14,28 @@ import type { Logger } from "../../../io/logger.ts";
 import type { BoltBackend } from "../../../storage/bolt/backend.ts";
 import type { Wal } from "../../../storage/wal/wal.ts";
 
-/** Writes are acknowledged for up to so long after their files have gone. */
+/** The interval between checks. Writes may still be acknowledged for this long after the files have gone. */
 export const DATA_DIR_LOOK_MS = 1000;
 
 type Database = Pick<BoltBackend, "isAtPath">;
 
 export class DataDirWatch {
-  /** The answer to writes while a file is not in its place. */
+  /** The error for writes while a file is not at its path. Undefined otherwise. */
   refusal: EtcdError | undefined;
-  /** For all that the member does with paths. */
+  /** The file system through which the member must do all path operations. It is fenced off while a file is missing. */
   readonly fileSystem: FencedFileSystem;
   readonly #unfenced: FileSystem;
   readonly #logger: Logger;
   readonly #databasePath: string;
-  /** A file system that does not know an open file again by its name never says so, and is not believed. */
+  /**
+   * True once the file system has confirmed that the open WAL file is at its path. Some file systems never can, so a
+   * negative result is only trusted after a positive one.
+   */
   #wasLogInPlace: boolean;
-  /** The last verdict; undefined until the file system has recognized the database once. */
+  /**
+   * Whether the open database was at its path at the last check. Undefined until the file system has confirmed that
+   * once.
+   */
   #isDatabaseInPlace: boolean | undefined;
   #isLooking: boolean;
 
@@ -44,7 +51,8 @@ export class DataDirWatch {
   }
 
   /**
-   * To be called at the start, and every {@link DATA_DIR_LOOK_MS}. A disk that fails or stands still changes nothing.
+   * Checks the files. Call at startup, and then every {@link DATA_DIR_LOOK_MS}. A failing or stalled disk leaves the
+   * result unchanged.
    */
   async look(wal: Wal, database: Database): Promise<void> {
     if (this.#isLooking) return;
@@ -61,7 +69,7 @@ export class DataDirWatch {
   async #missingPath(wal: Wal, database: Database): Promise<string | undefined> {
     const { tailFile } = wal;
     if (await tailFile.isAtPath()) this.#wasLogInPlace = true;
-    // A segment that is no longer the last one may have been purged.
+    // Ignore a segment that stopped being the last one during the check, since it may have been purged.
     else if (this.#wasLogInPlace && tailFile === wal.tailFile) return tailFile.path;
     return (await this.#hasDatabase(database)) ? undefined : this.#databasePath;
   }
@@ -72,7 +80,7 @@ export class DataDirWatch {
       this.#isDatabaseInPlace = isAtPath;
       return isAtPath;
     }
-    // Without a verdict on its identity, only the name can be checked.
+    // The file's identity cannot be checked, so check only that the path exists.
     return this.#isDatabaseInPlace !== false && (await this.#unfenced.stat(this.#databasePath)) !== undefined;
   }
 

@@ -10,7 +10,7 @@ import { BackendClosedError, BackendOutOfSpaceError } from "../../../storage/bol
 interface DefragmentedMember {
   readonly clock: Clock;
   readonly config: { readonly heartbeatIntervalMs: number };
-  /** Replaced when a snapshot of the leader is installed. */
+  /** The member's current state. It is replaced when a snapshot from the leader is installed. */
   readonly state: { readonly backend: { defragment(restRatio?: RestRatio): Promise<void> } };
   readonly snapshotFiles: { makeRoom(): Promise<boolean> };
   readonly isStopping: boolean;
@@ -19,7 +19,7 @@ interface DefragmentedMember {
 export class Defragmentation {
   readonly #member: DefragmentedMember;
   readonly #queue: Semaphore;
-  /** The one under way, and those that wait. */
+  /** The number of runs that are in progress or queued. */
   #runs: number;
 
   constructor(member: DefragmentedMember) {
@@ -29,8 +29,9 @@ export class Defragmentation {
   }
 
   /**
-   * Waits for earlier runs, unless `caller` cancels. `around` wraps the run itself, without that wait. A run with
-   * `restRatio` yields to clients, as long as no other run waits for it.
+   * Defragments the database after earlier runs have finished, unless `caller` cancels first. `around` wraps the run
+   * itself, excluding the wait. With `restRatio` the run pauses between batches in favour of clients, unless another
+   * run is queued.
    */
   async run(
     options: {
@@ -50,8 +51,8 @@ export class Defragmentation {
   }
 
   /**
-   * A database that a snapshot of the leader replaces is not defragmented any more. The one that takes its place is,
-   * then.
+   * Defragments the current database. If a snapshot from the leader replaces it meanwhile, starts over on the new
+   * database.
    */
   async #defragmentNewest(restRatio: RestRatio): Promise<void> {
     const member = this.#member;

@@ -1,11 +1,14 @@
-/** Whether a member's quota guard is off, and whether the member may drop history. */
+/**
+ * Reports whether a member's quota guard is off, and whether the member may compact history to clear a quota alarm. The
+ * guard (--quota-guard) rejects only the resources that filled the quota, instead of raising NOSPACE.
+ */
 import type { GuardOffReason } from "../../../base/text/quota-guard-off.ts";
 import type { MemberHost } from "../member-host.ts";
 import { isCompactedByKubernetes } from "./space-usage.ts";
 
 type Parts = Pick<MemberHost, "config" | "state">;
 
-/** Undefined if it is on, or there is no quota to guard. */
+/** Returns why the quota guard is off, or undefined if it is on or there is no quota. */
 export function guardOffReason({ config, state }: Parts): GuardOffReason | undefined {
   const guard = state.admission?.guard;
   if (config.quotaBackendBytes < 0 || (guard !== undefined && guard.reserveBytes > 0)) return undefined;

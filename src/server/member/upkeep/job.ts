@@ -1,14 +1,14 @@
-/** The interface of a member's background jobs, and the two common ways to make one. */
+/** The interface of a member's background jobs, and two factories for jobs that run on a timer. */
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
 
 export interface Job {
-  /** Called once, before Raft ticks. The member has no leader yet. */
+  /** Called once, before Raft starts ticking. The member has no leader yet. */
   start(): void;
   /**
-   * Called once when the member stops, even if `start()` never was. Raft stops right after the call. The log and the
-   * database stay open until the returned promise settles.
+   * Called once when the member stops, even if `start()` was never called. Raft stops right after the call. The WAL and
+   * the database stay open until the returned promise settles.
    */
   stop(): void | Promise<void>;
 }

@@ -19,7 +19,9 @@ export function spaceUsage({
   };
 }
 
-/** The usage as the quota counts it: without free pages, and without those that only pinned readers need. */
+/**
+ * Returns the usage as the quota counts it: without free pages, and without pages that only pinned readers still need.
+ */
 export function countedUsage(state: Pick<MemberState, "backend" | "quota" | "admission">): SpaceUsage {
   return { ...spaceUsage(state), sizeBytes: countedBytes(state.backend), inUseBytes: state.backend.dataBytes };
 }

@@ -26,7 +26,7 @@ export class Upkeep {
     for (const job of this.#jobs) job.start();
   }
 
-  /** Tells all jobs at once, and resolves when all have stopped. A job that fails to stop is logged. */
+  /** Stops all jobs concurrently, and resolves when all have stopped. A job that fails to stop is logged. */
   async stop(): Promise<void> {
     for (const result of await Promise.allSettled(this.#jobs.map(async (job) => job.stop()))) {
       if (result.status === "rejected")

@@ -1,6 +1,7 @@
 /**
- * Cluster version and storage version: the leader raises or lowers the first to what all members run, every member's
- * file follows (etcd server/etcdserver/version/monitor.go).
+ * Maintains the cluster version and the storage version. The leader raises or lowers the cluster version to the version
+ * that all members run, and every member then migrates its database to match (etcd
+ * server/etcdserver/version/monitor.go).
  */
 import { idHex } from "../../../base/bytes.ts";
 import {
@@ -58,7 +59,7 @@ export class VersionKeeper {
     });
   }
 
-  /** Every few seconds, and when a leader begins its term. */
+  /** Updates both versions if needed. Called every few seconds, and at the start of a leader's term. */
   monitor(): void {
     const { isStopping, logger } = this.#member;
     if (isStopping) return;
@@ -68,7 +69,9 @@ export class VersionKeeper {
     this.updateStorageVersion();
   }
 
-  /** Every --downgrade-check-time: the leader ends a downgrade once every member runs the release it leads to. */
+  /**
+   * Called every --downgrade-check-time. The leader completes a downgrade once every member runs the target version.
+   */
   checkDowngrade(): void {
     const { isStopping, isLeader, isReplaying, logger, state } = this.#member;
     if (isStopping || !isLeader || isReplaying || !state.cluster.downgradeInfo.enabled) return;
@@ -97,7 +100,7 @@ export class VersionKeeper {
     await proposer.request(RequestField.DowngradeInfoSet, request);
   }
 
-  /** Of all members, undefined where one does not answer. */
+  /** Fetches the versions of all members. The value is undefined for a member that does not respond. */
   async #memberVersions(): Promise<ReadonlyMap<bigint, MemberVersions | undefined>> {
     const { logger, memberId, state } = this.#member;
     const { cluster } = state;
@@ -117,7 +120,7 @@ export class VersionKeeper {
 
   async #updateClusterVersion(): Promise<void> {
     const { isLeader, isReplaying, follower, logger, proposer } = this.#member;
-    // A follower of another cluster has that cluster's version.
+    // A member with --follow takes its cluster version from the source cluster.
     if (!isLeader || isReplaying || follower !== undefined) return;
     const versions = await this.#memberVersions();
     for (const [id, at] of versions)
@@ -143,7 +146,7 @@ export class VersionKeeper {
     this.updateStorageVersion();
   }
 
-  /** Every member says what the cluster agreed on. */
+  /** Logs a change of the cluster version. Every member does so. */
   logClusterVersion(before: Version | undefined, now: Version): void {
     const { clusterId, logger, memberId } = this.#member;
     const local = { "cluster-id": idHex(clusterId), "local-member-id": idHex(memberId) };
