@@ -1,21 +1,26 @@
 /** The archive's part in a member's repair. It runs in the backup worker, outside the server's bundle. */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
+import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
 import { withClosing } from "../../io/closing.ts";
+import type { FileSystem } from "../../io/file-system.ts";
 import { SILENT_LOGGER } from "../../io/logger.ts";
 import { NodeClock } from "../../io/node/clock.ts";
 import { NodeFileSystem } from "../../io/node/file-system.ts";
+import { LogRuns } from "../../offline/salvage/log-runs.ts";
+import { SegmentFiles } from "../../offline/salvage/stored-entries.ts";
 import type { ToolEnvironment } from "../../offline/tool-environment.ts";
 import type { DataDir } from "../../storage/data-dir.ts";
+import { surveyDatabase } from "../../storage/survey/database-survey.ts";
 import { type Archive, orObjectError } from "../archive/archive.ts";
 import { listEnds } from "../archive/catalog.ts";
 import { UNKNOWN_ANCHOR } from "../archive/entries.ts";
 import { type BaseManifest, ObjectError } from "../archive/envelope.ts";
 import { readLog } from "../archive/log-reader.ts";
+import { loadOrigin } from "../lineage/origin.ts";
 import { openArchive } from "../open-archive.ts";
 import { openBase, replayLog } from "../restore/log-replay.ts";
 import { headsOf, planRestore } from "../restore/restore-plan.ts";
-import { restoreLoss } from "./restore-loss.ts";
 
 export interface ArchiveQuery {
   /** Hexadecimal. */
@@ -99,4 +104,26 @@ async function anchorAt(archive: Archive, history: string, base: BaseManifest, i
     if (part !== undefined) return part.anchor;
   }
   return UNKNOWN_ANCHOR;
+}
+
+/**
+ * What the files hold and the restore point (`first-start.ts`) lacks; undefined if nothing. Rejects with FileError.
+ */
+export async function restoreLoss(fileSystem: FileSystem, dirs: DataDir, point: string): Promise<string | undefined> {
+  const [history, index] = point.split("/");
+  const origin = await loadOrigin(fileSystem, dirs.root);
+  // The indexes of another history say nothing about this log.
+  const isOwn = origin?.kind === "history" && origin.history === history;
+  const shippedIndex = isOwn ? Number(index) : 0;
+  // The database may be damaged as well, and `etcdutl recover` can still use most of it.
+  const database = await surveyDatabase({ fileSystem, clock: new NodeClock() }, dirs.db, { isThorough: false });
+  const files = new SegmentFiles(fileSystem);
+  const last = await withClosing(files, async () => {
+    const { runs } = await LogRuns.read(files, dirs.wal, { fromIndex: shippedIndex });
+    const entries = runs.flatMap((run) => run.entries);
+    return lastUnshippedWrite({ appliedIndex: database.index, entries }, shippedIndex);
+  });
+  if (last === undefined) return undefined;
+  const backup = isOwn ? `ends with entry ${shippedIndex}` : "is not known to come from them";
+  return `its files hold writes up to entry ${last}, and the backup ${backup}`;
 }

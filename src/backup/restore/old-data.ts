@@ -30,7 +30,8 @@ import { storageFailure, type ToolEnvironment } from "../../offline/tool-environ
 import type { EntryVisitor } from "../../storage/bolt/bolt-open.ts";
 import { BoltUnsupportedError } from "../../storage/bolt/errors.ts";
 import { OfflineBolt } from "../../storage/bolt/offline.ts";
-import { databasePath, dataDir as layoutOf, makeDurableDirectory, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { databasePath, dataDir as layoutOf, RESTORE_MARK } from "../../storage/data-dir.ts";
+import { moveAside } from "../../storage/set-aside.ts";
 import { surveyDatabase } from "../../storage/survey/database-survey.ts";
 import { ownerOf, surveyLog } from "../../storage/survey/log-survey.ts";
 
@@ -234,13 +235,8 @@ export async function setOldDataAside(
 
 /** `member` arrives last, which shows that the move is complete. */
 async function move(fileSystem: FileSystem, dirs: MemberDirs, folder: string): Promise<MemberDirs> {
-  const moveAll = async (root: string, names: readonly string[]): Promise<void> => {
-    const target = joinPath(root, SET_ASIDE_FOLDER, folder);
-    await makeDurableDirectory(fileSystem, target, true);
-    for (const name of names) await fileSystem.rename(joinPath(root, name), joinPath(target, name));
-    await fileSystem.syncDirectory(target);
-    await fileSystem.syncDirectory(root);
-  };
+  const moveAll = (root: string, names: readonly string[]): Promise<void> =>
+    moveAside(fileSystem, { root, folder, names: () => names, join: joinPath });
   const { dataDir, walDir } = dirs;
   const segments = walDir === "" || isInMember(dirs, walDir) ? [] : await segmentsIn(fileSystem, walDir);
   if (segments.length > 0) await moveAll(walDir, segments);

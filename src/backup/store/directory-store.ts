@@ -9,7 +9,6 @@ import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { mkdirForService, touchForService } from "../../io/node/service-owner.ts";
-import { giveToHistoryOwner } from "./history-owner.ts";
 import { type ObjectStore, PARTIAL_SUFFIX, type StoredObject, type Upload } from "./object-store.ts";
 
 /** The archive may share its disk with a member, which must not run out of space because of it. */
@@ -151,5 +150,36 @@ function ignoring<T>(codes: readonly string[], operation: () => T): T | undefine
   } catch (error) {
     if (!codes.includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
     return undefined;
+  }
+}
+
+/** `format-1/HISTORY` */
+const HISTORY_DEPTH = 2;
+const OPEN_ENTRY: number = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
+
+/**
+ * Gives a new, empty file and its parent folders to the user who owns the backup history. Tools often run under sudo,
+ * and a member cannot read a file that root adds with mode 0600. The owner could rename entries meanwhile, so this
+ * works on file descriptors, as `ownership.ts` does. A new backup history stays root's, whoever owns the archive.
+ */
+function giveToHistoryOwner(root: string, key: string): void {
+  const names = key.split("/");
+  if (process.geteuid?.() !== 0 || names.length <= HISTORY_DEPTH) return;
+  let path = join(root, ...names.slice(0, HISTORY_DEPTH));
+  const files = [fs.openSync(path, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK)];
+  try {
+    const { uid, gid } = fs.fstatSync(files[0]!);
+    if (uid === 0) return;
+    for (const name of names.slice(HISTORY_DEPTH)) {
+      const pinned = `/proc/self/fd/${files.at(-1)}`;
+      path = join(fs.existsSync(pinned) ? pinned : path, name);
+      const file = fs.openSync(path, OPEN_ENTRY);
+      files.push(file);
+      const found = fs.fstatSync(file);
+      if (found.uid === 0 && (found.isDirectory() || (found.isFile() && found.nlink === 1)))
+        fs.fchownSync(file, uid, gid);
+    }
+  } finally {
+    for (const file of files) fs.closeSync(file);
   }
 }

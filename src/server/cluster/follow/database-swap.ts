@@ -16,7 +16,6 @@ import { type BackendReader, Bucket } from "../../../core/mvcc/backend.ts";
 import { writeScheduledCompact } from "../../../core/mvcc/compaction-marks.ts";
 import { revisionKey } from "../../../core/mvcc/revision-key.ts";
 import { MessageType, newMessage } from "../../../core/raft/types.ts";
-import { SET_ASIDE_FOLDER } from "../../../core/start/markers.ts";
 import { sleep } from "../../../io/clock.ts";
 import { withClosing } from "../../../io/closing.ts";
 import { passFileError } from "../../../io/discard.ts";
@@ -26,6 +25,7 @@ import { AlarmType } from "../../../proto/generated/rpc.ts";
 import { BoltBackend } from "../../../storage/bolt/backend.ts";
 import { OfflineBolt } from "../../../storage/bolt/offline.ts";
 import { makeDurableDirectory } from "../../../storage/data-dir.ts";
+import { asidePath } from "../../../storage/set-aside.ts";
 import { entryCheck } from "../../member/entry-check.ts";
 import type { Member } from "../../member/member.ts";
 import { openDatabaseCopy } from "../../member/snapshot/database-copy.ts";
@@ -128,7 +128,7 @@ export async function* ownDatabase({ state: { backend } }: Member): AsyncGenerat
 
 /** The free space that {@link keepDatabase} uses up. It also needs that of the whole database for a moment. */
 export async function keptBytes({ member, fileSystem }: SwapParts): Promise<number> {
-  const replaced = await fileSystem.stat(`${member.config.dataDir}/${SET_ASIDE_FOLDER}/${KEPT_NAME}`);
+  const replaced = await fileSystem.stat(asidePath(member.config.dataDir, KEPT_NAME));
   return Math.max(0, member.state.backend.sizeBytes - (replaced?.size ?? 0));
 }
 
@@ -137,7 +137,7 @@ export async function keptBytes({ member, fileSystem }: SwapParts): Promise<numb
  * source that has been filled again can look like one that has only compacted.
  */
 export async function keepDatabase({ member, fileSystem }: SwapParts): Promise<string> {
-  const folder = `${member.config.dataDir}/${SET_ASIDE_FOLDER}`;
+  const folder = asidePath(member.config.dataDir);
   const path = `${folder}/${KEPT_NAME}`;
   await makeDurableDirectory(fileSystem, folder);
   const copy = await openDatabaseCopy(member);

@@ -12,9 +12,9 @@ import { type Candidate, recognize } from "../../../core/membership/cluster-reco
 import { parseUrls } from "../../../core/membership/member-urls.ts";
 import type { RejoinRecord } from "../../../core/start/markers.ts";
 import { markerPath } from "../../../storage/marker-file.ts";
+import { asidePath } from "../../../storage/set-aside.ts";
 import { probeAll } from "../repair/peer-search.ts";
 import { type JoinEnvironment, otherPeerUrls, voterEndpoints } from "./join-environment.ts";
-import { asidePath } from "./set-aside.ts";
 
 /** Raft traffic rules out a new cluster for this long, and its sender is asked for as long. */
 export const TRAFFIC_VETO_MS = 10_000;

@@ -8,9 +8,10 @@
 import { idHex } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { Owner } from "../../../core/start/facts.ts";
-import { type IncarnationRecord, SET_ASIDE_FOLDER } from "../../../core/start/markers.ts";
+import type { IncarnationRecord } from "../../../core/start/markers.ts";
 import { passFileError } from "../../../io/discard.ts";
 import { readMarker, writeMarker } from "../../../storage/marker-file.ts";
+import { asidePath } from "../../../storage/set-aside.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
 import type { Member } from "../../member/member.ts";
 import type { Job } from "../../member/upkeep/job.ts";
@@ -68,13 +69,13 @@ export function mayBeReadmitted(config: MemberConfig): boolean {
 /** Copies from earlier removals by the same cluster. Repeated scaling would fill the volume with them. */
 async function deleteSupersededCopies(environment: JoinEnvironment, clusterId: bigint): Promise<void> {
   const { config, fileSystem, logger, removeTree } = environment;
-  const folder = `${config.dataDir}/${SET_ASIDE_FOLDER}`;
+  const folder = asidePath(config.dataDir);
   if (removeTree === undefined || (await fileSystem.stat(folder)) === undefined) return;
   for (const name of (await fileSystem.list(folder)).filter((each) => /^\d+$/.test(each))) {
     const path = `${folder}/${name}`;
     const record = (await readMarker({ fileSystem, dirs: { root: path } }, "incarnation").catch(passFileError))?.value;
     if (record?.isRemoved !== true || record.clusterId !== clusterId) continue;
-    if (config.walDir !== "") await removeTree(`${config.walDir}/${SET_ASIDE_FOLDER}/${name}`);
+    if (config.walDir !== "") await removeTree(asidePath(config.walDir, name));
     // The record goes last: until then, a crash leads here again.
     for (const part of ["/member/wal", "/member/snap", ""]) await removeTree(path + part);
     logger.info("deleted data that was set aside", { reason: "a later copy from its cluster replaces it", path });

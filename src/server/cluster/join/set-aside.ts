@@ -10,12 +10,13 @@ import { resolve } from "node:path";
 import { changing } from "../../../base/text/printed-command.ts";
 import { shellCommand } from "../../../base/text/shell-quote.ts";
 import type { Member } from "../../../core/membership/member.ts";
-import { type RejoinRecord, SET_ASIDE_FOLDER } from "../../../core/start/markers.ts";
+import type { RejoinRecord } from "../../../core/start/markers.ts";
 import { passFileError } from "../../../io/discard.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import { type DataDir, makeDurableDirectory, requireUnlocked } from "../../../storage/data-dir.ts";
 import { type MarkerLocation, readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
+import { asideNumbers, asidePath, moveAside } from "../../../storage/set-aside.ts";
 
 /** A fault that repeats must not fill the disk. */
 const COPIES_MAX = 3;
@@ -32,10 +33,6 @@ interface Location {
   readonly fileSystem: FileSystem;
   readonly dirs: DataDir;
   readonly config: { readonly dataDir: string; readonly walDir: string };
-}
-
-export function asidePath(root: string, asideNumber: number): string {
-  return `${root}/${SET_ASIDE_FOLDER}/${asideNumber}`;
 }
 
 /** Resolves to the folder. Rejects with BootstrapError if there are too many, or with the errors of the storage. */
@@ -75,14 +72,12 @@ export async function rejoinRecordOf(location: MarkerLocation, clusterId: bigint
 /** Also completes a move that a crash interrupted. */
 export async function finishSettingAside(location: Location, record: RejoinRecord): Promise<void> {
   const { fileSystem, config } = location;
-  const moveEntries = async (root: string, matches: (name: string) => boolean): Promise<void> => {
-    const target = asidePath(root, record.asideNumber);
-    await makeDurableDirectory(fileSystem, target, true);
-    for (const name of (await fileSystem.list(root)).filter(matches))
-      await fileSystem.rename(`${root}/${name}`, `${target}/${name}`);
-    await fileSystem.syncDirectory(target);
-    await fileSystem.syncDirectory(root);
-  };
+  const moveEntries = (root: string, matches: (name: string) => boolean): Promise<void> =>
+    moveAside(fileSystem, {
+      root,
+      folder: String(record.asideNumber),
+      names: async () => (await fileSystem.list(root)).filter(matches),
+    });
   await moveEntries(config.dataDir, (name) => name === "member");
   // A --wal-dir inside member/ has moved with it.
   if (config.walDir !== "" && (await fileSystem.stat(config.walDir)) !== undefined)
@@ -94,11 +89,7 @@ export async function finishSettingAside(location: Location, record: RejoinRecor
 async function nextNumber({ fileSystem, config }: Location): Promise<number> {
   const roots = config.walDir === "" ? [config.dataDir] : [config.dataDir, config.walDir];
   const taken = new Set<number>();
-  for (const root of roots) {
-    const folder = `${root}/${SET_ASIDE_FOLDER}`;
-    if ((await fileSystem.stat(folder)) === undefined) continue;
-    for (const name of await fileSystem.list(folder)) if (/^[1-9]\d{0,8}$/.test(name)) taken.add(Number(name));
-  }
+  for (const root of roots) for (const number of await asideNumbers(fileSystem, root)) taken.add(number);
   if (taken.size < COPIES_MAX) return Math.max(0, ...taken) + 1;
   const oldest = roots.map((root) => resolve(asidePath(root, Math.min(...taken))));
   throw new BootstrapError(

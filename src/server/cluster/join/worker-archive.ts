@@ -9,11 +9,11 @@ import { callWorker } from "../../../backup/writer/worker-writer.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
 import { urlsMapText } from "../../../core/membership/member-urls.ts";
-import { SET_ASIDE_FOLDER } from "../../../core/start/markers.ts";
 import { removeFilesNamed } from "../../../io/discard.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import { makeDurableDirectory, RESTORE_MARK } from "../../../storage/data-dir.ts";
+import { asidePath } from "../../../storage/set-aside.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
 import type { Outside } from "../../member/member-environment.ts";
 import type { JoinArchive } from "./join-environment.ts";
@@ -82,7 +82,7 @@ function workerSource(
       const identityFiles = backupIdentityFile === "" ? [] : [backupIdentityFile];
       const restore = (dirs: RestoreDirs): Promise<string> =>
         requestPoint({ kind: "restore", point, identityFiles, member: { ...member, ...dirs } });
-      const hasSetAside = (await fileSystem.stat(`${dataDir}/${SET_ASIDE_FOLDER}`)) !== undefined;
+      const hasSetAside = (await fileSystem.stat(asidePath(dataDir))) !== undefined;
       await (hasSetAside ? restoreBesideOldData(fileSystem, config, restore) : restore({ dataDir, walDir }));
     },
   };
@@ -98,8 +98,8 @@ async function restoreBesideOldData(
   { dataDir, walDir }: RestoreDirs,
   restore: (dirs: RestoreDirs) => Promise<unknown>,
 ): Promise<void> {
-  const stagedData = `${dataDir}/${SET_ASIDE_FOLDER}/restoring`;
-  const stagedWal = walDir === "" ? "" : `${walDir}/${SET_ASIDE_FOLDER}/restoring-wal`;
+  const stagedData = asidePath(dataDir, "restoring");
+  const stagedWal = walDir === "" ? "" : asidePath(walDir, "restoring-wal");
   const discard = async (): Promise<void> => {
     for (const path of [stagedData, stagedWal]) if (path !== "") await rm(path, { recursive: true, force: true });
   };

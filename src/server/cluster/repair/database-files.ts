@@ -5,15 +5,16 @@
  *   <data>/set-aside/db-N       damaged databases; the newest two are kept
  */
 import { humanBytes } from "../../../base/text/human-bytes.ts";
-import { SET_ASIDE_FOLDER } from "../../../core/start/markers.ts";
 import { withClosing } from "../../../io/closing.ts";
 import { IncrementalSync } from "../../../io/incremental-sync.ts";
 import { type DataDir, makeDurableDirectory } from "../../../storage/data-dir.ts";
+import { asideNumbers, asidePath } from "../../../storage/set-aside.ts";
 import type { MemberEnvironment } from "../../member/member-environment.ts";
 import { RepairRefusal } from "./repair-environment.ts";
 
 type Location = Pick<MemberEnvironment, "fileSystem" | "clock" | "logger" | "dirs">;
 
+const COPY_PREFIX = "db-";
 const COPIES_MAX = 2;
 /** Left free for the WAL's next segment. */
 const RESERVE_BYTES = 64 << 20;
@@ -54,7 +55,8 @@ export async function makeRoom(location: Location, bytes: number): Promise<void>
   const { fileSystem, dirs } = location;
   const fits = async (): Promise<boolean> =>
     ((await fileSystem.availableBytes?.(dirs.member)) ?? Number.POSITIVE_INFINITY) >= bytes + RESERVE_BYTES;
-  for (const number of await asideNumbers(location)) if (!(await fits())) await removeCopy(location, number);
+  for (const number of await asideNumbers(fileSystem, dirs.root, COPY_PREFIX))
+    if (!(await fits())) await removeCopy(location, number);
   if (!(await fits())) throw new RepairRefusal(`it needs ${humanBytes(bytes + RESERVE_BYTES)} of free disk space`);
 }
 
@@ -79,33 +81,22 @@ export async function installStaged(location: Location, damagedPath: string): Pr
 export async function setDatabaseAside(location: Location): Promise<string | undefined> {
   const { fileSystem, dirs } = location;
   if ((await fileSystem.stat(dirs.db)) === undefined) return undefined;
-  const numbers = await asideNumbers(location);
-  const path = asidePath(dirs, (numbers.at(-1) ?? 0) + 1);
-  await makeDurableDirectory(fileSystem, asideFolder(dirs));
+  const numbers = await asideNumbers(fileSystem, dirs.root, COPY_PREFIX);
+  const path = copyPath(dirs, (numbers.at(-1) ?? 0) + 1);
+  await makeDurableDirectory(fileSystem, asidePath(dirs.root));
   await fileSystem.rename(dirs.db, path);
-  await fileSystem.syncDirectory(asideFolder(dirs));
+  await fileSystem.syncDirectory(asidePath(dirs.root));
   await fileSystem.syncDirectory(dirs.snap);
   for (const number of numbers.slice(0, 1 - COPIES_MAX)) await removeCopy(location, number);
   return path;
 }
 
-function asideFolder(dirs: DataDir): string {
-  return `${dirs.root}/${SET_ASIDE_FOLDER}`;
-}
-
-function asidePath(dirs: DataDir, number: number): string {
-  return `${asideFolder(dirs)}/db-${number}`;
-}
-
-/** Oldest first. */
-async function asideNumbers({ fileSystem, dirs }: Location): Promise<number[]> {
-  if ((await fileSystem.stat(asideFolder(dirs))) === undefined) return [];
-  const names = (await fileSystem.list(asideFolder(dirs))).filter((name) => /^db-[1-9]\d{0,8}$/.test(name));
-  return names.map((name) => Number(name.slice("db-".length))).sort((a, b) => a - b);
+function copyPath(dirs: DataDir, number: number): string {
+  return asidePath(dirs.root, `${COPY_PREFIX}${number}`);
 }
 
 async function removeCopy({ fileSystem, dirs, logger }: Location, number: number): Promise<void> {
-  const path = asidePath(dirs, number);
+  const path = copyPath(dirs, number);
   await fileSystem.remove(path);
   logger.warn("deleted a database that an earlier repair had set aside", { path });
 }

@@ -6,14 +6,15 @@ import { callWorker } from "../../../backup/writer/worker-writer.ts";
 import type { Clock } from "../../../io/clock.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { PeerRequests } from "../../../net/peer/peer-requests.ts";
+import { memberAsClient } from "../../../net/transport/client/connection-advice.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
 import { dataDir } from "../../../storage/data-dir.ts";
 import type { ServerTls } from "../../../tls/server-tls.ts";
 import type { MemberConfig } from "../../config/member-config.ts";
 import type { Outside } from "../../member/member-environment.ts";
 import type { ActivityPorts } from "../activity-ports.ts";
-import { nodeSourceDialer } from "../follow/node-dialer.ts";
-import { grpcClusterAdmin } from "../join/grpc-cluster-admin.ts";
+import type { SourceDialer } from "../follow/source-link.ts";
+import { dialWithJoinTls, grpcClusterAdmin, readPasswords } from "../join/grpc-cluster-admin.ts";
 import { httpJoinPeers } from "../join/http-join-peers.ts";
 import { workerArchive, workerSnapshot } from "../join/worker-archive.ts";
 import { peerDialer } from "../peers.ts";
@@ -76,5 +77,14 @@ function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSi
     build: (query, path) => request({ kind: "build", query, path, identityFiles }),
     endOf: (history) => request({ kind: "end", history }, ARCHIVE_END_TIMEOUT_MS),
     restoreLoss: (dirs, point) => request({ kind: "loss", dirs, point }),
+  };
+}
+
+/** Real connections to the source, with the --join-* credentials. Files are read for each, so they may be renewed. */
+function nodeSourceDialer(config: MemberConfig, { clock, secondOpinions }: Outside): SourceDialer {
+  const purpose = { verb: "follow", hop: memberAsClient({ address: "--follow", prefix: "--join-" }) };
+  return {
+    dial: (endpoint) => dialWithJoinTls(endpoint, { config, clock, secondOpinions }, purpose),
+    passwords: () => readPasswords(config.joinPasswordFile),
   };
 }
