@@ -29,6 +29,9 @@ import type { Member } from "../member/member.ts";
 import type { Outside } from "../member/member-environment.ts";
 import { peerDialer } from "./peers.ts";
 
+/** The parts of a running member that the activity pages report on. */
+type ReportingMember = Pick<Member, "clusterId" | "memberId" | "config" | "state" | "leader">;
+
 /** Below the dial timeout of doctor, which waits for the whole page. */
 const PEER_TIMEOUT_MS = 1200;
 /** A starting member's peer port is closed for a moment between two of its listeners. */
@@ -37,7 +40,7 @@ const NAMED_ENTRY = /entry "(?:[^"\\]|\\.)*" cannot be read[^;]*/g;
 const PAGE_BYTES_MAX = 64 * 1024;
 
 export interface Run {
-  readonly member: Member;
+  readonly member: ReportingMember;
   readonly network: PeerNetwork;
   readonly isRestarted: boolean;
 }

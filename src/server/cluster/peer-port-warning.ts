@@ -12,9 +12,12 @@ import {
 import type { Member } from "../member/member.ts";
 import { type Job, timerJob } from "../member/upkeep/job.ts";
 
+/** The parts of a running member that the warning uses. */
+type WarningMember = Pick<Member, "config" | "clock" | "logger" | "metrics" | "state">;
+
 const CHECK_MS = 2000;
 
-export function peerPortWarning(member: Member): Job {
+export function peerPortWarning(member: WarningMember): Job {
   const files = new FollowedFiles(authorityFiles(member.config));
   let shared: string | undefined;
   let wasExposed = false;

@@ -12,12 +12,15 @@ import type { Member } from "../member/member.ts";
 import { etcdctlWords } from "./join/printed-commands.ts";
 import { asAdministrator } from "./join/root-login.ts";
 
+/** The parts of a running member that are needed to compare its peer URLs with the member list. */
+type RegisteredMember = Pick<Member, "memberId" | "config" | "logger" | "metrics" | "state">;
+
 const FLAG_DEFAULT = "http://localhost:2380";
 
 const listText = (urls: readonly string[]): string => [...new Set(urls)].sort().join(",");
 
 /** `member update` needs a quorum. A member that has none is told of the way that works without one. */
-export function warnOfStalePeerUrls(member: Member, { hasQuorum }: { readonly hasQuorum: boolean }): void {
+export function warnOfStalePeerUrls(member: RegisteredMember, { hasQuorum }: { readonly hasQuorum: boolean }): void {
   const { config, logger, state } = member;
   // A joining member has no record yet, and an embedded one may have no peer listener at all.
   const stored = state.cluster.member(member.memberId);
@@ -37,7 +40,7 @@ export function warnOfStalePeerUrls(member: Member, { hasQuorum }: { readonly ha
   });
 }
 
-function updateHint(member: Member, peerUrls: string): string {
+function updateHint(member: RegisteredMember, peerUrls: string): string {
   const { memberId } = member;
   const { config, needsLogin } = asAdministrator(member);
   const endpoint = urlTexts([...config.advertiseClientUrls, ...config.listenClientUrls])[0] ?? "CLIENT_URL";
@@ -46,7 +49,7 @@ function updateHint(member: Member, peerUrls: string): string {
   return `correct the flag or, if this member has moved, run: ${command}`;
 }
 
-function recoveryHint({ config }: Member, peerUrls: string): string {
+function recoveryHint({ config }: RegisteredMember, peerUrls: string): string {
   const source = resolve(config.dataDir);
   const walDir = config.walDir === "" ? [] : [`--source-wal-dir=${resolve(config.walDir)}`];
   const command = shellCommand(reading`etcdutl recover ${source} ${walDir} --data-dir=${source}.recovered

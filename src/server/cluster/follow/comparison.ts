@@ -26,6 +26,9 @@ import { runHash } from "../../services/maintenance-server.ts";
 import { SourceConflict } from "./follow-errors.ts";
 import type { Source } from "./source.ts";
 
+/** The parts of the standby that are needed to read its store in time slices. */
+type StoreOwner = Pick<Member, "clock" | "state">;
+
 const PAGE_KEYS = 1000;
 const PAGE_BYTES = 2 << 20;
 const ALL_FOLLOWING = "\0";
@@ -64,7 +67,7 @@ export function compareCopy(member: Member, source: Source, revision: number): P
 }
 
 /** Rejects with SourceConflict if any version of a key in a snapshot contradicts the copy, which must stand still. */
-export async function checkSnapshot({ state: { store }, clock }: Member, snapshot: BackendReader): Promise<void> {
+export async function checkSnapshot({ state: { store }, clock }: StoreOwner, snapshot: BackendReader): Promise<void> {
   const { revision } = store;
   // Until a compaction has removed them, older entries may be versions that were replaced before the copy's revision.
   const isCompacted = (readCompactionMarks(snapshot).finished ?? 0) >= revision;
@@ -91,7 +94,7 @@ export async function checkSnapshot({ state: { store }, clock }: Member, snapsho
 }
 
 /** How many keys of a replaced store the member no longer has. Reads only the two indexes. */
-export async function countGoneKeys({ state: { store }, clock }: Member, replaced: Store): Promise<number> {
+export async function countGoneKeys({ state: { store }, clock }: StoreOwner, replaced: Store): Promise<number> {
   let count = 0;
   for (let from: string | undefined = "\0"; from !== undefined; await yieldTurn(clock))
     from = replaced.index.scan(from, ALL_FOLLOWING, PAGE_KEYS, (entry) => {

@@ -9,14 +9,30 @@ import { Semaphore } from "../../../io/semaphore.ts";
 import { AlarmType } from "../../../proto/generated/rpc.ts";
 import type { Member } from "../../member/member.ts";
 
+/** The parts of the standby that are needed to propose writes and to wait until they are applied. */
+type ProposingMember = Pick<
+  Member,
+  | "memberId"
+  | "clock"
+  | "state"
+  | "node"
+  | "proposer"
+  | "appliedIndex"
+  | "isLeader"
+  | "isStopping"
+  | "outOfSpace"
+  | "misplacement"
+  | "damage"
+>;
+
 const IDLE_POLL_MS = 2;
 const LEADER_POLL_MS = 20;
 
 export class CopyLog {
-  readonly #member: Member;
+  readonly #member: ProposingMember;
   readonly #turns: Semaphore = new Semaphore({ activeMax: 1 });
 
-  constructor(member: Member) {
+  constructor(member: ProposingMember) {
     this.#member = member;
   }
 

@@ -10,6 +10,9 @@ import { type MarkerLocation, writeMarker } from "../../../storage/marker-file.t
 import type { Member } from "../../member/member.ts";
 import type { CopyView } from "./source.ts";
 
+/** The parts of the standby that its status is derived from. */
+type StandbyMember = Pick<Member, "config" | "clock" | "state" | "snapshotFiles">;
+
 export class CopyState implements CopyView {
   record: FollowRecord;
   hasCopy = false;
@@ -24,11 +27,11 @@ export class CopyState implements CopyView {
   lastEqual: FollowStatus["lastEqual"] = undefined;
   snapshot: FollowStatus["snapshot"] = undefined;
   readonly lag: CopyLag;
-  readonly #member: Member;
+  readonly #member: StandbyMember;
   readonly #location: MarkerLocation;
   readonly #saves: Semaphore = new Semaphore({ activeMax: 1 });
 
-  constructor(member: Member, location: MarkerLocation, record: FollowRecord) {
+  constructor(member: StandbyMember, location: MarkerLocation, record: FollowRecord) {
     const { clock } = member;
     // After a damaged record, the copy may be of any age.
     const isNew = record.currentMs === 0 && record.phase === "following";

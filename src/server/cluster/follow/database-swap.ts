@@ -117,7 +117,7 @@ export async function readDatabase<T>(
 }
 
 /** The member's own database, for {@link swapDatabase}. */
-export async function* ownDatabase({ state: { backend } }: Member): AsyncGenerator<Uint8Array> {
+export async function* ownDatabase({ state: { backend } }: Pick<Member, "state">): AsyncGenerator<Uint8Array> {
   const snapshot = await backend.snapshot();
   try {
     yield* snapshot.pieces(entryCheck(backend.path));

@@ -3,9 +3,12 @@ import type { MetricFamilies } from "../../../api/http/metric-families.ts";
 import type { FollowStatus } from "../../../proto/follow-methods.ts";
 import type { Member } from "../../member/member.ts";
 
+/** A member, which has a follower while it is a standby. */
+type FollowerOwner = Pick<Member, "follower">;
+
 const STATES: readonly FollowStatus["state"][] = ["copying", "following", "connecting", "stopped"];
 
-export function followFamilies(families: MetricFamilies, member: Member): void {
+export function followFamilies(families: MetricFamilies, member: FollowerOwner): void {
   const of =
     <T>(read: (status: FollowStatus) => T) =>
     (): T | [] =>

@@ -13,7 +13,7 @@ import type { Member } from "../../member/member.ts";
 import { Follower } from "./follower.ts";
 import { promote, reset } from "./promotion.ts";
 
-export function followMethods(gate: CallGate, member: Member): [path: string, method: GrpcMethod][] {
+export function followMethods(gate: CallGate, member: Pick<Member, "follower">): [path: string, method: GrpcMethod][] {
   let isBusy = false;
   const json = (value: unknown): SnapshotResponse => SnapshotResponse.create({ blob: utf8(JSON.stringify(value)) });
   const command = async (

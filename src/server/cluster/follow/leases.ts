@@ -11,6 +11,9 @@ import type { Member } from "../../member/member.ts";
 import type { CopyLog } from "./copy-log.ts";
 import type { Source } from "./source.ts";
 
+/** The parts of the standby that are needed to compare its leases with those of the source. */
+type LeaseHolder = Pick<Member, "config" | "clock" | "state">;
+
 const CALLS_AT_ONCE = 64;
 const LEASES_PER_BATCH = 1000;
 
@@ -24,18 +27,18 @@ export async function leaseTtls(source: Source, ids: readonly bigint[]): Promise
   return ttls;
 }
 
-export function keyCount({ state }: Member, id: bigint): number {
+export function keyCount({ state }: LeaseHolder, id: bigint): number {
   return state.lessor.lookup(id)?.keys?.size ?? 0;
 }
 
 /** Whether the copy has this lease with another TTL. */
-export function isOutdated({ state, config }: Member, [id, ttl]: readonly [bigint, number]): boolean {
+export function isOutdated({ state, config }: LeaseHolder, [id, ttl]: readonly [bigint, number]): boolean {
   const own = state.lessor.lookup(id)?.ttlSeconds;
   return own !== undefined && ttl > 0 && own !== ttl && own !== Math.max(ttl, minLeaseTtlSeconds(config));
 }
 
 /** Grants those that are missing, or outdated and without keys. One that has ended gets the shortest TTL. */
-export function leaseGrants(member: Member, ttls: Iterable<readonly [bigint, number]>): LogRequest[] {
+export function leaseGrants(member: LeaseHolder, ttls: Iterable<readonly [bigint, number]>): LogRequest[] {
   return [...ttls].flatMap(([id, ttl]) => {
     const grant = { field: RequestField.LeaseGrant, bytes: LeaseGrantRequest.encode({ id, ttl }) };
     if (!member.state.lessor.has(id)) return [grant];
@@ -52,7 +55,7 @@ function revocation(id: bigint): LogRequest {
  * touched: their deletion is a revision, which the watch will bring.
  */
 export async function copyLeases(
-  { member, log }: { readonly member: Member; readonly log: CopyLog },
+  { member, log }: { readonly member: LeaseHolder; readonly log: CopyLog },
   source: Source,
   checks: "missing" | "all",
 ): Promise<boolean> {

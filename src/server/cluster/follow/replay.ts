@@ -9,11 +9,14 @@ import { isOutdated, keyCount, leaseGrants, leaseTtls } from "./leases.ts";
 import type { Source } from "./source.ts";
 import type { EventGroup } from "./source-watch.ts";
 
+/** The parts of the standby that are needed to replay the source's revisions. */
+type ReplayingMember = Pick<Member, "config" | "clock" | "state">;
+
 /** Far below the 5000 unapplied entries at which the member refuses logins. */
 const BATCH_REVISIONS_MAX = 1000;
 
 export interface ReplayParts {
-  readonly member: Member;
+  readonly member: ReplayingMember;
   readonly log: CopyLog;
   readonly source: Source;
   /** They may begin before the copy's next revision. */

@@ -6,12 +6,15 @@ import type { CopyState } from "./copy-state.ts";
 import type { Source, SourceParts } from "./source.ts";
 import { type FoundSource, findSource, reach } from "./source-search.ts";
 
+/** The parts of the standby that are needed to track the source's members. */
+type RosterOwner = Pick<Member, "config" | "clock" | "logger">;
+
 /** Between two attempts to reach the same URLs: a new member needs a moment, and others are never reached. */
 const VISIT_MS_MIN = 2000;
 const VISIT_MS_MAX = 300_000;
 
 export class SourceRoster {
-  readonly #member: Member;
+  readonly #member: RosterOwner;
   readonly #copy: CopyState;
   readonly #sourceParts: SourceParts;
   /** Not in the record yet. */
@@ -20,7 +23,7 @@ export class SourceRoster {
   #isVisiting = false;
   #warnedOf = "";
 
-  constructor(member: Member, copy: CopyState, sourceParts: SourceParts) {
+  constructor(member: RosterOwner, copy: CopyState, sourceParts: SourceParts) {
     this.#member = member;
     this.#copy = copy;
     this.#sourceParts = sourceParts;

@@ -41,7 +41,10 @@ export function formerAlarmsJob(location: MarkerLocation, member: Member, record
   });
 }
 
-async function disarm({ proposer, state, metrics, logger }: Member, id: bigint): Promise<void> {
+async function disarm(
+  { proposer, state, metrics, logger }: Pick<Member, "proposer" | "state" | "metrics" | "logger">,
+  id: bigint,
+): Promise<void> {
   const request = AlarmRequest.encode({ action: AlarmAction.DEACTIVATE, memberID: id, alarm: AlarmType.NOSPACE });
   await proposer.request(RequestField.Alarm, request, { identity: state.auth.rootInfo() });
   metrics.maintenance.count("disarm");

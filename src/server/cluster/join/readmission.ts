@@ -18,8 +18,15 @@ import type { Job } from "../../member/upkeep/job.ts";
 import type { JoinEnvironment } from "./join-environment.ts";
 import { setDataAside } from "./set-aside.ts";
 
+/** A running member's identity, and whether it is ready, stopping or removed. */
+type MemberLifecycle = Pick<Member, "clusterId" | "memberId" | "ready" | "isStopping" | "isRemoved">;
+
 /** Keeps the record current. `isNew`: this process has just obtained the member's ID. */
-export async function incarnationJob(environment: JoinEnvironment, member: Member, isNew: boolean): Promise<Job> {
+export async function incarnationJob(
+  environment: JoinEnvironment,
+  member: MemberLifecycle,
+  isNew: boolean,
+): Promise<Job> {
   const { clusterId, memberId } = member;
   const record = { incarnation: environment.config.joinIncarnation, clusterId, memberId, isRemoved: false };
   if (isNew) await save(environment, record);

@@ -16,6 +16,22 @@ import { type Job, periodicJob } from "../../member/upkeep/job.ts";
 import { type ClusterAdmin, voterEndpoints } from "./join-environment.ts";
 import { credentialsHint, rootLogin } from "./root-login.ts";
 
+/** The parts of a running member that the checks use. */
+type CheckedMember = Pick<
+  Member,
+  | "clusterId"
+  | "memberId"
+  | "config"
+  | "clock"
+  | "logger"
+  | "metrics"
+  | "state"
+  | "leader"
+  | "peers"
+  | "isPublished"
+  | "isStopping"
+>;
+
 const CHECK_MS = 2000;
 /** Certificates and password files change without a sign in the cluster. */
 const REPEAT_MS = 3_600_000;
@@ -24,7 +40,7 @@ const REPEAT_FAILED_MS = 60_000;
 const UNREACHABLE_ROUNDS = 5;
 
 /** `flags`: as given, not as a join plan has changed them. `admin`: undefined if the member does not join by itself. */
-export function rejoinCheck(member: Member, flags: StartFlags, admin: ClusterAdmin | undefined): Job {
+export function rejoinCheck(member: CheckedMember, flags: StartFlags, admin: ClusterAdmin | undefined): Job {
   const credentials = admin && new CredentialsCheck(member, admin);
   const failureMessage = "failed to check whether this member could rejoin";
   let warnedList: string | undefined;
@@ -44,7 +60,7 @@ export function rejoinCheck(member: Member, flags: StartFlags, admin: ClusterAdm
 }
 
 /** Warns again when the members change. Returns the list that the log has advised, if there is a risk. */
-function checkList(member: Member, flags: StartFlags, warnedList: string | undefined): string | undefined {
+function checkList(member: CheckedMember, flags: StartFlags, warnedList: string | undefined): string | undefined {
   const { config, memberId, logger, state } = member;
   // A discovery service or DNS names the members instead.
   if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0) return undefined;
@@ -61,7 +77,7 @@ function checkList(member: Member, flags: StartFlags, warnedList: string | undef
   return list;
 }
 
-function isNewRisk({ metrics }: Member, risk: RejoinRisk, isPresent: boolean): boolean {
+function isNewRisk({ metrics }: CheckedMember, risk: RejoinRisk, isPresent: boolean): boolean {
   const { rejoinRisks } = metrics.maintenance;
   const wasPresent = rejoinRisks.get(risk) === true;
   rejoinRisks.set(risk, isPresent);
@@ -70,13 +86,13 @@ function isNewRisk({ metrics }: Member, risk: RejoinRisk, isPresent: boolean): b
 
 /** Makes the requests of a join that change nothing, after each change of the users or the voters. */
 class CredentialsCheck {
-  readonly #member: Member;
+  readonly #member: CheckedMember;
   readonly #admin: ClusterAdmin;
   #checkedState: string;
   #dueMs: number;
   #unreachableRounds: number;
 
-  constructor(member: Member, admin: ClusterAdmin) {
+  constructor(member: CheckedMember, admin: ClusterAdmin) {
     this.#member = member;
     this.#admin = admin;
     this.#checkedState = "";

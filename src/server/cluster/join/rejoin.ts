@@ -20,10 +20,13 @@ import { findUrlOwner, type JoinEnvironment, otherPeerUrls, voterEndpoints } fro
 import { reasonToStay } from "./remaining-quorum.ts";
 import type { FormerIdentity } from "./set-aside.ts";
 
+/** The parts of a running member that are needed to identify it and to stop it. */
+type RunningMember = Pick<LocalMember, "clusterId" | "memberId" | "clock" | "logger" | "state" | "isPublished" | "end">;
+
 const RETRY_MS = 1000;
 const SUCCESSOR_CHECK_MS = 5000;
 
-export function identityOf({ clusterId, memberId, state }: LocalMember): FormerIdentity {
+export function identityOf({ clusterId, memberId, state }: RunningMember): FormerIdentity {
   return { clusterId, memberId, members: state.cluster.members() };
 }
 
@@ -75,7 +78,7 @@ export function placeOf(config: MemberConfig): { readonly name: string; readonly
  * Peers tell a member of its removal when it dials them. One that knows no current peer is never told, so a member
  * that does not become ready looks for a successor itself. It ends as removed once a quorum has confirmed one.
  */
-export function successorWatch(environment: JoinEnvironment, member: LocalMember): Job {
+export function successorWatch(environment: JoinEnvironment, member: RunningMember): Job {
   const { config, admin } = environment;
   const failureMessage = "failed to look for a successor of this member";
   let attempt = 0;

@@ -7,7 +7,10 @@ import { probeAll } from "../repair/peer-search.ts";
 import { type JoinEnvironment, otherPeerUrls } from "./join-environment.ts";
 
 /** Rejects with BootstrapError. Only the operator can tell which of the two clusters is wanted. */
-export async function requireNoRival(environment: JoinEnvironment, member: Member): Promise<void> {
+export async function requireNoRival(
+  environment: JoinEnvironment,
+  member: Pick<Member, "clusterId" | "state">,
+): Promise<void> {
   const urls = otherPeerUrls(member.state.cluster.members(), environment.config);
   const rival = findRival(member.clusterId, await probeAll(environment, urls));
   if (rival === undefined) return;

@@ -9,13 +9,13 @@ import type { Member } from "../../member/member.ts";
 import type { RootLogin } from "../../member/metrics/maintenance-metrics.ts";
 import { etcdctlWords, joinTlsFiles } from "./printed-commands.ts";
 
-type Host = Pick<Member, "config" | "state">;
+type AuthenticatingMember = Pick<Member, "config" | "state">;
 
 const ROOT = "root";
 const ROOT_FILES = { joinCert: "ROOT_CERT_FILE", joinKey: "ROOT_KEY_FILE" };
 
 /** Undefined without authentication. */
-export function rootLogin(member: Host): RootLogin | undefined {
+export function rootLogin(member: AuthenticatingMember): RootLogin | undefined {
   const { config, state } = member;
   if (!state.auth.enabled) return undefined;
   if (state.auth.credential(ROOT).ok) return { method: "password", newUser: "" };
@@ -29,7 +29,7 @@ export function rootLogin(member: Host): RootLogin | undefined {
 }
 
 /** The settings and the login with which a printed etcdctl command has the root role. */
-export function asAdministrator(member: Host): { config: MemberConfig; needsLogin: boolean } {
+export function asAdministrator(member: AuthenticatingMember): { config: MemberConfig; needsLogin: boolean } {
   const { config, state } = member;
   const method = rootLogin(member)?.method;
   if (method?.startsWith("certificate") !== true || state.auth.credential(config.joinUser).ok)
@@ -39,7 +39,7 @@ export function asAdministrator(member: Host): { config: MemberConfig; needsLogi
 }
 
 /** For a member whose join credentials are refused at `endpoint`. */
-export function credentialsHint(member: Host, endpoint: string): string {
+export function credentialsHint(member: AuthenticatingMember, endpoint: string): string {
   const { method = "password", newUser = "" } = rootLogin(member) ?? {};
   if (method === "password")
     return "correct the join credentials, such as with --join-user=root --join-password-file=PASSWORD_FILE";

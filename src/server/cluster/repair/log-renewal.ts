@@ -11,6 +11,9 @@ import type { Member } from "../../member/member.ts";
 import { publish } from "../../member/publication.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
+/** The parts of a running member that are needed to verify its database. */
+type ScrubbedMember = Pick<Member, "clock" | "state" | "defragmentation" | "damage" | "isStopping">;
+
 const ATTEMPTS_MAX = 20;
 const RETRY_MS = 500;
 /** etcd passes over files with this ending. A later one replaces it. */
@@ -42,7 +45,7 @@ export async function renewLog(environment: RepairEnvironment, member: Member, p
 }
 
 /** Reads the whole database from the disk. What is wrong with it is in `member.damage` afterwards. */
-export async function scrubBeforeRenewal(member: Member): Promise<void> {
+export async function scrubBeforeRenewal(member: ScrubbedMember): Promise<void> {
   if (!member.state.backend.hasChecksums) await member.defragmentation.run();
   const { backend } = member.state;
   await backend.commit();
