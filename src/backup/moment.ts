@@ -1,11 +1,14 @@
-/** Points in time as operators type and read them. */
+/** Parses and formats the points in time that operators give to backup commands. */
 
 import { ToolError } from "../base/errors/tool-error.ts";
 import { parseLongDuration } from "../base/text/quantities.ts";
 import type { Point } from "./archive/object-names.ts";
 
 const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)? ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?$/;
-/** From 1973 to 2286, so that neither 20270101 nor milliseconds pass for seconds. */
+/**
+ * Matches Unix seconds from 1973 to 2286, so that neither a date like 20270101 nor milliseconds are mistaken for
+ * seconds.
+ */
 const UNIX_SECONDS = /^@?(\d{9,10})(?:\.(\d+))?$/;
 const UNIT_WORD = /(sec(?:ond)?|min(?:ute)?|hour|hr|day)s?/g;
 
@@ -30,7 +33,7 @@ export function parseMoment(text: string, nowMs: number): number {
   return Math.floor(timeMs);
 }
 
-/** RFC 3339 in UTC with milliseconds, which {@link parseMoment} reads back exactly. */
+/** Formats a time as RFC 3339 in UTC with milliseconds, which {@link parseMoment} reads back exactly. */
 export function momentText(timeMs: number): string {
   return new Date(timeMs).toISOString();
 }
@@ -41,7 +44,7 @@ export function pointText({ timeMs, revision }: Point): string {
 
 function durationMs(text: string): number {
   const compact = text
-    // A lone M keeps its case and is refused: it may mean months.
+    // Lowercase only whole words. A single `M` stays uppercase and is rejected, because it may mean months.
     .replace(/[a-z]{2,}/gi, (word) => word.toLowerCase())
     .replace(/^an? /i, "1")
     .replace(
@@ -56,7 +59,7 @@ function durationMs(text: string): number {
 
 function dateTimeMs(text: string): number {
   const [, date = "", minute, seconds = "", zone = ""] = DATE_TIME.exec(text) ?? [];
-  // Date.parse() takes 30 February for a day in March.
+  // Reject days that do not exist. Date.parse() would read 30 February as a day in March.
   if (new Date(date).getUTCDate() !== Number(date.slice(8))) return Number.NaN;
   const offset = zone.replace(/UTC|GMT/, "Z").replace(/^[+-]\d\d$/, "$&:00");
   return Date.parse(`${date}T${minute}${seconds.replace(",", ".")}${offset}`);

@@ -1,4 +1,4 @@
-/** Opens an archive by its URL. The SDKs and the age library are loaded only if the archive needs them. */
+/** Opens a backup archive by its URL. The cloud SDKs and the age library are loaded only if the archive needs them. */
 
 import { type Stats, statSync } from "node:fs";
 import { reasonOf } from "../base/errors/failure-reason.ts";
@@ -23,13 +23,16 @@ export async function openStore(url: string, options: BackOffOptions = {}): Prom
 }
 
 export interface OpenOptions extends Pick<BackOffOptions, "patienceMs"> {
-  /** Files with age private keys. Listing and checksums need none. */
+  /** Files with age private keys. They are not needed for listing or for verifying checksums. */
   readonly identityFiles?: readonly string[] | undefined;
-  /** For a member, which creates its archive: a directory that does not exist is an empty archive. */
+  /** True to treat a missing directory as an empty archive. Members set this, because they create the archive. */
   readonly mayBeMissing?: boolean;
 }
 
-/** For reading. A missing bucket or container fails the first request. The caller closes the archive. */
+/**
+ * Opens an archive for reading. A missing bucket or container fails the first request. The caller must close the
+ * archive.
+ */
 export async function openArchive(
   url: string,
   { identityFiles = [], mayBeMissing = false, patienceMs }: OpenOptions = {},
@@ -42,7 +45,7 @@ export async function openArchive(
 
 class MissingDirectoryError extends ToolError {}
 
-/** Whether the error says that the archive's directory, bucket or container does not exist. */
+/** True if the error means that the archive's directory, bucket or container does not exist. */
 export function isMissingLocation(error: unknown): boolean {
   if (error instanceof S3Error) return error.code === "NoSuchBucket";
   return error instanceof AzureError ? error.code === "ContainerNotFound" : error instanceof MissingDirectoryError;

@@ -1,4 +1,7 @@
-/** Finds, checks and decodes the objects of an archive. A bad object gives an ObjectError with its key. */
+/**
+ * Lists, verifies and decodes the objects of a backup archive. A "base" is a database snapshot, and a "segment" is a
+ * run of Raft entries. A damaged object causes an ObjectError that names its key.
+ */
 
 import { createHash } from "node:crypto";
 import { pipeline, Readable } from "node:stream";
@@ -33,7 +36,7 @@ import {
   segmentPrefix,
 } from "./object-names.ts";
 
-/** A broken download repeats at most this much. */
+/** Snapshots are downloaded in ranges of this size, so that a retry repeats at most this much. */
 const RANGE_BYTES = 4 << 20;
 const WRONG_KEY = "wrong key: none of the given identities decrypts it";
 
@@ -41,12 +44,12 @@ export type { Segment, StoredSegment };
 
 export interface SegmentContents {
   readonly entries: readonly Entry[];
-  /** Key hashes of the compactions that the writer had finished since its previous segment. */
+  /** The key hashes of the compactions that the writing member had finished since its previous segment. */
   readonly hashes: readonly KeyValueHash[];
 }
 
 export interface BaseListing {
-  /** Those with a good manifest and a snapshot of the right size, oldest first. */
+  /** The bases that have a valid manifest and a snapshot of the right size, oldest first. */
   readonly bases: BaseManifest[];
   readonly unusable: (Position & { readonly problem: string })[];
   /** Objects before this position are expired, even if they have not been removed yet. */
@@ -70,12 +73,13 @@ export class Archive {
     return !isEncrypted || this.#decrypter !== undefined;
   }
 
-  /** Rejects with VanishedError if the object is gone. */
+  /** Reads `bytes` bytes of an object from `offset`. Rejects with VanishedError if the object no longer exists. */
   async read({ key, bytes }: StoredObject, offset = 0): Promise<Uint8Array> {
     try {
       return await this.store.read(key, offset, bytes);
     } catch (error) {
-      // Stores report a missing object in many ways, and one that is still listed is lost rather than removed.
+      // Stores report a missing object in many ways, so check the listing. An unreadable object that is still listed
+      // was not removed by merging or retention.
       if (await this.#isListed(key).catch(() => true)) throw error;
       throw new VanishedError(key, "missing since it was listed; it may have expired meanwhile");
     }
@@ -87,12 +91,12 @@ export class Archive {
     return false;
   }
 
-  /** Whether retention has passed this position by now. */
+  /** True if retention has expired the objects at this position. */
   async hasExpired(history: string, position: Position): Promise<boolean> {
     return comparePositions(position, (await this.baseFiles(history)).floor) < 0;
   }
 
-  /** The names in a history's base folder, without the expired ones. Unknown keys are added to `foreign`. */
+  /** Lists the unexpired files in a backup history's base folder. Unrecognized keys are added to `foreign`. */
   async baseFiles(
     history: string,
     foreign?: string[],
@@ -122,7 +126,7 @@ export class Archive {
     return listing.unusable.length > 0 && (await this.hasExpired(history, floor)) ? await this.bases(history) : listing;
   }
 
-  /** Also checks that `files` has the snapshot, with the right size. */
+  /** Reads a base's manifest, and checks that `files` contains its snapshot with the right size. */
   async readManifest({ key, bytes }: StoredObject, files: readonly StoredObject[]): Promise<BaseManifest> {
     const base = unseal(key, await this.read({ key, bytes })).header as BaseManifest;
     const wanted = snapshotKey(base);
@@ -136,7 +140,7 @@ export class Archive {
     return base;
   }
 
-  /** The first of these manifests that describes a usable base. */
+  /** Returns the first of these manifests that describes a usable base. */
   async firstGoodBase(
     manifests: readonly StoredObject[],
     files: readonly StoredObject[],
@@ -148,7 +152,7 @@ export class Archive {
     return undefined;
   }
 
-  /** The last segment in key order; with `after`, only if it sorts after that one. */
+  /** Returns the last segment in key order. With `after`, returns undefined unless a segment sorts after that one. */
   async newestSegment(history: string, after?: SegmentName): Promise<SegmentName | undefined> {
     const log = logFolder(history);
     if (after !== undefined)
@@ -163,8 +167,9 @@ export class Archive {
   }
 
   /**
-   * The segments that end at or after `from`, in order. Unknown keys are added to `foreign`. A listing is not atomic,
-   * and can miss both a merged segment and its parts, so a hole counts only once a second listing shows it too.
+   * Yields the segments that end at or after `from`, in order. Unrecognized keys are added to `foreign`. A listing is
+   * not atomic, and can miss both a merged segment and its parts, so a gap is accepted only if a second listing shows
+   * it too.
    */
   async *segments(history: string, from: Position, foreign?: string[]): AsyncGenerator<StoredSegment> {
     let last = from;
@@ -195,7 +200,10 @@ export class Archive {
     }
   }
 
-  /** The parts of a merged segment, or else the segment itself. Each has the key of the object. */
+  /**
+   * Downloads a segment object. Returns its parts if it is merged, and otherwise the one segment. Each result has the
+   * key of the downloaded object.
+   */
   async readSegments(stored: StoredSegment): Promise<Segment[]> {
     const segments = unsealSegments(stored, await this.read(stored));
     for (const { header } of segments) requireKnownVersion({ ...header, key: stored.key });
@@ -208,12 +216,12 @@ export class Archive {
     return { ...(checks as Pick<SegmentContents, "hashes">), entries: decodeEntries(rest, afterIndex) };
   }
 
-  /** Downloads a base and compares its checksum. Needs no key. */
+  /** Downloads a base and verifies its checksum. Needs no private key. */
   async checkBase(base: BaseManifest, onBytes?: (read: number) => void): Promise<void> {
     for await (const _chunk of this.#storedChunks(base, onBytes));
   }
 
-  /** The database file in a base. It is known to be good only when the iteration has ended. */
+  /** Yields the database file of a base. The data is verified only once the iteration has finished without an error. */
   async *readBase(base: BaseManifest, onBytes?: (read: number) => void): AsyncGenerator<Uint8Array> {
     requireKnownVersion(base);
     const key = snapshotKey(base);
@@ -221,10 +229,11 @@ export class Archive {
     const stored = Readable.from(this.#storedChunks(base, onBytes), { objectMode: false });
     try {
       const compressed = base.isEncrypted ? await this.#decrypt(key, (age) => age.decrypt(webStream(stored))) : stored;
-      // An error reaches the reader of the last stream.
+      // The callback can ignore errors, because `pipeline` also passes them to the reader of the last stream.
       yield* withoutChecksum(pipeline(compressed, createGunzip({ chunkSize: 1 << 20 }), () => undefined));
     } catch (error) {
-      // age and gzip notice damage before the checksum does, but cannot tell it from a wrong key.
+      // age and gzip fail on damage before the checksum is reached, and cannot distinguish it from a wrong key. The
+      // checksum can.
       await this.checkBase(base);
       throw error instanceof ObjectError ? error : new ObjectError(key, reasonOf(error));
     } finally {
@@ -258,13 +267,15 @@ export class Archive {
   }
 }
 
-/** The object was listed and is gone, as after merging or retention. */
+/** An object was listed but no longer exists, as after merging or retention. */
 export class VanishedError extends ObjectError {}
 
-/** The object may be intact, but the private key for it was not given. */
+/** An object may be intact, but the private key that decrypts it was not provided. */
 export class KeyError extends ObjectError {}
 
-/** Returns a bad object's error instead of rejecting with it. Failures of the store still reject. */
+/**
+ * Resolves to an ObjectError instead of rejecting with it. Other errors, such as failures of the store, still reject.
+ */
 export async function orObjectError<T>(reading: Promise<T>): Promise<T | ObjectError> {
   try {
     return await reading;
@@ -278,7 +289,7 @@ function needsIdentity(key: string): KeyError {
   return new KeyError(key, "encrypted: give the file with the private key (--identity)");
 }
 
-/** Readable.toWeb() of Node 20 counts its high-water mark in chunks, and would buffer gigabytes. */
+/** Replaces Readable.toWeb(), which in Node 20 counts its high-water mark in chunks and would buffer gigabytes. */
 function webStream(chunks: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
   const iterator = chunks[Symbol.asyncIterator]();
   return new ReadableStream({

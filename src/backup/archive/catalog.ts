@@ -1,4 +1,7 @@
-/** What an archive holds, as plain data. It is computed from the objects themselves, and needs no private key. */
+/**
+ * Builds the catalog of an archive: its backup histories and their restorable periods, as plain data. The catalog is
+ * computed from the stored objects, and needs no private key.
+ */
 
 import { type Lineage, lineageOf } from "../lineage/lineage.ts";
 import { type Outline, readOutline } from "../lineage/outline.ts";
@@ -18,47 +21,48 @@ import {
   shipperOf,
 } from "./object-names.ts";
 
-/** A narrow listing skips to the last segment after so many heartbeats at its index. */
+/** After this many heartbeats (empty segments) at the last index, a partial listing skips to the last segment. */
 const HEARTBEATS_MAX = 500;
 
 export interface History {
   readonly id: string;
-  /** Hexadecimal. */
+  /** The cluster ID in hexadecimal. */
   readonly clusterId: string;
   readonly kind: HistoryKind;
   readonly bytes: number;
   readonly objects: number;
   readonly encryption: Encryption;
   readonly bases: readonly BaseManifest[];
-  /** Both ends are restorable, and so is everything between them. Oldest first. */
+  /** The restorable periods, oldest first. Both ends of a period are restorable, and so is every point between them. */
   readonly periods: readonly Period[];
-  /** The stretches between periods, and after the last one, that cannot be restored. */
+  /** The intervals that cannot be restored: between periods, and after the last period. */
   readonly gaps: readonly Period[];
-  /** Where the clock went back: from the last point before each step to the first one after it. */
+  /** The backward steps of the clock, each from the last point before the step to the first point after it. */
   readonly clockSteps: readonly Period[];
-  /** Where an outage of a standby may begin (`outages.ts`). Absent if there is no such place. */
+  /** The points at which a standby may have lost contact with its source (`outages.ts`). Absent if there are none. */
   readonly outageStarts?: readonly Point[];
-  /** The newest state that any object speaks of, restorable or not. */
+  /** The newest state that any object refers to, restorable or not. */
   readonly end: Point;
-  /** Missing and damaged objects, as far as names and manifests show them. */
+  /** The missing and damaged objects that can be detected from object names and manifests. */
   readonly problems: readonly string[];
-  /** One of the problems makes the newest state unrestorable. */
+  /** True if one of the problems makes the newest state unrestorable. */
   readonly isEndDamaged: boolean;
 }
 
 export interface Catalog {
-  /** Oldest first. */
+  /** The backup histories, oldest first. */
   readonly histories: readonly History[];
-  /** Keys among the archive's own that it did not write. They are never read or removed. */
+  /** Keys in the archive's folders that etcd-ts did not write. They are never read or removed. */
   readonly foreign: readonly string[];
-  /** Parts of the archive that are in a newer format. */
+  /** One message for each part of the archive that is in a newer format. */
   readonly problems: readonly string[];
   readonly lineage: Lineage;
 }
 
 /**
- * A history for which `isNeededWhole` is false is listed narrowly, from its newest base on. Its ID, bases, end, the end
- * of its last period, `isEndDamaged` and the lineage are then the same. Its other fields cover only that stretch.
+ * Lists the archive. A backup history for which `isNeededWhole` returns false is listed partially, from its newest base
+ * on. That does not affect its ID, bases, end, the end of its last period, `isEndDamaged` or the lineage. Its other
+ * fields cover only the listed part.
  */
 export async function listArchive(
   archive: Archive,
@@ -82,7 +86,8 @@ export async function listArchive(
   }
   for await (const { history, outline } of prefetched(folders, read)) {
     if (history !== undefined) histories.push(history);
-    // The history's listing decides what is restorable: a base may have been completed between the two.
+    // The listing, not the outline, decides whether the backup history is restorable: a base may have been completed
+    // between the two reads.
     const isCandidate = history !== undefined && (history.periods.length > 0 || history.isEndDamaged);
     if (outline !== undefined) outlines.push({ ...outline, isCandidate });
   }
@@ -93,12 +98,15 @@ export async function listArchive(
   return { histories, foreign: foreign.sort(), problems, lineage: lineageOf(outlines) };
 }
 
-/** Lists every history narrowly: enough to find and restore the newest state. */
+/** Lists each backup history only from its newest base on, which is enough to find and restore the newest state. */
 export function listEnds(archive: Archive, onProgress?: (text: string) => void): Promise<Catalog> {
   return listArchive(archive, onProgress, () => false);
 }
 
-/** Lists whole only the histories that `--history` may mean, which without it are all. */
+/**
+ * Fully lists only the backup histories whose ID contains `name`, the value of --history. Without a name, lists all
+ * fully.
+ */
 export function listNamed(
   archive: Archive,
   name: string | undefined,
@@ -107,12 +115,12 @@ export function listNamed(
   return listArchive(archive, onProgress, (id) => id.includes(name ?? ""));
 }
 
-/** Whether the archive never held anything restorable. A damaged archive is not empty. */
+/** True if the archive never held anything restorable. A damaged archive is not empty. */
 export function isEmpty({ histories, problems }: Catalog): boolean {
   return problems.length === 0 && histories.every((history) => history.periods.length + history.problems.length === 0);
 }
 
-/** Rejects if the store is unreachable. */
+/** Lists the archive and applies {@link isEmpty}. Rejects if the store is unreachable. */
 export async function isArchiveEmpty(archive: Archive): Promise<boolean> {
   return isEmpty(await listEnds(archive));
 }
@@ -120,13 +128,13 @@ export async function isArchiveEmpty(archive: Archive): Promise<boolean> {
 interface Listing {
   readonly foreign: string[];
   readonly onObject: () => void;
-  /** The history's last segment, for a narrow listing. */
+  /** For a partial listing, the last segment of the backup history. Undefined for a full listing. */
   readonly narrowTo: SegmentName | undefined;
 }
 
 async function listLog(archive: Archive, id: string, { foreign, onObject, narrowTo }: Listing) {
   const { files, floor } = await archive.baseFiles(id);
-  // Not a base after the last segment: the listing must include that segment.
+  // Ignore bases after the last segment, because the listing must include that segment.
   const manifests = files.filter(
     (file) => file.key.endsWith(".manifest") && narrowTo && comparePositions(file, narrowTo) <= 0,
   );
@@ -147,10 +155,11 @@ async function listLog(archive: Archive, id: string, { foreign, onObject, narrow
   return log;
 }
 
-/** Empty if the folder holds no object of ours. */
+/** Lists one backup history. Returns an empty array if its folder holds no backup object. */
 async function listHistory(archive: Archive, id: string, listing: Listing): Promise<History[]> {
   const { start, coverage, survey, bytes, objects } = await listLog(archive, id, listing);
-  // After the log: a member may be writing, and a segment must not seem to have lost a base that was just completed.
+  // List the bases after the segments. A member may be writing, and in the other order a new segment could appear to
+  // lack a base that was just completed.
   const { bases, unusable, floor } = await archive.bases(id, listing.foreign);
   const firstIndex = Math.max(floor.index, start.index);
   const periods = coverage.periods(bases.filter((base) => comparePositions(base, start) >= 0));
@@ -190,10 +199,11 @@ async function listHistory(archive: Archive, id: string, listing: Listing): Prom
 export type Encryption = "all" | "partial" | "none";
 
 /**
- * Finds out how much of a history is encrypted. A process never changes its recipients, so one object of each tells.
+ * Determines how much of a backup history is encrypted. A writer process never changes its recipients, so one object
+ * per writer is enough.
  */
 class EncryptionSurvey {
-  /** By writer. The last segment stands in for a first one that is damaged or has vanished. */
+  /** Each writer's first and last segment. The last is read only if the first is damaged or has vanished. */
   readonly #samples: Map<string, [first: StoredSegment, last: StoredSegment]> = new Map();
 
   add(segment: StoredSegment): void {

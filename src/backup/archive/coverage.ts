@@ -1,4 +1,7 @@
-/** Computes a history's restorable periods from object names. Memory grows with the gaps, not with the segments. */
+/**
+ * Computes the restorable periods of a backup history from its object names. Memory use grows with the number of gaps,
+ * not with the number of segments.
+ */
 import {
   announcesOutage,
   comparePositions,
@@ -15,28 +18,29 @@ export interface Period {
   readonly to: Point;
 }
 
-/** Segments that cover the entries after `afterIndex` without a hole. */
+/** A sequence of segments that covers the entries after `afterIndex` without a gap. */
 interface Run {
   readonly afterIndex: number;
-  /** Where the writer of the first segment says that the run began. */
+  /** The index at which the run started, according to the name of its first segment. */
   readonly startIndex: number;
-  /** The first index that was restorable when it was shipped. */
+  /** The first index that was already restorable when it was uploaded. */
   readonly restorableIndex: number;
   readonly end: Point;
 }
 
 export class Coverage {
-  /** Where the times of the log go back: from the last point before the step to the first one after it. */
+  /** The backward steps of the clock, each from the last point before the step to the first point after it. */
   readonly clockSteps: Period[] = [];
   readonly outageStarts: Point[] = [];
   readonly #runs: Run[] = [];
 
-  /** Takes the segments in key order. They may overlap. */
+  /** Adds a segment. Segments must be added in key order, and may overlap. */
   add(segment: SegmentName): void {
     let { afterIndex, startIndex, timeMs, revision } = segment;
     const { end } = this;
     if (end !== undefined && announcesOutage(segment, end)) this.outageStarts.push(pointOf(segment));
-    // The clock did not go back within a merged segment, whatever a delayed upload of another writer says.
+    // A merged segment never spans a clock step. Drop apparent steps within it, which come from another writer's
+    // delayed upload.
     while (isMerged(segment) && (this.clockSteps.at(-1)?.to.index ?? -1) > afterIndex) this.clockSteps.pop();
     const hasStepped = end !== undefined && !isMerged(segment) && isStepBack({ previousMs: end.timeMs, timeMs });
     if (hasStepped) this.clockSteps.push({ from: end, to: pointOf(segment) });
@@ -51,12 +55,15 @@ export class Coverage {
     this.#runs.push({ afterIndex, startIndex, restorableIndex, end: { index: segment.index, timeMs, revision } });
   }
 
-  /** The end of the log, restorable or not. */
+  /** The end of the archived log, restorable or not. */
   get end(): Point | undefined {
     return this.#runs.at(-1)?.end;
   }
 
-  /** A period runs from a base to the end of the unbroken log after it. `bases` are in key order. */
+  /**
+   * Returns the restorable periods. Each runs from a base to the end of the gapless log after it. `bases` must be in
+   * key order.
+   */
   periods(bases: readonly Point[]): Period[] {
     const periods: Period[] = [];
     let previousRun: Run | undefined;
@@ -75,7 +82,10 @@ export class Coverage {
     return periods;
   }
 
-  /** Objects that were written and are gone. A gap that the writer declared is not among them. */
+  /**
+   * Returns the segments and bases that were written but are missing. A gap that the writer itself declared is not a
+   * loss.
+   */
   losses(bases: readonly { readonly index: number }[], floorIndex: number): { index: number; problem: string }[] {
     return this.#runs.flatMap((run, i) => {
       const expected = Math.max(run.startIndex, floorIndex, this.#runs[i - 1]?.end.index ?? 0);
@@ -95,7 +105,7 @@ function covers(run: Run, { index }: { readonly index: number }): boolean {
   return run.afterIndex <= index && index <= run.end.index;
 }
 
-/** Splits a period where the clock went back. Within each part, times do not decrease. */
+/** Splits a period at each backward step of the clock. Within each part, times do not decrease. */
 export function monotonicSpans(period: Period, clockSteps: readonly Period[]): Period[] {
   const spans: Period[] = [];
   let { from } = period;

@@ -1,4 +1,7 @@
-/** age keys. Errors never quote a key, nor the library's message about one: it may be a private key. */
+/**
+ * Loads the age keys that encrypt and decrypt an archive. Errors never quote a key, or the age library's message about
+ * one, because it may be a private key.
+ */
 import { readFile } from "node:fs/promises";
 import type { Decrypter, Encrypter } from "age-encryption";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -13,11 +16,11 @@ const FOREIGN_IDENTITIES: readonly (readonly [RegExp, string])[] = [
 ];
 
 export interface ArchiveEncrypter extends Pick<Encrypter, "encrypt"> {
-  /** Identifies the set of recipients, which an age file does not reveal. */
+  /** A digest that identifies the set of recipients, which an age file does not reveal. */
   readonly recipientsDigest: string;
 }
 
-/** Undefined without recipients. */
+/** Creates an encrypter for these age public keys. Undefined if the list is empty. */
 export async function loadEncrypter(recipients: readonly string[]): Promise<ArchiveEncrypter | undefined> {
   if (recipients.length === 0) return undefined;
   const encrypter = new (await import("age-encryption")).Encrypter();
@@ -32,7 +35,7 @@ export async function loadEncrypter(recipients: readonly string[]): Promise<Arch
   return Object.assign(encrypter, { recipientsDigest: sha256([...keys].sort().join(",")).slice(0, 16) });
 }
 
-/** Reads files as `age-keygen` writes them. Undefined without files. */
+/** Creates a decrypter from identity files in the format of `age-keygen`. Undefined if the list is empty. */
 export async function loadDecrypter(paths: readonly string[]): Promise<Decrypter | undefined> {
   if (paths.length === 0) return undefined;
   if (paths.some((path) => path.includes("AGE-SECRET-KEY-")))

@@ -1,5 +1,6 @@
 /**
- * Consecutive Raft entries as bytes, and the anchors that link segments. Numbers are big-endian.
+ * Encodes consecutive Raft entries for an archive segment, and computes anchors. An anchor is a short hash that
+ * identifies a Raft log at an index, and so links a segment to the one before it. Numbers are big-endian.
  *
  *   | type (1) | term (8) | length (8) | data |
  */
@@ -10,14 +11,14 @@ import { sha256 } from "./envelope.ts";
 
 const HEADER_BYTES = 17;
 
-/** The writer did not have the entries that the anchor is computed from. */
+/** The anchor that is stored if the writer did not have the entries to compute one. */
 export const UNKNOWN_ANCHOR = "0";
 
 export function entryBytes(entry: Entry): number {
   return HEADER_BYTES + entry.data.length;
 }
 
-/** Returns the offset after the entry. */
+/** Encodes an entry at offset `at`, and returns the offset after it. */
 export function writeEntry(into: Uint8Array, at: number, entry: Entry): number {
   into[at] = entry.type;
   putUint64(into, at + 1, entry.term);
@@ -33,7 +34,7 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array {
   return bytes;
 }
 
-/** The entries' data are views of `bytes`. */
+/** Decodes the entries that follow `afterIndex`. Their `data` fields are views into `bytes`. */
 export function decodeEntries(bytes: Uint8Array, afterIndex: number): Entry[] {
   const entries: Entry[] = [];
   for (let at = 0, index = afterIndex + 1; at < bytes.length; index++) {
@@ -46,9 +47,10 @@ export function decodeEntries(bytes: Uint8Array, afterIndex: number): Entry[] {
 }
 
 /**
- * The anchor after `entries`, given the one before them. It hashes the last non-empty entry and the empty ones after
- * it, so it does not depend on how the log was cut into segments. Index and term repeat after a restore, but request
- * IDs do not. Keys and values stay out, because anchors are readable in an encrypted archive.
+ * Returns the anchor after `entries`, given the anchor before them. It hashes the last non-empty entry and the empty
+ * entries after it, so it does not depend on how the log was split into segments. It includes the request ID, because
+ * indexes and terms repeat after a restore. It excludes keys and values, because anchors are readable in an encrypted
+ * archive.
  */
 export function anchorAfter(previous: string, entries: readonly Entry[]): string {
   const last = entries.findLastIndex(({ data }) => data.length > 0);

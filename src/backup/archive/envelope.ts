@@ -15,43 +15,48 @@ import { FORMAT, type Point } from "./object-names.ts";
 const MAGIC = "etcd-ts-backup";
 
 export interface Header {
-  /** The object's own key, which exposes an object that was copied from elsewhere. */
+  /** The key that the object was written under. A mismatch reveals an object that was copied from elsewhere. */
   readonly key: string;
   /** The etcd version of the member that the contents came from. */
   readonly etcdVersion: string;
   readonly isEncrypted: boolean;
-  /** Of the keys that it is encrypted to. Absent in plaintext objects, and in those of earlier releases. */
+  /**
+   * The digest of the public keys that the object is encrypted to. Absent in plaintext objects, and in objects of
+   * earlier releases.
+   */
   readonly recipientsDigest?: string | undefined;
 }
 
 export interface Mark extends Point {
-  /** The writer was catching up: the entries may be older than `timeMs`, and `revision` is a lower bound. */
+  /**
+   * Set if the writer was catching up. The entries may then be older than `timeMs`, and `revision` is a lower bound.
+   */
   readonly isLate?: true;
-  /** The clock jumped since the previous mark, so the times between the two say nothing about the entries. */
+  /** Set if the clock has jumped since the previous mark. The entries between the two marks then cannot be dated. */
   readonly isAfterJump?: true;
 }
 
 export interface RunningTime {
   /**
-   * How long the history had been shipped, by monotonic clocks. Absent in objects of earlier releases, and in
-   * snapshots.
+   * How long the backup history had been written to, measured by monotonic clocks. Absent in objects of earlier
+   * releases, and in scheduled snapshots.
    */
   readonly runMs?: number | undefined;
 }
 
 export interface SegmentHeader extends Header, RunningTime {
-  /** The anchor at the index before the first entry. */
+  /** The anchor (log hash, see `entries.ts`) at the index before the segment's first entry. */
   readonly previousAnchor: string;
   readonly minLeaseTtlSeconds: number;
-  /** In order. The last one is the segment's own point. */
+  /** The timestamped points within the segment, in order. The last one is the point in the segment's name. */
   readonly marks: readonly Mark[];
 }
 
-/** Digests of one stored revision (`lineage/samples.ts`). */
+/** Digests of one stored key revision, used to recognize related databases (`samples.ts`). */
 export interface Sample {
-  /** Its key in the database, in hexadecimal. */
+  /** The revision's key in the database's key bucket, in hexadecimal. */
   readonly id: string;
-  /** Of its lengths, version, creation revision and lease. */
+  /** A digest of the key's and value's lengths, the version, the create revision and the lease. */
   readonly shape: string;
   readonly content?: string;
 }
@@ -63,7 +68,7 @@ export interface Samples {
 }
 
 export interface BaseManifest extends Header, Point, RunningTime {
-  /** Only of scheduled snapshots. */
+  /** Present only in scheduled snapshots. */
   readonly samples?: Samples | undefined;
   readonly anchor: string;
   /** Size and SHA-256 of the snapshot object as stored. */
@@ -71,7 +76,7 @@ export interface BaseManifest extends Header, Point, RunningTime {
   readonly sha256: string;
 }
 
-/** An object that was read and cannot be used, as opposed to a store that failed. */
+/** An object was read but cannot be used. Failures of the store itself have other error types. */
 export class ObjectError extends ToolError {
   constructor(key: string, reason: string) {
     super(`${key}: ${reason}`);
@@ -106,7 +111,7 @@ export function sealChunks(format: number, header: Pick<Header, "key">, payload:
   return concatBytes([utf8(`${MAGIC} ${format} ${totalLength(body)} ${hash.digest("hex")}\n`), ...body]);
 }
 
-/** Throws ObjectError. */
+/** Verifies an object's envelope, and returns its header and payload. Throws ObjectError. */
 export function unseal(
   key: string,
   bytes: Uint8Array,
@@ -135,7 +140,9 @@ export function newerFormat(format: number, known: number = FORMAT): string {
   return `newer format ${format}: this release reads format ${known}; upgrade etcd-ts`;
 }
 
-/** A newer etcd may have requests that replay does not know. Throws ObjectError. */
+/**
+ * Throws ObjectError if a newer etcd version wrote the object, which may hold requests that this release cannot replay.
+ */
 export function requireKnownVersion({ key, etcdVersion }: Header): void {
   const version = parseVersion(etcdVersion);
   if (version !== undefined && versionLessThan(SERVER_MINOR_VERSION, minorVersion(version)))

@@ -1,12 +1,15 @@
-/** Finds the last segment in a folder. Stores list only forwards, so a long folder is searched instead of read. */
+/**
+ * Finds the last segment in an archive folder. Stores list only in ascending order, so a large folder is searched with
+ * growing strides instead of being listed in full.
+ */
 import type { ObjectStore } from "../store/object-store.ts";
 import { type Position, parseSegmentKey, type SegmentName, segmentKey, segmentPrefix } from "./object-names.ts";
 
-/** One page of an S3 listing. */
+/** The number of keys in one page of an S3 listing. */
 const PAGE_KEYS = 1000;
 const STRIDE_GROWTH = 16;
 const FIRST_STRIDE: Position = { index: 1, timeMs: 86_400_000 };
-/** Above all values that names can have. */
+/** An upper bound on the index and the time in any segment name. */
 const LIMIT: Position = { index: Number.MAX_SAFE_INTEGER, timeMs: 1e13 };
 
 export interface SegmentRange {

@@ -1,31 +1,38 @@
 /**
- * Reads a stretch of a history's log while members merge it. A merged segment is stored before its parts are removed,
- * and ends no earlier than they do. So a listing from the position of a vanished segment finds its replacement.
+ * Reads part of a backup history's log while members may be merging its segments. A merged segment is stored before its
+ * parts are removed, and sorts no earlier than they do. So if a segment vanishes, listing again from its position finds
+ * the replacement.
  */
 import { prefetched } from "../store/object-store.ts";
 import { type Archive, orObjectError, type Segment, type StoredSegment, VanishedError } from "./archive.ts";
 import type { ObjectError } from "./envelope.ts";
 import { comparePositions, type Position } from "./object-names.ts";
 
-/** Writers overlap only briefly and a merged segment has fewer parts, so the rest need not be listed. */
+/**
+ * The listing stops after this many objects past `untilIndex`. Later objects cannot hold wanted entries: writers
+ * overlap only briefly, and a merged segment has fewer parts than this.
+ */
 const BEYOND_MAX = 1000;
 
 export interface LogQuery {
   readonly history: string;
   readonly from: Position;
-  /** The last entry of interest. Later objects may be yielded too. */
+  /** The index of the last wanted entry. Objects after it may be yielded too. */
   readonly untilIndex: number;
-  /** Whether to download an object. It is asked ahead of the consumer. */
+  /** Returns true to prefetch an object. Called before the consumer reaches that object. */
   readonly isWanted: (stored: StoredSegment) => boolean;
 }
 
 export interface LogObject {
   readonly stored: StoredSegment;
-  /** Downloads the object, unless it was wanted and is there already. Empty if it has vanished. */
+  /**
+   * Returns the object's segments, downloading it unless it was prefetched. Returns an empty array if the object has
+   * vanished.
+   */
   read(): Promise<readonly Segment[] | ObjectError>;
 }
 
-/** Yields each object once, by position. Their ranges may overlap. */
+/** Yields each segment object once, ordered by position. The objects' index ranges may overlap. */
 export async function* readLog(archive: Archive, query: LogQuery): AsyncGenerator<LogObject> {
   let { from } = query;
   const yieldedAtFrom = new Set<string>();
@@ -49,7 +56,8 @@ export async function* readLog(archive: Archive, query: LogQuery): AsyncGenerato
         return [];
       };
       yield { stored, read };
-      // The listing of a directory ends early if its remaining files are merged meanwhile.
+      // List again if the end was not reached: a directory listing stops early if the remaining files are merged
+      // meanwhile.
       mustList = hasVanished || stored.index < query.untilIndex;
       if (hasVanished) break;
     }
@@ -59,7 +67,7 @@ export async function* readLog(archive: Archive, query: LogQuery): AsyncGenerato
 interface Listed {
   readonly stored: StoredSegment;
   readonly isWanted: boolean;
-  /** To download. */
+  /** The number of bytes to prefetch. 0 if the object is not wanted. */
   readonly bytes: number;
 }
 

@@ -1,6 +1,7 @@
 /**
- * A merged segment holds consecutive segments byte for byte, so merging needs no key. It is named like one long
- * segment, which earlier releases list and expire correctly. Its envelope has format 2, which they refuse to read.
+ * The format of a merged segment, which holds consecutive archive segments byte for byte, so that merging needs no
+ * private key. It is named like one long segment, so earlier releases list and expire it correctly. Its envelope has
+ * format 2, which those releases refuse to read.
  *
  *   etcd-ts-backup 2 LENGTH SHA256 \n
  *   {"key": ..., "parts": [{"key": ..., "bytes": ...}, ...]} \n
@@ -36,7 +37,10 @@ export function sealMerged(key: string, parts: readonly SealedSegment[]): Uint8A
   );
 }
 
-/** The segments in an object, which is one unless it is merged. Payloads are views of `bytes`. Throws ObjectError. */
+/**
+ * Returns the segments in an object: several if it is merged, and otherwise one. Payloads are views into `bytes`.
+ * Throws ObjectError.
+ */
 export function unsealSegments(stored: StoredSegment, bytes: Uint8Array): Segment[] {
   if (!isMerged(stored)) return [unsealSegment(stored, bytes)];
   const { header, payload } = unseal(stored.key, bytes, MERGED_FORMAT);

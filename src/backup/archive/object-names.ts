@@ -12,13 +12,16 @@ import type { Random } from "../../io/random.ts";
 export const FORMAT = 1;
 export const ROOT = "format-1/";
 
-/** Clocks that differ by more than this disagree. A smaller step back is hidden, so that times do not decrease. */
+/**
+ * The tolerated difference between clocks. A smaller backward step is smoothed over, so that recorded times do not
+ * decrease.
+ */
 export const CLOCK_TOLERANCE_MS = 5000;
 
-/** Orders the objects of a history. */
+/** The sort key of the objects in a backup history: Raft index, then time. */
 export interface Position {
   readonly index: number;
-  /** Unix milliseconds. */
+  /** Unix time in milliseconds. */
   readonly timeMs: number;
 }
 
@@ -27,26 +30,32 @@ export interface Point extends Position {
   readonly revision: number;
 }
 
-/** A segment holds the entries after `afterIndex`, up to its point. A heartbeat holds none. */
+/**
+ * The fields of a segment's name. A segment holds the entries after `afterIndex`, up to and including `index`. A
+ * segment without entries is a "heartbeat".
+ */
 export interface SegmentName extends Point {
   readonly afterIndex: number;
-  /** The index since which the log was shipped without a gap. */
+  /** The index from which the log was uploaded without a gap. */
   readonly startIndex: number;
-  /** Identifies the log at `index`: see `entries.ts`. */
+  /** A hash that identifies the Raft log at `index` (see `entries.ts`). */
   readonly anchor: string;
   readonly writer: string;
-  /** False while the first base since `startIndex` was still pending. */
+  /** False if the first base (snapshot) since `startIndex` had not been uploaded yet. */
   readonly isRestorable: boolean;
 }
 
-/** A `log` history is shipped by members, a `snapshots` history by `etcdctl backup run`. */
+/** Members write a `log` backup history continuously. `etcdctl backup run` writes a `snapshots` backup history. */
 export type HistoryKind = "log" | "snapshots";
 
 const HISTORY = /^\d{8}T\d{6}Z-([0-9a-f]{1,16})-(log|snapshots)-[0-9a-f]{8}$/;
 const SEGMENT = /\/(\d{16})-(\d{13})-(\d+)-(\d+)-(\d+)-([0-9a-f]+)-([0-9a-f.]+)-([rp])\.seg$/;
 const BASE_FILE = /^(\d{16})-(\d{13})(?:-[0-9a-f.]+\.(?:manifest|db\.gz|db\.gz\.age)|\.expired)$/;
 
-/** History IDs sort by creation: the time is raised above that of the ID `after`, whatever the clock says. */
+/**
+ * Creates the ID of a new backup history. IDs sort by creation time. Even if the clock is behind, the new ID sorts
+ * after the ID `after`.
+ */
 export function newHistoryId(clusterId: bigint, kind: HistoryKind, timeMs: number, random: Random, after = ""): string {
   const afterMs = Date.parse(after.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ).*/, "$1-$2-$3:$4:$5")) || 0;
   const time = new Date(Math.max(timeMs, afterMs + 1000)).toISOString().replace(/[-:]|\.\d+/g, "");
@@ -58,7 +67,7 @@ export function parseHistoryId(id: string): { readonly clusterId: string; readon
   return match === null ? undefined : { clusterId: match[1]!, kind: match[2] as HistoryKind };
 }
 
-/** Differs for each process, so that two copies of one member never write the same key. */
+/** Creates a writer ID. It differs for each process, so that two copies of one member never write the same key. */
 export function newWriterId(memberId: bigint, random: Random): string {
   return `${memberId.toString(16)}.${randomHex(random)}`;
 }
@@ -67,7 +76,9 @@ export function memberOfWriter(writer: string): bigint {
   return BigInt(`0x0${writer.split(".", 1)[0]}`);
 }
 
-/** The WRITER of a merged segment: that of its parts, and the random digits of the process that merged them. */
+/**
+ * Returns the writer ID of a merged segment: the writer ID of its parts, plus the random digits of the merging process.
+ */
 export function mergedWriterId(part: SegmentName, merger: string): string {
   return `${part.writer}.${merger.split(".").at(-1)}`;
 }
@@ -76,7 +87,7 @@ export function isMerged({ writer }: SegmentName): boolean {
   return writer.indexOf(".") !== writer.lastIndexOf(".");
 }
 
-/** The process that shipped the entries. */
+/** Returns the writer ID of the process that originally uploaded the entries, even for a merged segment. */
 export function shipperOf({ writer }: SegmentName): string {
   return writer.split(".", 2).join(".");
 }
@@ -89,12 +100,15 @@ export function comparePositions(a: Position, b: Position): number {
   return a.index - b.index || a.timeMs - b.timeMs;
 }
 
-/** Whether the clock went back between two times that are in the order of the log. */
+/** True if the clock stepped back, by more than the tolerance, between two times that are in log order. */
 export function isStepBack({ previousMs, timeMs }: { readonly previousMs: number; readonly timeMs: number }): boolean {
   return timeMs < previousMs - CLOCK_TOLERANCE_MS;
 }
 
-/** The time to record after `previousMs`. It decreases only if the clock went back. */
+/**
+ * Returns the time to record after `previousMs`. It is lower than `previousMs` only if the clock stepped back by more
+ * than the tolerance.
+ */
 export function nextTimeMs(times: { readonly previousMs: number; readonly timeMs: number }): number {
   return isStepBack(times) ? times.timeMs : Math.max(times.timeMs, times.previousMs);
 }
@@ -111,12 +125,12 @@ export function baseFolder(history: string): string {
   return `${ROOT}${history}/base/`;
 }
 
-/** The start of the keys of a base or an expiry marker. */
+/** Returns the key prefix of the base, or the expiry marker, at this position. */
 export function basePrefix(history: string, position: Position): string {
   return baseFolder(history) + positionText(position);
 }
 
-/** Undefined for a foreign file. */
+/** Parses a key in the base folder. Undefined if the key is not in the archive's naming scheme. */
 export function parseBaseKey(history: string, key: string): Position | undefined {
   const match = BASE_FILE.exec(key.slice(baseFolder(history).length));
   return match === null ? undefined : { index: Number(match[1]), timeMs: Number(match[2]) };
@@ -126,7 +140,7 @@ export function logFolder(history: string): string {
   return `${ROOT}${history}/log/`;
 }
 
-/** Sorts just before the segments that end at `position`. */
+/** Returns the key prefix of the segments that end at `position`. It sorts just before them. */
 export function segmentPrefix(history: string, position: Position): string {
   const text = positionText(position);
   return `${logFolder(history)}${text.slice(0, 9)}/${text.slice(9, 12)}/${text}`;
@@ -138,7 +152,7 @@ export function segmentKey(history: string, name: SegmentName): string {
   return `${segmentPrefix(history, name)}-${fields.join("-")}.seg`;
 }
 
-/** Undefined for a foreign file. */
+/** Parses a segment's key. Undefined if the key is not in the archive's naming scheme. */
 export function parseSegmentKey(history: string, key: string): SegmentName | undefined {
   const match = SEGMENT.exec(key);
   if (match === null) return undefined;
@@ -155,7 +169,10 @@ export function parseSegmentKey(history: string, key: string): SegmentName | und
   return segmentKey(history, name) === key ? name : undefined;
 }
 
-/** A heartbeat 1 ms after the segment before it: that is how a standby says that an outage follows (`outages.ts`). */
+/**
+ * True for an empty segment that is dated 1 ms after the previous segment. A standby writes one to mark the start of an
+ * outage (`outages.ts`).
+ */
 export function announcesOutage(name: SegmentName, previous: Position): boolean {
   return name.afterIndex === name.index && name.index === previous.index && name.timeMs === previous.timeMs + 1;
 }

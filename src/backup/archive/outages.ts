@@ -1,7 +1,7 @@
 /**
- * The times at which a standby was not copying from its source. It has caught up since, so the revisions are
- * restorable, but the archive does not know when the source wrote them. The names show where to look
- * (`announcesOutage`).
+ * Finds the outages in a standby's backup: the intervals in which it was not copying from its source cluster. The
+ * standby caught up later, so those revisions are restorable, but the archive does not know when the source wrote them.
+ * Segment names show where an outage may start (`announcesOutage`).
  */
 import type { Archive } from "./archive.ts";
 import type { History } from "./catalog.ts";
@@ -10,10 +10,12 @@ import { ObjectError } from "./envelope.ts";
 import { readLog } from "./log-reader.ts";
 import { comparePositions, type Point, pointOf } from "./object-names.ts";
 
-/** For people who pick a time: its periods end at each outage. Not for planning a restore. */
+/**
+ * A backup history whose periods are split at each outage, for users who pick a time. Do not use it to plan a restore.
+ */
 export type TimedHistory = Omit<History, "outageStarts"> & { readonly outages?: readonly Period[] };
 
-/** Needs no private key. */
+/** Splits the periods of a backup history at its outages. Needs no private key. */
 export async function withOutages(archive: Archive, { outageStarts = [], ...history }: History): Promise<TimedHistory> {
   const periods: Period[] = [];
   const outages: Period[] = [];
@@ -24,7 +26,7 @@ export async function withOutages(archive: Archive, { outageStarts = [], ...hist
       const end = await lastLateMark(archive, history.id, { from: start, to: period.to });
       if (end === undefined) continue;
       const earlier = outages.at(-1);
-      // One outage may announce itself again.
+      // One outage may be marked more than once. Extend it instead of adding another.
       if (earlier?.to === from && start.index === from.index) outages[outages.length - 1] = { ...earlier, to: end };
       else {
         periods.push({ from, to: start });
@@ -33,14 +35,17 @@ export async function withOutages(archive: Archive, { outageStarts = [], ...hist
       from = end;
     }
     const last = outages.at(-1);
-    // The log ends before the standby had copied anything again.
+    // True if the archived log ends before the standby had copied anything after the outage.
     const isCutShort = last?.to === from && from.index === period.to.index && from.revision === last.from.revision;
     if (!isCutShort || period.to.timeMs > from.timeMs) periods.push({ from, to: period.to });
   }
   return outages.length === 0 ? history : { ...history, periods, outages };
 }
 
-/** Of the late marks that follow `from` directly. A damaged segment ends them; `backup verify` reports it. */
+/**
+ * Returns the last of the consecutive marks with `isLate` that directly follow `from`. The search stops at a damaged
+ * segment, which `backup verify` reports.
+ */
 async function lastLateMark(archive: Archive, history: string, { from, to }: Period): Promise<Point | undefined> {
   let last: Point | undefined;
   for await (const { stored, read } of readLog(archive, {

@@ -1,4 +1,4 @@
-/** What `backup check` says about the settings and the errors of an Azure account. */
+/** The findings and hints that `backup check` reports for the settings and errors of an Azure storage account. */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { AzureError } from "../store/azure-error.ts";
 import type { AzureStore } from "../store/azure-store.ts";
@@ -40,7 +40,10 @@ class SettingError extends ToolError {
   }
 }
 
-/** Members need no permission to read these settings, so a refusal counts as "not set". */
+/**
+ * Checks for account settings that break backups. Members need no permission to read these settings, so a failed read
+ * counts as "not set".
+ */
 export function azurePreconditions(store: AzureStore): Preconditions {
   return {
     delete: async () => {
@@ -62,7 +65,8 @@ export function isAzureDenied(error: Error): boolean {
 
 export function azureAdviceOn(step: Step, error: Error): string | undefined {
   if (error instanceof SettingError) return error.advice;
-  // The requests succeeded, but a listing was wrong.
+  // Not an Azure error: the requests succeeded, but the result was wrong. For a listing, that suggests a hierarchical
+  // namespace.
   if (!(error instanceof AzureError)) return step === "list new objects" ? USE_FLAT_ACCOUNT : undefined;
   if (error.isForeign) return "check the URL's endpoint option, and any proxy in between";
   if (error.code !== DENIED) return ADVICE_BY_CODE.get(error.code);

@@ -1,10 +1,13 @@
-/** Tries each operation that members and restores need, on objects in a folder that no reader looks at. */
+/**
+ * The test that `backup check` runs. It tries each store operation that backups and restores need, on test objects in a
+ * folder that archive readers ignore.
+ */
 import { randomBytes } from "node:crypto";
 import { EMPTY_BYTES, equalBytes } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { ObjectStore } from "../store/object-store.ts";
 
-/** In order, each with the permission that it needs in S3. */
+/** The steps in order, each with the S3 permission that it needs. */
 export const STEPS = {
   list: "s3:ListBucket",
   delete: "s3:DeleteObject",
@@ -17,12 +20,12 @@ export const STEPS = {
 } as const;
 export type Step = keyof typeof STEPS;
 
-/** Each rejects if a setting of the store rules its step out. The step then fails without being tried. */
+/** Checks that run before a step. If one rejects because of a store setting, the step fails without being tried. */
 export type Preconditions = Partial<Record<Step, () => Promise<void>>>;
 
-/** S3's minimum. */
+/** The minimum part size of an S3 multipart upload. */
 const PART_BYTES = 5 << 20;
-/** Not in key order, to expose a store that lists by time. */
+/** The test objects. They are written out of key order, to detect a store that lists by creation time. */
 const NAMES = ["b/2.probe", "c/1.probe", "a/1.probe", "b/1.probe"];
 
 function expect(condition: boolean, problem: string): void {
@@ -30,30 +33,33 @@ function expect(condition: boolean, problem: string): void {
 }
 
 export class RoundTrip {
-  /** The steps that were tried, with the error of those that failed. */
+  /** The steps that were tried. The value is the error, or undefined if the step succeeded. */
   readonly results: Map<Step, Error | undefined> = new Map();
   readonly leftovers: string[] = [];
   readonly #store: ObjectStore;
   readonly #folder: string;
   readonly #signal: AbortSignal | undefined;
   readonly #bytes: Uint8Array = randomBytes(PART_BYTES + 1000);
-  /** Also those whose write failed: it may have taken effect. */
+  /** The keys to clean up. Includes failed writes, which may have taken effect anyway. */
   readonly #keys = new Set<string>();
   #preconditions: Preconditions = {};
 
-  /** After `signal`, only the clean-up still runs. */
+  /** Once `signal` is aborted, all steps except the cleanup are skipped. */
   constructor(store: ObjectStore, folder: string, signal?: AbortSignal) {
     this.#store = store;
     this.#folder = folder;
     this.#signal = signal;
   }
 
-  /** `isFatal` recognises a failure that every step would repeat. */
+  /**
+   * Runs the steps. If the first listing fails and `isFatal` says that every step would fail the same way, the rest are
+   * skipped.
+   */
   async run(isFatal: (error: Error) => boolean, preconditions: Preconditions = {}): Promise<void> {
     this.#preconditions = preconditions;
     const canList = await this.#step("list", () => this.#store.folders(this.#folder));
     if (!canList && (this.#signal?.aborted || isFatal(this.results.get("list")!))) return;
-    // Nothing is written that could not be removed.
+    // Test deletion first, so that nothing is written that cannot be removed.
     if (!(await this.#step("delete", () => this.#store.remove(`${this.#folder}absent.probe`)))) return;
     if (await this.#step("write", () => this.#write())) {
       const canRead = await this.#step("read", () => this.#read());
@@ -84,7 +90,7 @@ export class RoundTrip {
 
   async #write(): Promise<void> {
     for (const name of NAMES) await this.#store.put(this.#newKey(name), this.#bytes.subarray(0, 1000));
-    // Retention writes empty markers.
+    // Test an empty object too, because retention writes empty marker objects.
     await this.#store.put(this.#newKey("empty.probe"), EMPTY_BYTES);
   }
 
@@ -136,7 +142,7 @@ export class RoundTrip {
     try {
       await upload.addPart(this.#bytes.subarray(0, 1000)).finally(() => upload.abort());
     } catch (error) {
-      // A complete object can be deleted instead.
+      // The upload could not be aborted. Complete it instead, so that the cleanup can delete the object.
       await upload.complete().catch(() => this.leftovers.push(`the incomplete upload of ${key}`));
       throw error;
     }

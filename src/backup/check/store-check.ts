@@ -1,4 +1,7 @@
-/** Runs the round trip on a directory or a bucket, explains its failures, and removes its traces. */
+/**
+ * Implements `backup check`: runs the test of `round-trip.ts` on a directory, bucket or container, explains the
+ * failures, and removes the test data.
+ */
 import { existsSync } from "node:fs";
 import { rmdir } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -30,19 +33,22 @@ export interface CheckReport {
   readonly leftovers: readonly string[];
 }
 
-/** Errors that no permission fixes. */
+/** Hints for the S3 error codes that are not caused by a missing permission. */
 const ADVICE_BY_CODE: ReadonlyMap<string, string> = new Map([
   ["NoSuchBucket", "create the bucket, or correct its name"],
   ["InvalidAccessKeyId", "check AWS_ACCESS_KEY_ID and the URL's endpoint option"],
   ["SignatureDoesNotMatch", "check AWS_SECRET_ACCESS_KEY"],
   ["ExpiredToken", "renew the credentials"],
-  // The SDK could not parse the response.
+  // The generic code "Error" means that the AWS SDK could not parse the response.
   ["Error", "check the URL's endpoint option, and any proxy in between"],
   ["RequestTimeTooSkewed", "correct this machine's clock"],
   ["AuthorizationHeaderMalformed", "check the URL's region option"],
 ]);
 
-/** Long enough for brief throttling, and short enough for a store that always fails one kind of request. */
+/**
+ * How long a request is retried. This outlasts brief throttling, but still finishes soon if a store always fails one
+ * kind of request.
+ */
 const PATIENCE_MS = 10_000;
 
 const VERSIONING =
@@ -69,7 +75,7 @@ async function checkDirectory(
   for (let each = path; !existsSync(each); each = dirname(each)) missing.push(each);
   const trip = new RoundTrip(new DirectoryStore(path), folder, signal);
   await trip.run(() => true);
-  // A directory that root leaves here would lock the member's user out.
+  // Remove the directories that the check created. If root owned them, the member's user could not write there.
   for (const each of missing.filter(existsSync)) await rmdir(each).catch(() => trip.leftovers.push(each));
   const isNew = missing.length > 0 && trip.results.get("list") === undefined;
   return reportOn(trip, isNew ? [`${missing.at(-1)} does not exist yet; if it should, check the mount`] : []);
@@ -82,7 +88,8 @@ async function checkBucket(location: S3Location, folder: string, signal?: AbortS
     const trip = new RoundTrip(store, folder, signal);
     await trip.run((error) => !isDenied(error));
     await removeVersions(store, versions, { trip, folder });
-    // Members need no permission to ask for the setting, and not every store has the call.
+    // Ignore a failure to read the versioning setting: members do not need that permission, and not every store
+    // supports the call.
     const hasVersioning =
       versions.some(({ versionId }) => versionId !== "null") ||
       (trip.results.has("delete") && (await store.hasVersioning().catch(() => false)));
@@ -113,7 +120,7 @@ async function checkContainer(location: AzureLocation, folder: string, signal?: 
 }
 
 function storeOptions(versions: ObjectVersion[], signal: AbortSignal | undefined): S3StoreOptions {
-  // Small pages make a few objects enough to test a continued listing.
+  // With small pages, a few objects are enough to test a paginated listing.
   return { pageKeysMax: 3, onVersion: (version) => versions.push(version), patienceMs: PATIENCE_MS, signal };
 }
 
@@ -124,7 +131,8 @@ async function removeVersions(
 ): Promise<void> {
   const locked = new Set<string>();
   for (const version of versions) {
-    // Without its delete marker, a version that stays would be visible again.
+    // If a version cannot be removed, keep the key's delete marker too. Otherwise that version would become visible
+    // again.
     if (locked.has(version.key)) continue;
     await store.removeVersion(version).catch((error: unknown) => {
       if (locked.add(version.key).size === 1) trip.leftovers.push(`old versions in ${folder}: ${reasonOf(error)}`);

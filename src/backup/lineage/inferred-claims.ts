@@ -1,6 +1,7 @@
 /**
- * Relates histories for which no note does: those of earlier releases, and the two kinds of backup of one cluster.
- * Pure. Here a time can rule a claim out, but never makes one certain.
+ * Infers which backup history supersedes which when no lineage note records it: for histories written by earlier
+ * releases, and for the log and the scheduled snapshots of one cluster ("twins"). A "claim" states that one history
+ * supersedes another. Timestamps can rule out a claim, but never make one certain. These functions are pure.
  */
 import { CLOCK_TOLERANCE_MS, comparePositions, type Point } from "../archive/object-names.ts";
 import type { Claim } from "./note.ts";
@@ -11,16 +12,16 @@ interface Pair {
   readonly target: Outline;
 }
 
-/** Members that began two histories of one cluster at once agree on one within this time. */
+/** If members start two backup histories for one cluster at once, they settle on one of them within this time. */
 const HANDOVER_MS = 60_000;
-/** A cluster that ships from its first start has done so by this index. */
+/** A cluster that is backed up from its first start has started its backup history by this Raft index. */
 const FIRST_ENTRIES = 64;
-/** Half of what a restore adds to the revision by default. */
+/** Half of the default revision bump of a restore. */
 const REVISION_BUMP_MIN = 5e8;
 
 /**
- * An entry adds at most one revision, and a cluster's first entries add none. A restore keeps the revision and begins
- * a new log, so a revision that the log cannot explain came from elsewhere.
+ * True if the revision is too high for the Raft index, which indicates a restore. An entry adds at most one revision,
+ * and a cluster's first entries add none, whereas a restore keeps the revision and starts a new Raft log.
  */
 export function looksRestored({ index, revision }: Pick<Point, "index" | "revision">): boolean {
   return revision > 1 && revision >= index - 2;
@@ -33,8 +34,9 @@ export function beganEmpty({ notes, kind, first, startIndex }: Outline): boolean
 }
 
 /**
- * A history of an earlier release is taken for the successor of those that had ended when it began. A later one without
- * a note began in an empty archive, as under a missing mount, and succeeds nothing.
+ * Assumes that a backup history written by an earlier release succeeds the histories that had ended when it started. A
+ * history from a later release that has no note started in an empty archive, as with a missing mount, and succeeds
+ * nothing.
  */
 export function inferredSuccession({ claimant, target }: Pair): Claim | undefined {
   if (!claimant.isLegacy || claimant.id < target.id) return undefined;
@@ -43,14 +45,18 @@ export function inferredSuccession({ claimant, target }: Pair): Claim | undefine
   if (isSameCluster && claimant.kind !== target.kind) return undefined;
   const overlapMs = target.end.timeMs - claimant.first.timeMs;
   if (overlapMs > (isSameCluster ? HANDOVER_MS : 0) || target.end.timeMs > claimant.end.timeMs) return undefined;
-  // The target was restored from the claimant's line, whatever the clocks said.
+  // A revision this much higher means that the target was restored from the claimant's lineage, whatever the clocks
+  // say.
   if (target.first.revision > claimant.end.revision + REVISION_BUMP_MIN) return undefined;
   const continuesLog = isSameCluster && claimant.startIndex > target.startIndex && isAhead(claimant.first, target.end);
   if (beganEmpty(claimant) && !continuesLog) return undefined;
   return { history: target.id, relation: "ancestor", end: target.end, lapsesOn: "object", isUncertain: true };
 }
 
-/** Of a cluster's log and its scheduled snapshots, the one that has come further holds the newest state. */
+/**
+ * Of a cluster's log history and its scheduled snapshots, the one that is further ahead holds the newest state and
+ * supersedes the other.
+ */
 export function inferredTwin({ claimant, target }: Pair): Claim | undefined {
   if (claimant.clusterId !== target.clusterId || claimant.kind === target.kind) return undefined;
   const order = comparePositions(claimant.end, target.end);
@@ -59,7 +65,10 @@ export function inferredTwin({ claimant, target }: Pair): Claim | undefined {
   return { history: target.id, relation: "twin", end: target.end, lapsesOn: "object" };
 }
 
-/** An empty restart repeats the cluster ID, but begins below a revision that the other history had before. */
+/**
+ * True if the first backup history started later than a point of `other`, but at a lower revision. That indicates a
+ * cluster that restarted without data under the same cluster ID.
+ */
 function beganBelow({ first }: Outline, other: Outline): boolean {
   return [other.first, other.end].some(
     ({ timeMs, revision }) => first.timeMs > timeMs + CLOCK_TOLERANCE_MS && first.revision < revision,

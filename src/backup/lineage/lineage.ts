@@ -1,10 +1,11 @@
 /**
- * Finds the ends of an archive's lines of descent (ADR 0055). Pure.
+ * Finds the heads of an archive's lineages (ADR 0055). A lineage is a chain of backup histories, each restored from the
+ * previous one. A "claim" states that one history supersedes another. These functions are pure.
  *
- *   A ──restore──► B ──restore──► C        one head, C: its end is the newest state
- *   A ──restore──► B, and A goes on        two heads: B's claim on A has lapsed
- *   A, and E after an empty restart        two heads: E claims nothing
- *   A and A', begun at once by two members  one head: the one that has come further
+ *   A ──restore──► B ──restore──► C           one head, C: its end is the newest state
+ *   A ──restore──► B, and A continues         two heads: B's claim on A has lapsed
+ *   A, and E after a restart without data     two heads: E claims nothing
+ *   A and A', started at once by two members  one head: the one that is further ahead
  *
  * A history is a head unless a claim on it is in force. Only an archive with exactly one head has a newest state.
  */
@@ -20,17 +21,21 @@ export interface Link extends Claim {
 
 export interface Lineage {
   readonly outlines: readonly Outline[];
-  /** The candidates that nothing supersedes, oldest first. */
+  /** The IDs of the candidate backup histories that no other history supersedes, oldest first. */
   readonly heads: readonly string[];
   readonly links: readonly Link[];
 }
 
-/** The histories in `assumed` count as candidates even without a base. */
+/**
+ * Computes the heads and the links. The backup histories in `assumed` count as candidates for a head even if they have
+ * no base yet.
+ */
 export function lineageOf(stored: readonly Outline[], assumed: readonly string[] = []): Lineage {
   const outlines = stored.map((each) => (assumed.includes(each.id) ? { ...each, isCandidate: true } : each));
   const candidates = outlines.filter(({ isCandidate }) => isCandidate);
   const recorded = [...recordedLinks(outlines), ...sameLogLinks(candidates)];
-  // A recorded claim or choice is better evidence than any inference, also after it has lapsed.
+  // Infer claims only on histories without a recorded claim or operator choice. A record is better evidence, even after
+  // it has lapsed.
   const unrecorded = candidates.filter(
     (each) => chosenSequence(each) < 0 && !recorded.some(({ history }) => history === each.id),
   );
@@ -38,7 +43,7 @@ export function lineageOf(stored: readonly Outline[], assumed: readonly string[]
   const remaining = unsuperseded(candidates, links);
   links.push(...inferredLinks(remaining, remaining, inferredTwin));
   const heads = unsuperseded(candidates, links);
-  // Notes of concurrent authors can contradict each other.
+  // Notes that were written concurrently can contradict each other and leave no head. All candidates are then heads.
   return { outlines, heads: (heads.length > 0 ? heads : candidates).map(({ id }) => id), links };
 }
 
@@ -55,7 +60,10 @@ function recordedLinks(outlines: readonly Outline[]): Link[] {
   );
 }
 
-/** Of two copies of one log, the longer supersedes the other, as long as that one has not changed its writer. */
+/**
+ * If two backup histories hold the same Raft log, the longer one supersedes the shorter one, as long as the shorter one
+ * still has the same writer.
+ */
 function sameLogLinks(candidates: readonly Outline[]): Link[] {
   const isFurther = (a: Outline, b: Outline): boolean =>
     a.end.index === b.end.index ? a.id > b.id : a.end.index > b.end.index;
@@ -82,7 +90,10 @@ function sameLogLinks(candidates: readonly Outline[]): Link[] {
     });
 }
 
-/** A choice overrules all earlier claims on the chosen history. A damaged note may have been one. */
+/**
+ * Returns the sequence number of the latest note in which an operator chose this backup history, or -1. A choice
+ * overrules all earlier claims on the history. A damaged note counts, because it may have been a choice.
+ */
 function chosenSequence({ notes }: Outline): number {
   const choices = notes.filter(({ kind }) => kind === "choice" || kind === "damaged");
   return Math.max(-1, ...choices.map(({ sequence }) => sequence));
@@ -90,7 +101,8 @@ function chosenSequence({ notes }: Outline): number {
 
 export function hasLapsed(claim: Pick<Claim, "end" | "lapsesOn">, { end }: Outline): boolean {
   if (claim.lapsesOn === "object") return comparePositions(end, claim.end) > 0;
-  // The revision of a late mark is a lower bound, so it can grow without a new entry.
+  // Require a higher index too. A revision recorded while the writer was catching up is a lower bound, so it can grow
+  // without a new entry.
   return end.index > claim.end.index && end.revision > claim.end.revision;
 }
 
@@ -111,7 +123,10 @@ function unsuperseded(candidates: readonly Outline[], links: readonly Link[]): O
   return candidates.filter(({ id }) => !links.some(({ history, isInForce }) => isInForce && history === id));
 }
 
-/** The history, its ancestors, and their twins. */
+/**
+ * Returns the IDs in a backup history's lineage: the history, its ancestors, and their twins (the other kind of backup
+ * of the same cluster).
+ */
 export function lineOf({ links }: Lineage, id: string): string[] {
   const line = new Set([id]);
   for (const each of line)
@@ -122,7 +137,10 @@ export function lineOf({ links }: Lineage, id: string): string[] {
   return [...line];
 }
 
-/** The history, and the other kind of backup of its cluster. */
+/**
+ * Returns the ID of a backup history, and those of its twins: the other kind of backup (log or snapshots) of the same
+ * cluster.
+ */
 export function withTwins({ links }: Lineage, id: string): string[] {
   const twins = links.filter(({ relation, isInForce }) => relation === "twin" && isInForce);
   return [
@@ -131,7 +149,10 @@ export function withTwins({ links }: Lineage, id: string): string[] {
   ];
 }
 
-/** The histories that are superseded only by a guess that this one, or its twin, continues them. */
+/**
+ * Returns the backup histories that are superseded only by an uncertain inference that this history, or its twin,
+ * continues them.
+ */
 export function uncertainAncestors(lineage: Lineage, id: string): string[] {
   const own = withTwins(lineage, id);
   const inForce = lineage.links.filter(({ isInForce }) => isInForce);

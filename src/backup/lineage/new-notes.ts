@@ -1,4 +1,7 @@
-/** Decides what a restore, a new history and an operator's choice record. Pure. */
+/**
+ * Builds the lineage notes (`note.ts`) that record a restore, a new backup history, or an operator's choice of history.
+ * These functions are pure.
+ */
 import type { HistoryKind, Point } from "../archive/object-names.ts";
 import { isAhead, looksRestored } from "./inferred-claims.ts";
 import { hasLapsed, type Lineage, lineageOf, lineOf, nextSequence, withTwins } from "./lineage.ts";
@@ -6,24 +9,27 @@ import type { Claim, Note, Parent, Shipment } from "./note.ts";
 import { historyOfOrigin, type Origin, type RestoreOrigin } from "./origin.ts";
 import type { Outline } from "./outline.ts";
 
-/** Whether a history's last segment ends in the member's own log. */
+/** Whether the last segment of a backup history matches the member's own Raft log. */
 export type Comparison = "same" | "different" | "unknown";
 
-/** What the writer of a new history knows. */
+/** The facts that the writer of a new backup history knows about its cluster. */
 export interface Beginning {
   readonly clusterId: string;
   readonly kind: HistoryKind;
   readonly point: Pick<Point, "index" | "revision">;
   readonly origin?: Origin | undefined;
-  /** The member was started with --force-new-cluster. */
+  /** True if the member was started with --force-new-cluster. */
   readonly isForced?: boolean;
-  /** By history, for the logs with the same cluster ID. */
+  /**
+   * The result of comparing the member's Raft log with each log history of the same cluster ID, keyed by history ID.
+   */
   readonly comparisons?: ReadonlyMap<string, Comparison>;
 }
 
 /**
- * A restore passes over every other head: the operator has chosen, by --history or by a time. With `isRewind`, the
- * parent's changes after the restored position are discarded on purpose too.
+ * Returns the origin to store in a restored data directory. A restore discards every other head, because the operator
+ * has made a choice, with --history or with a time. With `isRewind`, the parent history's changes after the restored
+ * position are also discarded on purpose.
  */
 export function restoreOrigin(lineage: Lineage, parent: Parent, isRewind: boolean): RestoreOrigin {
   const own = withTwins(lineage, parent.history);
@@ -33,7 +39,10 @@ export function restoreOrigin(lineage: Lineage, parent: Parent, isRewind: boolea
   return { kind: "restore", parent, sightings, sequence: nextSequence(lineage) };
 }
 
-/** The note that precedes a new history's first object. The first history of an archive needs none. */
+/**
+ * Returns the note to write before the first object of a new backup history. The first history in an archive needs
+ * none.
+ */
 export function originNote(outlines: readonly Outline[], beginning: Beginning): Note | undefined {
   if (outlines.length === 0) return undefined;
   const { origin, point } = beginning;
@@ -59,10 +68,11 @@ function ancestor({ id, end }: Outline, isCertain: boolean): Claim {
 
 function restoreClaim(lineage: Lineage, target: Outline, { parent, sightings }: RestoreOrigin): Claim | undefined {
   const seen = sightings.find(({ history }) => history === target.id);
-  // A recovery that did not read the archive may lack its last changes.
+  // A recovery that did not read the archive may lack the parent history's last changes.
   if (seen === undefined)
     return target.id === parent.history ? ancestor(target, target.end.revision <= parent.revision) : undefined;
-  // Changes that the parent took after the restore are missing here. The claim is then lapsed from the start.
+  // If the parent history got new revisions after the restore, the restored cluster lacks them. The claim then uses the
+  // old end, so it has already lapsed.
   const hasForked = !seen.isDiscarded && hasLapsed({ end: seen.end, lapsesOn: "revision" }, target);
   return {
     history: target.id,
@@ -72,14 +82,19 @@ function restoreClaim(lineage: Lineage, target: Outline, { parent, sightings }: 
   };
 }
 
-/** `known` is the history that the member last found its log in, if this archive has it. */
+/**
+ * Returns the new backup history's claim to supersede `target`, if any. `known` is the history in which the member last
+ * found its own Raft log, if this archive has that history.
+ */
 function claimOn(lineage: Lineage, target: Outline, beginning: Beginning, known?: Outline): Claim | undefined {
   const { origin, point, isForced, comparisons } = beginning;
   const comparison = comparisons?.get(target.id);
   const isHead = withTwins(lineage, target.id).some((id) => lineage.heads.includes(id));
-  // The old volume of a cluster that was restored since proves only that it continues its own history.
+  // A matching log justifies a claim on this history only. The member may be an old volume of a cluster that has since
+  // been restored.
   if (comparison === "same") return ancestor(target, true);
-  // Nobody has chosen a follower's new copy over the archive's, which may be of another source, or have been promoted.
+  // An empty cluster supersedes nothing. Neither does a standby's new copy supersede a history of another cluster ID:
+  // no operator chose that, and the history may be of another source or of a promoted standby.
   if (origin?.kind === "empty" || (origin?.kind === "copy" && target.clusterId !== beginning.clusterId))
     return undefined;
   const mayContinue = isForced === true || (comparison === "unknown" && isAhead(point, target.end));
@@ -94,7 +109,10 @@ function claimOn(lineage: Lineage, target: Outline, beginning: Beginning, known?
   return looksRestored(point) && !hasTwin ? ancestor(target, false) : undefined;
 }
 
-/** Adds what the claimed histories supersede, so that the line stays whole when an operator deletes one of them. */
+/**
+ * Adds claims on everything that the claimed histories supersede, so that the lineage stays connected if an operator
+ * deletes one of them.
+ */
 function withInherited(lineage: Lineage, direct: readonly Claim[]): Claim[] {
   const claims = new Map(direct.map((claim) => [claim.history, claim]));
   const add = (from: Claim, { history, relation, end, lapsesOn }: Claim): void => {
@@ -111,7 +129,7 @@ function withInherited(lineage: Lineage, direct: readonly Claim[]): Claim[] {
   return [...claims.values()];
 }
 
-/** Makes a history the only head, until another one gets a new revision. */
+/** Returns the note that makes a backup history the only head, until another history gets a new revision. */
 export function choiceNote(lineage: Lineage, chosen: string): Note {
   const line = lineOf(lineage, chosen);
   const claims = lineage.outlines
@@ -127,18 +145,27 @@ export function choiceNote(lineage: Lineage, chosen: string): Note {
   return { kind: "choice", sequence: nextSequence(lineage), claims };
 }
 
-/** For histories that members of one cluster began at the same time, and whose log the claimant contains. */
+/**
+ * Returns the note that supersedes duplicates: backup histories that other members of the cluster started at the same
+ * time, and whose log this history contains.
+ */
 export function duplicateNote(lineage: Lineage, duplicates: readonly Outline[]): Note {
   const direct = duplicates.map((each) => ancestor(each, true));
   return { kind: "duplicate", sequence: nextSequence(lineage), claims: withInherited(lineage, direct) };
 }
 
-/** For histories that members of one cluster have just begun, each without seeing the other. */
+/**
+ * Returns the note that records that several backup histories hold the same log. Members of one cluster have just
+ * started them, each without seeing the others.
+ */
 export function sameLogNote(lineage: Lineage, sameLog: readonly Shipment[]): Note {
   return { kind: "duplicate", sequence: nextSequence(lineage), claims: [], sameLog };
 }
 
-/** Stores what is inferred for a history of an earlier release, before retention removes the evidence. */
+/**
+ * Returns a note with the inferred claims of a backup history from an earlier release, so that they survive when
+ * retention removes the evidence.
+ */
 export function inferredNote(lineage: Lineage, id: string): Note | undefined {
   const own = lineage.outlines.find((each) => each.id === id);
   if (own?.isLegacy !== true || own.notes.some(({ kind }) => kind === "origin")) return undefined;

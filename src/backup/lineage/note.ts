@@ -1,34 +1,41 @@
 /**
- * Lineage notes: what a history continues, and which other histories it supersedes (docs/internals/backup-format.md).
+ * Lineage notes record which backup history a history continues, and which other histories it supersedes
+ * (docs/internals/backup-format.md).
  *
  *   format-1/HISTORY/lineage/SEQUENCE-RANDOM.note
  *
- * A note's sequence number is above that of every note that its author saw, so notes are ordered without a clock.
+ * A note's sequence number is higher than that of every note its author saw, so notes are ordered without a clock.
  */
 import type { Random } from "../../io/random.ts";
 import { type Point, ROOT, randomHex } from "../archive/object-names.ts";
 
-/** One history supersedes another, unless that one has gone on since. */
+/** States that the note's backup history supersedes `history`. The claim lapses if `history` grows afterwards. */
 export interface Claim {
   readonly history: string;
-  /** An `ancestor` is on the same line of descent. A `twin` is the other kind of backup of the same cluster. */
+  /**
+   * An `ancestor` is in the same lineage. A `twin` is the other kind of backup (log or snapshots) of the same cluster.
+   * A `rejected` history was discarded by a restore or an operator's choice.
+   */
   readonly relation: "ancestor" | "twin" | "rejected";
   /** The end of the superseded history when the claim was made. */
   readonly end: Point;
-  /** The claim lapses at any later object, or only at a later revision. */
+  /**
+   * When the claim lapses: as soon as the superseded history gets any later object, or only when it gets a later
+   * revision.
+   */
   readonly lapsesOn: "object" | "revision";
-  /** Nothing proves that the claimant has this history's data. */
+  /** Set if there is no proof that the claiming history contains the superseded history's data. */
   readonly isUncertain?: true;
 }
 
-/** The position that a restore or a recovery continues. */
+/** The position in a backup history that a restore or a recovery started from. */
 export interface Parent {
   readonly history: string;
   readonly index: number;
   readonly revision: number;
 }
 
-/** A history, and the process that wrote its last segment. */
+/** A backup history, and the writer ID of the process that wrote its last segment. */
 export interface Shipment {
   readonly history: string;
   readonly writer: string;
@@ -36,15 +43,19 @@ export interface Shipment {
 
 export interface Note {
   /**
-   * `origin` precedes a history's first segment, `choice` is an operator's decision, and `duplicate` names histories
-   * whose log this one contains. `damaged` stands for a note that cannot be read.
+   * An `origin` note is written before a backup history's first segment. A `choice` is an operator's decision. A
+   * `duplicate` note names histories whose log this history contains. `damaged` is a placeholder for an unreadable
+   * note.
    */
   readonly kind: "origin" | "choice" | "duplicate" | "damaged";
   readonly sequence: number;
   readonly claims: readonly Claim[];
   readonly parent?: Parent | undefined;
   readonly beganEmpty?: true | undefined;
-  /** Histories that were seen to hold one log, this one among them. One process never ships two different logs. */
+  /**
+   * Backup histories, including this one, that were seen to hold the same Raft log. That stays true while their writers
+   * are unchanged, because a process never uploads two different logs.
+   */
   readonly sameLog?: readonly Shipment[] | undefined;
 }
 
@@ -58,7 +69,7 @@ export function newNoteName({ sequence }: Note, random: Random): string {
   return `${String(sequence).padStart(10, "0")}-${randomHex(random)}.note`;
 }
 
-/** The sequence number in a note's key; undefined for a foreign file. */
+/** Returns the sequence number in a note's key. Undefined if the key is not in the archive's naming scheme. */
 export function parseNoteKey(history: string, key: string): number | undefined {
   const match = NOTE.exec(key.slice(noteFolder(history).length));
   return match === null ? undefined : Number(match[1]);

@@ -1,41 +1,54 @@
 /**
- * Where the data of a data directory came from, in `member/backup-origin`. A restore needs only read access to the
- * archive, so the member that begins the next history carries this knowledge there. etcd ignores the file.
+ * The file `member/backup-origin`, which records where a data directory's data came from. A restore needs only read
+ * access to the archive, so it stores the origin here, and the member that starts the next backup history writes it to
+ * the archive. etcd ignores the file.
  */
 import type { FileSystem } from "../../io/file-system.ts";
 import { readMarker, writeMarker } from "../../storage/marker-file.ts";
 import type { Point } from "../archive/object-names.ts";
 import type { Parent } from "./note.ts";
 
-/** The end of a history, as a restore saw it. */
+/** The end of a backup history at the time of a restore. */
 export interface Sighting {
   readonly history: string;
   readonly end: Point;
-  /** The operator has set its last changes aside, so further ones do not matter until the new cluster runs. */
+  /**
+   * True if the operator deliberately discarded this history's latest changes. Further changes to it are then ignored
+   * until the new cluster runs.
+   */
   readonly isDiscarded: boolean;
 }
 
 export interface RestoreOrigin {
   readonly kind: "restore";
   readonly parent: Parent;
-  /** Empty if the archive was not read, as in a recovery from data directories alone. */
+  /**
+   * The ends of the parent history and of all heads. Empty if the archive was not read, as in a recovery from data
+   * directories alone.
+   */
   readonly sightings: readonly Sighting[];
-  /** A choice that is made after the restore overrules it. */
+  /**
+   * The next note sequence number at the time of the restore. An operator's later choice has a higher one, and
+   * overrules the restore.
+   */
   readonly sequence?: number | undefined;
 }
 
 export type Origin =
-  /** A new cluster, one that was restored from a snapshot file, or a follower's first copy of its source. */
+  /** A new cluster, a cluster restored from a snapshot file, or a standby's first copy of its source. */
   | { readonly kind: "empty" | "snapshot" | "copy" }
   | RestoreOrigin
-  /** The member has found its own log in this history. */
+  /** The member has found its own Raft log in this backup history. */
   | { readonly kind: "history"; readonly history: string };
 
 export function saveOrigin(fileSystem: FileSystem, dataDir: string, origin: Origin): Promise<void> {
   return writeMarker({ fileSystem, dirs: { root: dataDir } }, "origin", JSON.stringify(origin));
 }
 
-/** A damaged file counts as none, which leads to a warning or a refusal but never to a certain claim. */
+/**
+ * Reads `member/backup-origin`. A damaged file is treated as absent, which can cause a warning or an error, but never a
+ * certain claim to supersede a backup history.
+ */
 export async function loadOrigin(fileSystem: FileSystem, dataDir: string): Promise<Origin | undefined> {
   return parseOrigin((await readMarker({ fileSystem, dirs: { root: dataDir } }, "origin")).value);
 }
@@ -49,7 +62,7 @@ export function parseOrigin(text: string | undefined): Origin | undefined {
   }
 }
 
-/** May throw for a value of another shape. */
+/** Validates a parsed origin. May throw instead of returning false if fields are missing. */
 function isWellFormed(origin: Origin): boolean {
   if (origin.kind === "history") return typeof origin.history === "string";
   if (origin.kind !== "restore") return ["empty", "snapshot", "copy"].includes(origin.kind);
@@ -57,7 +70,7 @@ function isWellFormed(origin: Origin): boolean {
   return points.every(({ index, revision }) => Number.isSafeInteger(index) && Number.isSafeInteger(revision));
 }
 
-/** The history whose data the directory holds or continues. */
+/** Returns the ID of the backup history whose data the directory holds or continues. */
 export function historyOfOrigin(origin: Origin | undefined): string | undefined {
   return origin?.kind === "restore" ? origin.parent.history : origin?.kind === "history" ? origin.history : undefined;
 }

@@ -1,4 +1,7 @@
-/** Reads both ends and the notes of each history. That takes a few requests each, however long the history is. */
+/**
+ * Reads the outline of each backup history: its first state, its last state and its lineage notes. That takes a few
+ * requests per history, regardless of its length.
+ */
 import { type Archive, orObjectError } from "../archive/archive.ts";
 import { type Header, ObjectError, unseal } from "../archive/envelope.ts";
 import {
@@ -16,26 +19,29 @@ import { type Note, noteFolder, parseNoteKey } from "./note.ts";
 
 export interface Outline {
   readonly id: string;
-  /** Hexadecimal. */
+  /** The cluster ID in hexadecimal. */
   readonly clusterId: string;
   readonly kind: HistoryKind;
   /** The oldest state that is still stored. */
   readonly first: Point;
-  /** The index at which shipping began, or resumed after a gap. Retention does not move it. */
+  /** The Raft index at which uploading started, or resumed after a gap. Retention does not change it. */
   readonly startIndex: number;
   readonly end: Point;
   /** The last segment. */
   readonly tip: SegmentName | undefined;
-  /** It has a base, or has lost one. Other histories never held anything restorable. */
+  /**
+   * True if the backup history has a base, or had one that is lost. Otherwise it never held anything restorable, and
+   * cannot be a head.
+   */
   readonly isCandidate: boolean;
-  /** Its oldest base is from a release that recorded no origins. */
+  /** True if the oldest base was written by a release that did not record origin notes. */
   readonly isLegacy: boolean;
   readonly notes: readonly Note[];
-  /** Notes that cannot be read. */
+  /** The error messages of unreadable notes. */
   readonly problems: readonly string[];
 }
 
-/** Oldest first. A folder without segments and bases is left out. */
+/** Returns the outlines, oldest first. Folders without any segment or base are skipped. */
 export async function readOutlines(archive: Archive, foreign?: string[]): Promise<Outline[]> {
   const outlines: Outline[] = [];
   for (const id of await archive.store.folders(ROOT)) {
@@ -59,7 +65,7 @@ export async function readOutline(archive: Archive, id: string, foreign?: string
   if (end === undefined) return undefined;
   const segment = tip && (await firstOf(archive.segments(id, floor)));
   const firstBase = await archive.firstGoodBase(manifests, files);
-  // The name of a merged segment shows only its end.
+  // The name of a merged segment gives the time and revision of its end only, so prefer the first base.
   const first = (segment !== undefined && isMerged(segment) ? firstBase : undefined) ?? segment ?? firstBase ?? end;
   return {
     id,

@@ -1,9 +1,10 @@
 /**
- * Tells whether a snapshot continues an earlier one, of which only the manifest is at hand. Cluster ID, index and
- * revision cannot: an empty restart or an old volume reaches the same numbers with other data.
+ * Determines whether a snapshot continues an earlier snapshot, given only the earlier one's manifest. The cluster ID,
+ * index and revision are not enough: a cluster restarted without data, or from an old volume, can reach the same
+ * numbers with different data.
  *
- * A stored revision never changes, and only a compaction removes it. So a manifest keeps digests of the oldest and the
- * newest stored revisions, and a later snapshot must agree with them.
+ * A stored revision never changes, and only a compaction removes it. So a manifest keeps digests ("samples") of the
+ * oldest and the newest stored revisions, and a later snapshot must match them.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { type BackendReader, Bucket } from "../../core/mvcc/backend.ts";
@@ -20,7 +21,10 @@ export function takeSamples(reader: BackendReader, revision: number): Samples {
   return { compactRevision, oldest: samplesFrom(reader, EMPTY_BYTES), newest };
 }
 
-/** Tombstones are left out, because releases of etcd differ in which of them a compaction keeps. */
+/**
+ * Samples the stored revisions from the database key `from`. Tombstones are skipped, because etcd releases differ in
+ * which tombstones a compaction keeps.
+ */
 function samplesFrom(reader: BackendReader, from: Uint8Array): Sample[] {
   const samples: Sample[] = [];
   reader.scan(Bucket.Key, from, undefined, (key, value) => {
@@ -39,19 +43,22 @@ function sampleOf(id: Uint8Array, stored: Uint8Array): Sample {
   };
 }
 
-/** Manifests are never encrypted, so those of an encrypted archive say nothing about keys and values. */
+/**
+ * Removes the digests of keys and values. Manifests are never encrypted, so in an encrypted archive they must not
+ * reveal contents.
+ */
 export function withoutContents({ compactRevision, oldest, newest }: Samples): Samples {
   const strip = ({ id, shape }: Sample): Sample => ({ id, shape });
   return { compactRevision, oldest: oldest.map(strip), newest: newest.map(strip) };
 }
 
-/** Whether a later snapshot has none of an earlier one's revisions, so that the samples prove nothing. */
+/** True if the later snapshot has none of the earlier snapshot's revisions, so that the samples prove nothing. */
 export function sharesNoRevision(earlier: BaseManifest, later: Samples | undefined): boolean {
   if (later === undefined || earlier.samples?.oldest.length === 0) return false;
   return later.oldest.every(({ id }) => mainOf(Buffer.from(id, "hex")) > earlier.revision);
 }
 
-/** Whether the database cannot be a later state of the one that the samples were taken from. */
+/** True if the database cannot be a later state of the database that the samples were taken from. */
 export function contradicts(reader: BackendReader, { compactRevision, oldest, newest }: Samples): boolean {
   const { scheduled = 0, finished = 0 } = readCompactionMarks(reader);
   if (scheduled < compactRevision) return true;
@@ -63,7 +70,7 @@ export function contradicts(reader: BackendReader, { compactRevision, oldest, ne
     return shape !== earlier.shape || content !== (earlier.content ?? content);
   };
   if ([...oldest, ...newest].some(differs)) return true;
-  // A revision that had been compacted cannot return. This member may still have to remove it, though.
+  // A compacted revision cannot reappear. Check that only if this database has finished the same compaction.
   const lastId = oldest.at(-1)?.id ?? "";
   const isNew = ({ id }: Sample): boolean => id < lastId && !oldest.some((earlier) => earlier.id === id);
   return finished >= compactRevision && samplesFrom(reader, EMPTY_BYTES).some(isNew);

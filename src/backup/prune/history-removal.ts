@@ -1,6 +1,7 @@
 /**
- * Removes a whole history. An expiry marker after its end is written first and removed last, so readers never take an
- * interrupted removal for damage. The marker's time is 0, which tells it from those of retention.
+ * Removes a whole backup history. An expiry marker past its end is written first and removed last, so readers never
+ * mistake an interrupted removal for damage. The marker has time 0, which distinguishes it from the markers that
+ * retention writes.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { Archive } from "../archive/archive.ts";
@@ -19,7 +20,7 @@ import { PARTIAL_SUFFIX, prefetched, type StoredObject } from "../store/object-s
 
 export interface Removal {
   readonly id: string;
-  /** The position of the marker. */
+  /** The position of the expiry marker. */
   readonly floor: Position;
 }
 
@@ -37,7 +38,7 @@ export async function interruptedRemovals(archive: Archive, { histories }: Catal
   return removals;
 }
 
-/** Foreign objects stay. */
+/** Removes the backup history's objects. Objects that are not in the archive's naming scheme are kept. */
 export async function removeHistory(
   { store }: Archive,
   { id, floor }: Removal,
@@ -53,7 +54,7 @@ export async function removeHistory(
   for await (const object of prefetched(objects(), (each) => store.remove(each.key).then(() => each)))
     onRemoved(object);
   await store.remove(marker);
-  // Readers pass over an empty folder.
+  // Ignore a failure, because readers skip empty folders.
   await store.removeEmptyFolder?.(`${ROOT}${id}/`).catch(() => undefined);
 }
 

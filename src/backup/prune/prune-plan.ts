@@ -1,17 +1,23 @@
-/** Decides which histories of an archive can be removed, and in which order. Pure. */
+/**
+ * Decides which backup histories `backup prune` can remove from an archive, and in which order. These functions are
+ * pure.
+ */
 import { assert } from "../../base/assert.ts";
 import { comparePositions } from "../archive/object-names.ts";
 import { type Lineage, lineageOf, lineOf, parentOf, withTwins } from "../lineage/lineage.ts";
 import type { Outline } from "../lineage/outline.ts";
 
-/** Two heartbeats. Until its next one, an idle cluster looks like a stopped one. */
+/**
+ * A backup history must be silent for this long, two heartbeat segments, before its cluster counts as stopped rather
+ * than idle.
+ */
 const SILENCE_MS_MIN = 120_000;
 
 export interface PruneRules {
   readonly nowMs: number;
-  /** Histories that end after this time stay. */
+  /** Backup histories that end after this time are kept. */
   readonly cutoffMs: number;
-  /** Only this history may go. Naming it settles doubts about whether it is superseded. */
+  /** If set, only this backup history may be removed. It is then removed even without proof that it is superseded. */
   readonly only?: string | undefined;
 }
 
@@ -19,11 +25,14 @@ export interface Verdict {
   readonly id: string;
   readonly action: "remove" | "keep";
   readonly reason: string;
-  /** Of a removal: the writes that are lost with it. */
+  /** For a removal, a description of the writes that will be lost. */
   readonly warning?: string | undefined;
 }
 
-/** Removals come first. After each of them, in order, the archive still has the same single head. */
+/**
+ * Returns a verdict for each backup history, removals first. The removals are ordered so that the archive has the same
+ * single head after each one.
+ */
 export function planPrune(lineage: Lineage, rules: PruneRules): Verdict[] {
   assert(lineage.heads.length === 1, "the archive has one newest state");
   const verdicts = new Map(lineage.outlines.map((each) => [each, { id: each.id, ...judge(lineage, each, rules) }]));
@@ -41,7 +50,10 @@ export function planPrune(lineage: Lineage, rules: PruneRules): Verdict[] {
   return [...removals, ...[...verdicts.values()].map((each) => (each.action === "keep" ? each : { ...each, ...link }))];
 }
 
-/** Names the writes of a history that the newest state does not descend from. */
+/**
+ * Describes the writes in a backup history that the archive's newest state does not include. Undefined if there are
+ * none.
+ */
 function lossOf(lineage: Lineage, { id, end }: Outline): string | undefined {
   const line = lineOf(lineage, lineage.heads[0]!);
   const own = withTwins(lineage, id);

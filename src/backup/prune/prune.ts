@@ -1,4 +1,7 @@
-/** Prunes an archive. Nothing is removed before every object of the newest history has been verified. */
+/**
+ * Removes superseded backup histories from an archive. Nothing is removed until every object of the newest history has
+ * been verified.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { ToolEnvironment } from "../../offline/tool-environment.ts";
@@ -16,7 +19,10 @@ export interface Pruning {
   readonly removals: readonly Removal[];
 }
 
-/** Changes nothing. `rules.only` may be a part of an ID. Throws ToolError unless there is one good newest history. */
+/**
+ * Plans the pruning without changing the archive. `rules.only` may be part of a history ID. Throws ToolError unless the
+ * archive has exactly one newest backup history, and that one is undamaged.
+ */
 export async function preparePruning(archive: Archive, catalog: Catalog, rules: PruneRules): Promise<Pruning> {
   const histories = selectHistories(catalog, undefined);
   const [head, rival] = headsOf(catalog);
@@ -46,7 +52,7 @@ export async function carryOutPruning(
   onProgress: (text: string) => void,
 ): Promise<{ objects: number; bytes: number }> {
   for await (const problem of verifyHistory(environment, archive, head, { onProgress })) throw damaged(problem);
-  // Verifying takes a while, in which an old cluster can return.
+  // Plan again: verification takes a while, and an old cluster may have resumed writing meanwhile.
   const current = await preparePruning(archive, await listArchive(archive, onProgress), rules);
   if (current.head.id !== head.id || !isDeepStrictEqual(current.removals, removals))
     throw refusal("the histories changed meanwhile; look at the plan again");

@@ -1,4 +1,7 @@
-/** The archive's part in a member's repair. It runs in the backup worker, outside the server's bundle. */
+/**
+ * Serves the archive requests of a member's repair, such as building a database from the backup. It runs in the backup
+ * worker thread, and is not part of the server's bundle.
+ */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { lastUnshippedWrite } from "../../core/repair/unshipped-writes.ts";
@@ -23,16 +26,16 @@ import { openBase, replayLog } from "../restore/log-replay.ts";
 import { headsOf, planRestore } from "../restore/restore-plan.ts";
 
 export interface ArchiveQuery {
-  /** Hexadecimal. */
+  /** The cluster ID in hexadecimal. */
   readonly clusterId: string;
-  /** Undefined: the newest history of that cluster. */
+  /** The ID of the backup history to use. Undefined selects the cluster's newest history. */
   readonly history: string | undefined;
 }
 
 export interface ArchivedDatabase {
   readonly history: string;
   readonly index: number;
-  /** Of the log up to `index`. */
+  /** The anchor (log hash, see `entries.ts`) at `index`. */
   readonly anchor: string;
 }
 
@@ -69,7 +72,10 @@ export async function serveRepair(
   }
 }
 
-/** Unlike a restore, it keeps the alarms and the revision: the member goes on with the same log. */
+/**
+ * Writes the backup's newest state to `path`. Unlike a restore, this keeps the alarms and the revision, because the
+ * member continues with the same Raft log.
+ */
 export async function buildArchivedDatabase(
   environment: ToolEnvironment,
   archive: Archive,
@@ -107,15 +113,16 @@ async function anchorAt(archive: Archive, history: string, base: BaseManifest, i
 }
 
 /**
- * What the files hold and the restore point (`first-start.ts`) lacks; undefined if nothing. Rejects with FileError.
+ * Describes the writes that a stopped member's damaged files hold and a restore point (`first-start.ts`) lacks.
+ * Undefined if there are none. Rejects with FileError.
  */
 export async function restoreLoss(fileSystem: FileSystem, dirs: DataDir, point: string): Promise<string | undefined> {
   const [history, index] = point.split("/");
   const origin = await loadOrigin(fileSystem, dirs.root);
-  // The indexes of another history say nothing about this log.
+  // The restore point's index is comparable only if its backup history holds this member's Raft log.
   const isOwn = origin?.kind === "history" && origin.history === history;
   const shippedIndex = isOwn ? Number(index) : 0;
-  // The database may be damaged as well, and `etcdutl recover` can still use most of it.
+  // Read the database's index even if it is damaged, because `etcdutl recover` could still use most of it.
   const database = await surveyDatabase({ fileSystem, clock: new NodeClock() }, dirs.db, { isThorough: false });
   const files = new SegmentFiles(fileSystem);
   const last = await withClosing(files, async () => {

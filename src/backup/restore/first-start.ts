@@ -1,4 +1,10 @@
-/** The archive's part in a first start. It runs in the backup worker, outside the server's bundle. */
+/**
+ * Serves the archive requests of a new cluster's first start. It runs in the backup worker thread, and is not part of
+ * the server's bundle.
+ *
+ * A restore point (`HISTORY/INDEX/BUMP`) names one exact restored state, so that the initial members can agree on it
+ * before each of them restores it.
+ */
 
 import { resolve } from "node:path";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -20,7 +26,9 @@ import { planRestore } from "./restore-plan.ts";
 export type FirstStartRequest =
   | { readonly kind: "isEmpty" }
   | { readonly kind: "newestPoint" }
-  /** How to restore with these flags; undefined if the archive is empty. */
+  /**
+   * Requests the command that restores the backup with these flags. The result is undefined if the archive is empty.
+   */
   | { readonly kind: "advice"; readonly flags: readonly string[]; readonly identityFile: string }
   | {
       readonly kind: "restore";
@@ -31,7 +39,7 @@ export type FirstStartRequest =
 
 export type LoggedWarning = Parameters<Logger["warn"]>;
 
-/** The result of `newestPoint` and `restore`. */
+/** The result of the requests `newestPoint` and `restore`. */
 export interface PointWithWarnings {
   readonly point: string;
   readonly warnings: readonly LoggedWarning[];
@@ -86,7 +94,10 @@ async function restoreAdvice(
   }
 }
 
-/** `HISTORY/INDEX/BUMP`. Needs no private key. Rejects if the archive is empty, damaged at its end or ambiguous. */
+/**
+ * Returns the restore point of the newest state. Needs no private key. Rejects if the archive is empty, is damaged at
+ * its end, or has several heads.
+ */
 export async function newestRestorePoint(archive: Archive, logger: Logger = SILENT_LOGGER): Promise<string> {
   const plan = await planRestore(archive, {});
   for (const warning of plan.warnings) logger.warn("chose the backup's newest state with a warning", { warning });
@@ -94,8 +105,9 @@ export async function newestRestorePoint(archive: Archive, logger: Logger = SILE
 }
 
 /**
- * The same point gives the same data and revision, even if the archive has grown since. The token is used as it is,
- * so the members must have agreed on a fresh one together with the point.
+ * Restores a member from a restore point. The same point produces the same data and revision, even if the archive has
+ * grown since. The cluster token is used unchanged, so the members must have agreed on a fresh token along with the
+ * point.
  */
 async function restorePoint(
   environment: ToolEnvironment,

@@ -1,4 +1,7 @@
-/** The refusal to guess among histories, and the description of each candidate. */
+/**
+ * The error for a command that could mean any of several backup histories. It describes each candidate, so that the
+ * operator can choose one with --history.
+ */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
@@ -14,16 +17,22 @@ export const SEVERAL_LINES = "the archive holds histories that do not continue e
 export interface Candidate {
   readonly id: string;
   readonly description: readonly string[];
-  /** Why the command would fail with this history. Such a candidate is described, but gets no command. */
+  /**
+   * Why the command would fail with this backup history. If set, the candidate is described, but no command is
+   * suggested for it.
+   */
   readonly obstacle: string | undefined;
 }
 
-/** A caller that knows its own command line adds one to each candidate with {@link withCommands}. */
+/**
+ * The operator must choose a backup history. A caller that knows its own command can suggest one command per candidate
+ * with {@link withCommands}.
+ */
 export class HistoryChoiceError extends ToolError {
   readonly reason: string;
   readonly candidates: readonly Candidate[];
 
-  /** By default, the command is taken to need the newest state of the history. */
+  /** The default `obstacleOf` assumes that the command needs the newest state of the backup history. */
   constructor(
     reason: string,
     catalog: Pick<Catalog, "lineage">,
@@ -44,7 +53,7 @@ export class HistoryChoiceError extends ToolError {
     return new ToolError(choiceText(this.reason, this.candidates, commandFor));
   }
 
-  /** For a log line. Commands stand in backquotes. */
+  /** Formats the error as a single line for the logger, with commands in backquotes. */
   oneLine(commandFor: (history: string) => PrintedCommand): string {
     const choices = this.candidates.map(({ id, description, obstacle }) =>
       obstacle === undefined
@@ -85,7 +94,7 @@ function describe(lineage: Lineage, { id, periods, end, bytes, bases }: History)
   ];
 }
 
-/** How a history began, and whether it went on after it had been superseded. */
+/** Describes how a backup history started, which history supersedes it, and whether it grew after being superseded. */
 export function originTexts({ outlines, links, heads }: Lineage, id: string): string[] {
   const outline = outlines.find((each) => each.id === id);
   if (outline === undefined) return [];

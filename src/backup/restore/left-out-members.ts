@@ -1,4 +1,7 @@
-/** Refuses a one-step restore that would silently leave members of today to run on as a second cluster. Pure. */
+/**
+ * Rejects a one-step restore (`restore --member`) whose source lacks some of the cluster's current members, because
+ * those could keep running as a second cluster. These functions are pure.
+ */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import type { PrintedCommand } from "../../base/text/printed-command.ts";
@@ -10,7 +13,7 @@ import { initialClusterOf, type Seat, seatsOf } from "./restored-cluster.ts";
 interface SourceMembers {
   readonly members: readonly Member[];
   readonly removedIds: ReadonlySet<bigint>;
-  /** Hexadecimal. */
+  /** The source's cluster ID in hexadecimal, if known. */
   readonly clusterId: string | undefined;
 }
 
@@ -19,12 +22,15 @@ interface Request {
   readonly commandWith: (initialCluster: string) => PrintedCommand;
 }
 
-/** Throws ToolError. Members count by name, because a replacement and a restore change their IDs. */
+/**
+ * Throws ToolError if the old data lists members that the source lacks. Members are matched by name, because
+ * replacements and restores change their IDs.
+ */
 export function requireNoMemberLeftOut(old: Evidence, source: SourceMembers, { name, commandWith }: Request): void {
   const isOldCluster = source.clusterId !== undefined && old.owner?.clusterId.toString(16) === source.clusterId;
   if (!isOldCluster && !old.members.some((a) => source.members.some((b) => isSame(a, b)))) return;
   const seats = seatsOf(source.members);
-  // The old data may be the older of the two.
+  // Skip members that the source has removed: the old data may be older than the source.
   const today = old.members.filter((member) => isStarted(member) && !source.removedIds.has(member.id));
   const lacking = today.filter((member) => !seats.some((seat) => seat.name === member.name));
   if (lacking.length === 0) return;

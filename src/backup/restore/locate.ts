@@ -1,4 +1,7 @@
-/** Finds the point of a history that a time, a revision or an index names. Needs no private key. */
+/**
+ * Finds the point in a backup history that corresponds to a time, a revision or a Raft index. It searches the "marks",
+ * the timestamped points in segment headers. Needs no private key.
+ */
 
 import type { Archive } from "../archive/archive.ts";
 import type { History } from "../archive/catalog.ts";
@@ -8,7 +11,7 @@ import { readLog } from "../archive/log-reader.ts";
 import { comparePositions, isMerged, logFolder, type Point, pointOf } from "../archive/object-names.ts";
 import { momentText } from "../moment.ts";
 
-/** One coordinate of a point. */
+/** The value to search for: a time, a revision or an index. */
 export interface Goal {
   readonly axis: keyof Point;
   readonly value: number;
@@ -18,15 +21,21 @@ export interface Location {
   readonly history: History;
   readonly period: Period;
   readonly point: Point;
-  /** For a time: whether the cluster was seen running then, was silent, or its clock only jumped across it. */
+  /**
+   * For a time goal: `witnessed` if the cluster was recording marks around that time, `silence` if it was not, and
+   * `jump` if its clock jumped across that time.
+   */
   readonly evidence: "witnessed" | "silence" | "jump";
   readonly warnings: readonly string[];
 }
 
-/** A running cluster leaves a mark every minute. */
+/** Marks further apart than this mean that the cluster was down. A running cluster records a mark every minute. */
 const SILENCE_MS_MAX = 5 * 60_000;
 
-/** Empty if the history does not cover the goal. A time can have several locations if the clock went back. */
+/**
+ * Returns the locations of the goal; none if the backup history does not cover it. A time can have several locations if
+ * the clock stepped back.
+ */
 export async function locations(archive: Archive, history: History, goal: Goal): Promise<Location[]> {
   const found: Location[] = [];
   const covers = ({ from, to }: Period): boolean => from[goal.axis] <= goal.value && goal.value <= to[goal.axis];
@@ -42,7 +51,7 @@ export async function locations(archive: Archive, history: History, goal: Goal):
           found.push({ history, period, ...location });
       };
       if (covers(span)) add(await locate(archive, history, span, goal));
-      // The clock may have been behind from here until after the goal.
+      // The clock may have been slow from the end of this span until after the goal, so this is a candidate too.
       else if (span.to.timeMs < goal.value && spans.slice(i + 1).some(covers))
         add({ point: span.to, evidence: "jump", warnings: [jumpWarning(span.to, goal)] });
     }
@@ -52,20 +61,23 @@ export async function locations(archive: Archive, history: History, goal: Goal):
 }
 
 /**
- * Whether a later span ends before the time, or an earlier one begins after it. A wrong clock has then skipped the time
- * in this span, and the state at that place may be days away from the wanted one.
+ * True if a later span ends before the goal time, or an earlier span starts after it. In that case a wrong clock
+ * skipped over the goal in this span, and the state there may be days away from the wanted one.
  */
 function isContradicted(spans: readonly Period[], span: Period, { value }: Goal): boolean {
   const at = spans.indexOf(span);
   return spans.some(({ from, to }, i) => (i > at && to.timeMs < value) || (i < at && from.timeMs > value));
 }
 
-/** A base at the wanted revision may already hold later changes to leases and users. */
+/**
+ * True if replay can reach the goal from this base. A base at exactly the wanted revision does not qualify, because it
+ * may already hold later changes to leases and users.
+ */
 export function precedes(base: Point, { axis, value }: Goal): boolean {
   return axis === "revision" ? base.revision < value : base[axis] <= value;
 }
 
-/** For a time, the last mark at or before it. For a revision or an index, the first mark that includes it. */
+/** Returns the last mark at or before a time, or the first mark that includes a revision or an index. */
 async function locate(
   archive: Archive,
   { id, bases }: History,
@@ -80,12 +92,12 @@ async function locate(
   const from = bases.findLast((base) => isInSpan(base) && precedes(base, goal)) ?? span.from;
   let before = pointOf(from);
   if (from[axis] === value) return exactly(before);
-  // The end of a segment must stay restorable when the next one is damaged.
+  // If the goal is exactly the end of a segment, do not read the next segment, which may be damaged.
   const endsBefore = (next: Point): boolean => axis === "timeMs" && before.timeMs === value && isPast(next);
   let damage: ObjectError | undefined;
   const query = { history: id, from, untilIndex: span.to.index, isWanted: () => false };
   for await (const { stored, read } of readLog(archive, query)) {
-    // A merged segment, later in key order, has the marks before this one.
+    // Skip a segment after a gap. A merged segment later in key order covers the marks in between.
     if (stored.afterIndex > before.index) continue;
     if (stored.index > span.to.index && !isMerged(stored)) break;
     if (endsBefore(stored) && !isMerged(stored)) return exactly(before);
@@ -114,7 +126,7 @@ async function locate(
   return exactly(axis === "timeMs" ? before : { ...span.to, [axis]: value });
 }
 
-/** For a time between two neighbouring marks. */
+/** Returns the evidence and the warnings for a time between two consecutive marks. */
 function judged(before: Point, next: Mark, goal: Goal): Pick<Location, "evidence" | "warnings"> {
   if (next.isAfterJump) return { evidence: "jump", warnings: [jumpWarning(before, goal)] };
   if (!next.isLate)

@@ -1,4 +1,7 @@
-/** Replays a history's segments onto a base, checking the links, revisions and key hashes that the writers recorded. */
+/**
+ * Replays the segments of a backup history onto a base snapshot. It verifies the anchors (log hashes), revisions and
+ * key hashes that the writing members recorded.
+ */
 
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { ReplayedDatabase, type ReplayOptions } from "../../offline/replay/replayed-database.ts";
@@ -12,7 +15,7 @@ import { logFolder, type Point } from "../archive/object-names.ts";
 import { pointText } from "../moment.ts";
 
 export interface ProgressOptions {
-  /** Called often, with one line of text. */
+  /** Called frequently with a one-line progress message. */
   readonly onProgress?: ((text: string) => void) | undefined;
 }
 
@@ -21,7 +24,7 @@ export interface LogRange extends ProgressOptions {
   readonly base: BaseManifest;
   readonly untilIndex: number;
   readonly untilRevision?: number | undefined;
-  /** Without it, a key hash that differs from the writer's is an error. */
+  /** Called if a key hash differs from the recorded one. Without this callback, the mismatch is an error. */
   readonly onWrongHash?: (problem: ObjectError) => void;
 }
 
@@ -46,7 +49,7 @@ export async function openBase(
   );
 }
 
-/** Rejects with ObjectError unless the end of the range is reached. */
+/** Applies the range's entries to the database. Rejects with ObjectError if the end of the range cannot be reached. */
 export async function replayLog(archive: Archive, database: ReplayedDatabase, range: LogRange): Promise<void> {
   const { history, base, untilIndex, untilRevision = Number.POSITIVE_INFINITY } = range;
   const isDone = (): boolean => database.index >= untilIndex || database.revision >= untilRevision;
@@ -56,7 +59,8 @@ export async function replayLog(archive: Archive, database: ReplayedDatabase, ra
   const isWanted = ({ afterIndex, index }: StoredSegment): boolean => afterIndex < Math.min(index, untilIndex);
   const from = { index: base.index + 1, timeMs: 0 };
   for await (const { stored, read } of readLog(archive, { history, from, untilIndex, isWanted })) {
-    // Another writer's segment, later in key order, may still cover a damaged or missing one.
+    // Skip segments that do not continue the database. If one is damaged or missing, another writer's segment later in
+    // key order may cover it.
     if (stored.index <= database.index || stored.afterIndex > database.index) continue;
     const segments = await read();
     if (segments instanceof ObjectError) {

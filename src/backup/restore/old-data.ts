@@ -1,13 +1,13 @@
 /**
- * The data that a one-step restore finds in the member's directories. It is moved, never deleted, in the layout of a
- * member that rejoins (`server/cluster/join/set-aside.ts`). The folder's name keeps it out of that member's limit on
- * copies.
+ * Reads and sets aside the old data that a one-step restore (`restore --member`) finds in the member's directories. The
+ * data is moved (`storage/set-aside.ts`), never deleted. The folder's `restore-` prefix exempts it from the limit on
+ * copies that applies when a member rejoins.
  *
  *   <data>/member        ->  <data>/set-aside/restore-N/member     a data directory that etcdutl can read
  *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/restore-N/
  *
- * `restore.unfinished` names the folder while files move, so no member starts on half of them, and the next attempt
- * completes the move.
+ * While files move, the marker `restore.unfinished` holds the folder's name. So no member starts on half of the files,
+ * and the next attempt completes the move.
  */
 
 import { resolve, sep } from "node:path";
@@ -37,27 +37,33 @@ import { ownerOf, surveyLog } from "../../storage/survey/log-survey.ts";
 
 export interface MemberDirs {
   readonly dataDir: string;
-  /** Empty: `<dataDir>/member/wal`. */
+  /** The --wal-dir. Empty means `<dataDir>/member/wal`. */
   readonly walDir: string;
 }
 
 export interface OldData {
-  /** From the WAL. */
+  /** The member and cluster IDs in the WAL's metadata. */
   readonly owner: { readonly memberId: bigint; readonly clusterId: bigint } | undefined;
   readonly members: readonly Member[];
-  /** Of the database, which may lag the WAL. Undefined if it cannot be read. */
+  /** The database's revision, which may lag behind the WAL. Undefined if the database is unreadable. */
   readonly revision: number | undefined;
-  /** It has seen an election, which the files of a restore have not. */
+  /** True if the data has been through an election. Freshly restored files have not. */
   readonly hasRun: boolean;
-  /** The last entry after the restored one that may be a write, if the two logs are the same. */
+  /**
+   * The index of the last entry after the restored index that may be a write. Meaningful only if the old data and the
+   * source share a Raft log.
+   */
   readonly laterWriteIndex: number | undefined;
 }
 
 export type Evidence = Omit<OldData, "laterWriteIndex">;
 
-/** These would steer the restored member's start as if it were the old one. */
+/**
+ * The entries of the data directory to move. Left in place, the two markers would make the restored member start as if
+ * it were the old one.
+ */
 const MOVED = [MARKERS.rejoin.path, MARKERS.bootstrap.path, "member"];
-/** Also those of a member that has rejoined. */
+/** Matches the `set-aside` folders of both restores (`restore-N`) and rejoins (`N`). */
 const ANY_FOLDER = /^(restore-)?[1-9]\d{0,8}$/;
 
 export function logDir({ dataDir, walDir }: MemberDirs): string {
@@ -72,7 +78,7 @@ async function segmentsIn(fileSystem: FileSystem, directory: string): Promise<st
   return (await namesIn(fileSystem, directory)).filter((name) => name.endsWith(".wal")).sort();
 }
 
-/** Keeps a member from starting on the old data meanwhile. Throws ToolError if one runs. */
+/** Locks the old data while `use` runs, so that no member can start on it. Throws ToolError if a member is running. */
 export async function withOldDataLocked<T>(
   fileSystem: FileSystem,
   dirs: MemberDirs,
@@ -93,7 +99,10 @@ export async function withOldDataLocked<T>(
   });
 }
 
-/** Undefined if there is none. Damage leaves facts out, and is no error. */
+/**
+ * Reads the old data. Resolves to undefined if there is none. Damage is not an error: the affected fields are left
+ * empty.
+ */
 export async function readOldData(
   environment: ToolEnvironment,
   dirs: MemberDirs,
@@ -119,8 +128,8 @@ export async function readOldData(
 }
 
 /**
- * The copies in `set-aside`, those of the latest restores first. The revision takes a walk through all keys, so only
- * the latest copy of each cluster that has run comes with it.
+ * Reads the copies in `set-aside`, those of the latest restores first. Computing a revision scans all keys, so it is
+ * done only for the latest copy of each cluster that has run.
  */
 export async function readCopies(environment: ToolEnvironment, dirs: MemberDirs): Promise<Evidence[]> {
   const { fileSystem } = environment;
@@ -140,7 +149,7 @@ export async function readCopies(environment: ToolEnvironment, dirs: MemberDirs)
   return copies;
 }
 
-/** Reads no keys, and does not search a damaged WAL. */
+/** Reads a data directory's IDs and members cheaply: it scans no keys, and does not try to salvage a damaged WAL. */
 async function readOutline(
   environment: ToolEnvironment,
   place: MemberDirs,
@@ -172,7 +181,7 @@ async function revisionOf({ fileSystem, clock }: ToolEnvironment, path: string):
   });
 }
 
-/** The folder into which an interrupted restore was moving the old data. */
+/** Returns the name of the folder into which an interrupted restore was moving the old data, if any. */
 async function markedFolder(fileSystem: FileSystem, dataDir: string): Promise<string | undefined> {
   const path = joinPath(dataDir, RESTORE_MARK);
   if ((await fileSystem.stat(path)) === undefined) return undefined;
@@ -185,11 +194,14 @@ async function markedFolder(fileSystem: FileSystem, dataDir: string): Promise<st
 export interface InterruptedMove {
   readonly folder: string;
   readonly aside: MemberDirs;
-  /** How much of the old data is there. `part`: only segments of a --wal-dir. */
+  /** How much of the old data has been moved. `part` means only the segments of a --wal-dir. */
   readonly moved: "none" | "part" | "all";
 }
 
-/** Changes nothing. Undefined if there is none, or if etcd, which ignores the mark, has run here after the move. */
+/**
+ * Detects an interrupted move without changing any file. Undefined if there is none, or if etcd, which ignores
+ * `restore.unfinished`, has run here since the move.
+ */
 export async function interruptedMove(
   environment: ToolEnvironment,
   dirs: MemberDirs,
@@ -203,14 +215,20 @@ export async function interruptedMove(
   return { folder, aside, moved: (await segmentsIn(fileSystem, logDir(aside))).length > 0 ? "part" : "none" };
 }
 
-/** Completes the move of an interrupted restore, and resolves to the old data's place. Undefined if there was none. */
+/**
+ * Completes the move of an interrupted restore, and resolves to the old data's new directories. Undefined if no move
+ * was interrupted.
+ */
 export async function finishMove(environment: ToolEnvironment, dirs: MemberDirs): Promise<MemberDirs | undefined> {
   const found = await interruptedMove(environment, dirs);
   if (found === undefined) return undefined;
   return found.moved === "all" ? found.aside : await move(environment.fileSystem, dirs, found.folder);
 }
 
-/** Resolves to the old data's place, or undefined if there is none. `mark` is the locked `restore.unfinished`. */
+/**
+ * Moves the old data aside. Resolves to its new directories, or to undefined if there is no old data. `mark` is the
+ * locked file `restore.unfinished`.
+ */
 export async function setOldDataAside(
   environment: ToolEnvironment,
   dirs: MemberDirs,
@@ -224,7 +242,8 @@ export async function setOldDataAside(
     [dirs.dataDir, logDir(dirs)].map((root) => namesIn(fileSystem, joinPath(root, SET_ASIDE_FOLDER))),
   );
   const folder = `restore-${1 + Math.max(0, ...taken.flat().map((name) => Number(RESTORE_FOLDER.exec(name)?.[1] ?? 0)))}`;
-  // After an interrupted restore, these files are its own, and the mark goes on naming the old data.
+  // After an interrupted restore, the files to move are that restore's leftovers. The marker must then keep naming the
+  // folder with the real old data.
   if (earlier === undefined) {
     await mark.writev([utf8(folder)], 0);
     await mark.datasync();
@@ -233,7 +252,10 @@ export async function setOldDataAside(
   return earlier ?? moved;
 }
 
-/** `member` arrives last, which shows that the move is complete. */
+/**
+ * Moves the WAL segments, the markers, and finally `member`. So `member` in the target folder proves that the move is
+ * complete.
+ */
 async function move(fileSystem: FileSystem, dirs: MemberDirs, folder: string): Promise<MemberDirs> {
   const moveAll = (root: string, names: readonly string[]): Promise<void> =>
     moveAside(fileSystem, { root, folder, names: () => names, join: joinPath });
@@ -255,7 +277,7 @@ async function asideDirs(fileSystem: FileSystem, dirs: MemberDirs, folder: strin
   return { dataDir: dataDir!, walDir: hasLog ? walDir! : "" };
 }
 
-/** Whether the path moves with `member`. */
+/** True if the path is inside `<dataDir>/member`, and therefore moves with it. */
 export function isInMember({ dataDir }: MemberDirs, path: string): boolean {
   return `${resolve(path)}${sep}`.startsWith(`${resolve(dataDir, "member")}${sep}`);
 }

@@ -1,4 +1,4 @@
-/** What a one-step restore prints. Pure. */
+/** Builds the report that a one-step restore (`restore --member`) prints. These functions are pure. */
 import { idHex } from "../../base/bytes.ts";
 import type { PrintedCommand } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
@@ -7,21 +7,21 @@ import type { OneStepOptions, Restored } from "./one-step.ts";
 import { initialClusterOf } from "./restored-cluster.ts";
 
 export interface SourceText {
-  /** Such as "revision 7 of backup.db". */
+  /** A description of the restored state, such as "revision 7 of backup.db". */
   readonly state: string;
-  /** What the source knows, and cannot know, of later writes. */
+  /** Sentences about later writes that are not restored, as far as the source can tell. */
   readonly leftBehind: readonly string[];
-  /** The file that the other machines need a copy of. */
+  /** The file that must be copied to the other members' machines. */
   readonly file?: string | undefined;
-  /** The private keys that the other machines need too. */
+  /** The private key files that must also be copied to the other machines. */
   readonly keyFiles?: readonly string[];
-  /** The command that restores the same state, with these further flags. */
+  /** Builds the command that restores the same state, with these additional flags. */
   readonly command: (flags: readonly string[]) => PrintedCommand;
 }
 
 const BUMP_STEP = 1e9;
 
-/** Each command is one line, so that it can be pasted or piped. */
+/** Returns the lines of the report. Commands are never wrapped, so that they can be pasted or piped. */
 export function oneStepLines(restored: Restored, options: OneStepOptions, source: SourceText): string[] {
   const { local, members, clusterId, neverStarted } = restored;
   const list = members.map((each) => `${each.name}${each.isLearner ? " (learner)" : ""}=${each.peerURLs.join(",")}`);
@@ -121,7 +121,10 @@ export function otherCommands(
     );
 }
 
-/** A path such as `a.etcd` or `/data/a/wal` is named after its member. `/var/lib/etcd` is not. */
+/**
+ * Replaces a member's name in a path such as `a.etcd` or `/data/a/wal`. The name `etcd` is never replaced, because
+ * `/var/lib/etcd` is not named after a member.
+ */
 function renamed(path: string, { from, to }: { readonly from: string; readonly to: string }): string {
   const name = from.replace(/[^\w-]/g, (character) => `\\${character}`);
   const last = new RegExp(`^(.*)(?<![A-Za-z0-9])${name}(?![A-Za-z0-9])`, "s");

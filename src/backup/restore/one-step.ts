@@ -1,9 +1,10 @@
 /**
- * The restore with --member (ADR 0062), from any source. The new database is built and checked beside the old data,
- * which is moved only then. So a refusal, or a fault in the source, leaves the member as it was.
+ * The one-step restore: `restore --member` (ADR 0062), from any source. The new database is built and verified next to
+ * the old data, which is moved aside only afterwards. So a rejected restore, or a damaged source, leaves the member
+ * unchanged.
  *
- *   <data>/restore.lock      keeps other restores out
- *   <data>/restore.next.db   the database, until it becomes <data>/member/snap/db
+ *   <data>/restore.lock      excludes concurrent restores
+ *   <data>/restore.next.db   the new database, until it becomes <data>/member/snap/db
  */
 import { rmdir } from "node:fs/promises";
 import { resolve, sep } from "node:path";
@@ -43,32 +44,32 @@ import { type RestoredCluster, requireSeat, restoredCluster, type Seat, seatsOf 
 
 export interface OneStepOptions extends MemberDirs {
   readonly name: string;
-  /** In place of the source's members. */
+  /** The members from --initial-cluster, which replace the source's members. */
   readonly seats: readonly Seat[] | undefined;
   readonly token: string;
   readonly revisionBump: number;
   readonly dropsLeases: boolean;
-  /** Another state is refused. */
+  /** The digest from --expect-state. The restore fails if its state has a different digest. */
   readonly expectedState: string | undefined;
-  /** The command line, as a new attempt with this --initial-cluster. */
+  /** Builds the command for a new attempt with this value of --initial-cluster. */
   readonly commandWith: (initialCluster: string) => PrintedCommand;
 }
 
 export interface OneStepSource {
   /** Writes the source's database, without a checksum, to `path`. */
   readonly fill: (path: string) => Promise<void>;
-  /** Called after `fill`. */
+  /** Returns the contents of `member/backup-origin`. Called after `fill`. */
   readonly origin?: () => Origin;
-  /** Hexadecimal. A snapshot does not tell. */
+  /** The source's cluster ID in hexadecimal. Undefined for a snapshot file, which does not record it. */
   readonly clusterId?: string | undefined;
   readonly checkEntry?: EntryVisitor | undefined;
 }
 
 export interface Restored extends RestoredCluster {
-  /** The source's. */
+  /** The source's revision, before the bump. */
   readonly revision: number;
   readonly newRevision: number;
-  /** The highest in the old data and its earlier copies. */
+  /** The highest revision in the old data and in its copies in `set-aside`. */
   readonly seenRevision: number;
   readonly leases: LeaseCount;
   readonly neverStarted: readonly Member[];
@@ -78,13 +79,13 @@ export interface Restored extends RestoredCluster {
 
 type Prepared = Omit<Restored, "aside">;
 
-/** Rejects with ToolError or FileError. */
+/** Restores one member. Rejects with ToolError or FileError. */
 export async function restoreInOneStep(
   outside: ToolEnvironment,
   options: OneStepOptions,
   source: OneStepSource,
 ): Promise<Restored> {
-  // The info lines of `snapshot restore` would bury the result.
+  // Log only warnings. The info messages of `snapshot restore` would bury the report.
   const environment = { ...outside, logger: { ...SILENT_LOGGER, warn: outside.logger.warn.bind(outside.logger) } };
   const { fileSystem } = environment;
   const { dataDir, walDir, name, seats } = options;
@@ -109,7 +110,7 @@ export async function restoreInOneStep(
     await handOverMember(environment, { dataDir, dataRoot, logRoots, added });
     return { ...prepared.result, aside };
   };
-  // What stays behind is written over by the next attempt, and the restore's own error matters more.
+  // Ignore cleanup errors: the next attempt overwrites leftovers, and the restore's own error matters more.
   const clean = async (): Promise<void> => {
     for (const each of [path, lockPath]) await fileSystem.remove(each).catch(() => undefined);
   };
@@ -138,7 +139,10 @@ async function withLock<T>(fileSystem: FileSystem, path: string, use: (file: Fil
   });
 }
 
-/** Reads the source's state, makes every check, and changes the keys and leases. */
+/**
+ * Reads the source's state and runs all safety checks. Then edits the new database: drops leases if requested, clears
+ * NOSPACE alarms, and bumps the revision.
+ */
 async function prepare(
   environment: ToolEnvironment,
   path: string,
@@ -199,7 +203,7 @@ async function prepare(
 }
 
 function requireOwnData(old: OldData, { members }: RestoredCluster, { name, dataDir, walDir }: OneStepOptions): void {
-  // A --wal-dir may hold what this same restore wrote for another member.
+  // Search the new members too: a --wal-dir may hold the WAL that this same restore wrote for another member.
   const holder = [...old.members, ...members].find(({ id }) => id === old.owner?.memberId)?.name;
   if (holder === undefined || holder === name || !members.some((each) => each.name === holder)) return;
   const place = walDir === "" ? `${goQuote(dataDir)} holds the data` : `${goQuote(walDir)} holds the WAL`;
@@ -208,7 +212,10 @@ function requireOwnData(old: OldData, { members }: RestoredCluster, { name, data
   );
 }
 
-/** The member would forget its votes and entries, and its cluster would not notice. A start would use `inPlace`. */
+/**
+ * Throws ToolError if the member has already run after an identical restore. Restoring again would make it forget its
+ * votes and entries without its cluster noticing. `inPlace` is the data that a start would use now.
+ */
 function requireFirstUse(
   known: readonly Evidence[],
   { clusterId }: RestoredCluster,
@@ -233,7 +240,7 @@ async function install(
 ): Promise<MemberDirs | undefined> {
   const { fileSystem } = environment;
   const { dataDir } = dirs;
-  // A member may have started in an empty directory meanwhile.
+  // Check the lock again: if the directory was empty, nothing was locked, and a member may have started meanwhile.
   await withOldDataLocked(fileSystem, dirs, async () => undefined);
   return await withLock(fileSystem, joinPath(dataDir, RESTORE_MARK), async (mark) => {
     await fileSystem.syncDirectory(dataDir);

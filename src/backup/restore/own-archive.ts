@@ -1,7 +1,8 @@
 /**
- * Plans a line that another machine's restore has printed. Members that do not share a directory each ship the same log
- * into a history of another name, so the line's history may stand for this archive's copy. The caller must compare the
- * restored state with the line's --expect-state, which is the only proof that the two hold the same data.
+ * Plans the restore for a command that the restore on another machine has printed. Members that do not share a backup
+ * directory each upload the same Raft log under a different history ID. So if this archive lacks the command's backup
+ * history, another history of the same cluster is used. The caller must compare the restored state with the command's
+ * --expect-state, which is the only proof that both hold the same data.
  */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { Archive } from "../archive/archive.ts";
@@ -13,13 +14,16 @@ const COPY_ADVICE =
   "copy the archive of the machine that printed the line to another directory here, and put that directory in the " +
   "line in place of the URL.";
 
-/** On a new machine, the line's directory does not exist at all. */
+/**
+ * Adds a hint to copy the archive if it is missing. On a new machine, the directory in the printed command does not
+ * exist.
+ */
 export function withCopyHint(error: unknown): unknown {
   if (!(error instanceof ToolError) || !isMissingLocation(error)) return error;
   return error.withHint(`check that its volume is mounted. Otherwise ${COPY_ADVICE}`);
 }
 
-/** Rejects with ToolError. */
+/** Plans the restore in the named backup history, or in this archive's copy of it. Rejects with ToolError. */
 export async function planPrintedLine(
   archive: Archive,
   target: RestoreTarget,

@@ -1,8 +1,8 @@
 /**
- * Restores one member's data directory from an archive.
+ * Restores one member's data directory from a backup archive.
  *
  * The cluster token is derived from the restored state. Members that restore the same state therefore form one cluster
- * with a new ID, and members that restore different states refuse each other instead of diverging silently.
+ * with a new ID, and members that restore different states reject each other instead of diverging silently.
  */
 import { rmdir } from "node:fs/promises";
 import { joinPath } from "../../io/join-path.ts";
@@ -17,12 +17,18 @@ import { buildDatabase, type Reached } from "./snapshot-at.ts";
 
 export type MemberOptions = Omit<RestoreOptions, "snapshotPath" | "skipHashCheck" | "initialMemoryMapBytes">;
 
-/** To a billion above every archived revision. Rounding keeps it stable while the old cluster is still shipping. */
+/**
+ * Returns the bump that raises the revision to a billion above every archived revision. Rounding keeps the result
+ * stable while the old cluster is still writing to the archive.
+ */
 export function defaultRevisionBump({ highestRevision, point }: RestorePlan): number {
   return Math.ceil(highestRevision / 1e6) * 1e6 + 1e9 - point.revision;
 }
 
-/** Rejects with ToolError or FileError. If the archive is at fault, the data directory is left as it was found. */
+/**
+ * Restores the planned state. Rejects with ToolError or FileError. If the archive causes the failure, the data
+ * directory is left unchanged.
+ */
 export async function restoreMember(
   environment: ToolEnvironment,
   archive: Archive,
@@ -55,7 +61,7 @@ export async function restoreMember(
     return reached!;
   } finally {
     if (isBuilding) await fileSystem.remove(joinPath(dataDir, RESTORE_MARK));
-    // The restore's own error matters more than an empty directory.
+    // Ignore a failure to remove the empty directory: the restore's own error matters more.
     if (isBuilding && isNew) await rmdir(dataDir).catch(() => undefined);
   }
 }

@@ -1,4 +1,7 @@
-/** Resolves a target to a history, a point in it and the bases to start from, or says why it cannot be restored. */
+/**
+ * Plans a restore. It resolves the target to a backup history, a point in that history and the base snapshots to replay
+ * from, or explains why the target cannot be restored.
+ */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { Archive } from "../archive/archive.ts";
@@ -12,41 +15,48 @@ import { momentText, pointText } from "../moment.ts";
 import { HistoryChoiceError, SEVERAL_LINES } from "./history-choice.ts";
 import { type Goal, type Location, locations, precedes } from "./locate.ts";
 
-/** At most one of the three coordinates is set. With none, the target is the newest state. */
+/**
+ * What to restore. At most one of `timeMs`, `revision` and `index` is set. With none, the target is the newest state.
+ */
 export interface RestoreTarget {
   readonly timeMs?: number | undefined;
   readonly revision?: number | undefined;
   readonly index?: number | undefined;
-  /** A history's ID, or a part of it that no other has. */
+  /** The ID of a backup history, or a substring that only one ID contains. */
   readonly history?: string | undefined;
 }
 
 export interface RestorePlan {
   readonly history: History;
-  /** Each of these leads to the target. Oldest first. */
+  /** The bases from which replay can reach the target, oldest first. */
   readonly bases: readonly BaseManifest[];
   /** Replay stops at this index, or at `untilRevision` if that comes first. */
   readonly point: Point;
   readonly untilRevision: number | undefined;
-  /** Of all histories: clients may have seen any of them. */
+  /** The highest revision in any backup history of the archive. Clients may have seen it. */
   readonly highestRevision: number;
-  /** For the restored data directory. */
+  /** The origin to record in the restored data directory. */
   readonly origin: RestoreOrigin;
   readonly warnings: readonly string[];
-  /** Histories that were passed over although they have other data for the target. `warnings` describes them. */
+  /**
+   * The backup histories that were not chosen although they have different data for the target. `warnings` describes
+   * them.
+   */
   readonly otherHistories: readonly string[];
 }
 
 type Found = Omit<Location, "evidence">;
 
-/** Needs no private key. Rejects with ToolError, which is a HistoryChoiceError if --history would help. */
+/**
+ * Plans a restore. Needs no private key. Rejects with ToolError, which is a HistoryChoiceError if --history would help.
+ */
 export async function planRestore(archive: Archive, target: RestoreTarget, catalog?: Catalog): Promise<RestorePlan> {
   if (catalog === undefined) return await listAndPlan(archive, target);
   try {
     return await planIn(archive, target, catalog);
   } catch (error) {
     if (!(error instanceof HistoryChoiceError)) throw error;
-    // With a name, the histories that it does not match were listed only narrowly.
+    // With --history, the non-matching histories were listed only partially. List them fully to describe them.
     throw await withObstacles(
       error,
       archive,
@@ -56,7 +66,7 @@ export async function planRestore(archive: Archive, target: RestoreTarget, catal
   }
 }
 
-/** Plans the target in each candidate, so that the refusal offers only the choices that lead to a restore. */
+/** Tries to plan the target in each candidate history, so that the error suggests only choices that would work. */
 async function withObstacles(
   { reason, candidates }: HistoryChoiceError,
   archive: Archive,
@@ -106,7 +116,7 @@ async function planIn(archive: Archive, target: RestoreTarget, catalog: Catalog)
   };
 }
 
-/** Like {@link planRestore}, and lists no more than the target needs. */
+/** Like {@link planRestore}, but lists only as much of the archive as the target needs. */
 export async function listAndPlan(
   archive: Archive,
   target: RestoreTarget,
@@ -117,19 +127,19 @@ export async function listAndPlan(
   const ends = await listEnds(archive, onProgress);
   const [head, ...rivals] =
     target.history === undefined ? headsOf(ends) : ends.histories.filter(({ id }) => id.includes(target.history!));
-  // Refusals describe whole histories.
+  // An error is likely, and its message describes whole backup histories, so list everything.
   if (head === undefined || rivals.length > 0 || head.problems.length + head.gaps.length > 0)
     return await planRestore(archive, target, await listArchive(archive, onProgress));
   const plan = await planRestore(archive, target, ends);
   const tip = ends.lineage.outlines.find(({ id }) => id === head.id)?.tip;
-  // Older bases stand in for a damaged one. Replay notices if the log after them has a hole.
+  // Add the older bases as fallbacks for a damaged one. Replay detects a gap in the log after them.
   const older = head.bases.filter(
     (base) => tip && base.index >= tip.startIndex && comparePositions(base, plan.bases[0]!) < 0,
   );
   return { ...plan, bases: [...older, ...plan.bases] };
 }
 
-/** All histories, or the named one. Throws ToolError if there is none. */
+/** Returns all backup histories, or the one whose ID contains `name`. Throws ToolError if there is none. */
 export function selectHistories(catalog: Catalog, name: string | undefined): readonly History[] {
   const { histories, problems } = catalog;
   if (name === undefined && problems.length > 0) throw new ToolError(problems.join("\n"));
@@ -141,7 +151,7 @@ export function selectHistories(catalog: Catalog, name: string | undefined): rea
   return named;
 }
 
-/** The ends of the lines of descent. */
+/** Returns the heads: the backup histories that no other history supersedes. */
 export function headsOf({ histories, lineage }: Catalog): History[] {
   return histories.filter(({ id }) => lineage.heads.includes(id));
 }
@@ -179,7 +189,7 @@ function uncertaintyWarnings({ histories, lineage }: Catalog, head: string): str
   );
 }
 
-/** Never empty. */
+/** Returns the goal's locations in these backup histories. Rejects with ToolError if there is none. */
 async function locateIn(
   archive: Archive,
   lineage: Lineage,
@@ -192,7 +202,10 @@ async function locateIn(
   return all;
 }
 
-/** A past state must be on the line that leads to the newest one, or be older than every rival of its own line. */
+/**
+ * Chooses among the locations of a past state. The state must be in the lineage that leads to the newest state. If the
+ * archive has several heads, the state must predate the point where their lineages split.
+ */
 function stateOnLine(catalog: Catalog, all: readonly Location[], goal: Goal): Found {
   const { lineage } = catalog;
   const heads = headsOf(catalog);
@@ -218,16 +231,17 @@ function stateOnLine(catalog: Catalog, all: readonly Location[], goal: Goal): Fo
   return { ...found, warnings };
 }
 
-/** One location in each other history whose state at the goal is not part of the chosen one's past. */
+/** Returns one location in each other backup history whose data at the goal is not an ancestor of the chosen state. */
 function passedOver(lineage: Lineage, chosen: Found, all: readonly Location[]): Found[] {
   const line = lineOf(lineage, chosen.history.id);
   const restoredFrom = (ids: readonly string[]) =>
     lineage.outlines.flatMap((outline) => (ids.includes(outline.id) ? (parentOf(outline) ?? []) : []));
   const hasOtherData = ({ history: { id, clusterId }, point }: Location): boolean => {
-    // A twin or a duplicate holds the same log.
+    // A history of the same cluster in the same lineage (the other kind of backup, or a duplicate) holds the same Raft
+    // log.
     if (line.includes(id) && clusterId === chosen.history.clusterId) return false;
     if (restoredFrom(line).some(({ history, revision }) => history === id && point.revision <= revision)) return false;
-    // Without a revision bump, a restored history begins with a revision of its parent.
+    // Without a revision bump, a restored history starts with a revision of its parent, and has the same data there.
     return !restoredFrom([id]).some(
       ({ history, revision }) =>
         line.includes(history) && revision === point.revision && revision === chosen.point.revision,
@@ -240,7 +254,10 @@ function passedOverWarning({ history: { id }, point }: Found): string {
   return `history ${id} has other data for this target, at ${pointText(point)}; use --history if you need that one`;
 }
 
-/** Whether a state is older than all that a head's line has of its own, by the order of creation and by time. */
+/**
+ * True if a state is older than every backup history that only the lineage of `head` has, both by creation order and by
+ * time.
+ */
 function isBefore(lineage: Lineage, { history, point }: Found, head: string): boolean {
   const shared = lineOf(lineage, history.id);
   const own = lineOf(lineage, head).filter((id) => !shared.includes(id));
@@ -252,7 +269,9 @@ function withHeads({ histories, lineage }: Catalog, all: readonly Location[]): H
   return histories.filter((each) => lineage.heads.includes(each.id) || all.some(({ history }) => history === each));
 }
 
-/** Among several locations of a time, only one at which the cluster was seen running is evidence. */
+/**
+ * Picks the best location. If a time has several, those at which the cluster was recorded as running take precedence.
+ */
 function bestOf(catalog: Catalog, all: readonly Location[], goal: Goal): Found {
   const witnessed = all.filter(({ evidence }) => evidence === "witnessed");
   const fitting = witnessed.length > 0 ? witnessed : all;
@@ -266,7 +285,8 @@ function bestOf(catalog: Catalog, all: readonly Location[], goal: Goal): Found {
         revisions.map((revision) => `\n  --to-revision=${revision}`).join(""),
     );
   const best = fitting.reduce((a, b) => (b.point.timeMs >= a.point.timeMs ? b : a));
-  // The cluster may have been down at that time, and its clock may have shown it earlier by mistake.
+  // Warn if a later location falls into a silent interval: the cluster may really have been down at that time, and a
+  // wrong clock may have shown that time earlier.
   const later = all.slice(all.indexOf(best) + 1).filter(({ history }) => history === best.history);
   if (later.every(({ evidence }) => evidence !== "silence")) return best;
   const doubt = `the clock went back after ${goalText(goal)}; check that this is the state you want`;
@@ -285,7 +305,7 @@ function refusal(what: string, histories: readonly History[], { axis, value }: G
   const hints = Object.entries(nearest).flatMap(([side, point]) =>
     point ? `nearest ${side}: ${pointText(point)}` : [],
   );
-  // The start of a restored history is later by its time and revision, but its data may be older.
+  // A restored backup history starts at a later time and revision, but its data may be older. Say so in a hint.
   const next = histories.find(({ periods }) => periods.some(({ from }) => from === nearest.after));
   const outline = lineage?.outlines.find(({ id }) => id === next?.id);
   const parent = outline && parentOf(outline);

@@ -1,4 +1,7 @@
-/** The members and IDs of a cluster that is restored in one step (ADR 0062). Pure. */
+/**
+ * Derives the members and IDs of a cluster that is restored with `restore --member` (ADR 0062). A "seat" is a planned
+ * member that has no ID yet. These functions are pure.
+ */
 import { utf8 } from "../../base/bytes.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
@@ -10,7 +13,7 @@ import { sha256 } from "../archive/envelope.ts";
 export type Seat = Pick<Member, "name" | "peerURLs" | "isLearner">;
 
 export interface RestoredCluster {
-  /** Names the database that every member begins with. */
+  /** A digest of the database that every member starts with, as compared by --expect-state. */
   readonly state: string;
   readonly clusterId: bigint;
   readonly members: readonly Member[];
@@ -20,24 +23,30 @@ export interface RestoredCluster {
 const STATE_DIGITS = 16;
 const OTHER_MEMBERS = "For other names or addresses, add --initial-cluster=NAME=PEER_URL,... with all new members.";
 
-/** Throws ToolError. */
+/** Parses the value of --initial-cluster. Throws ToolError. */
 export function parseSeats(initialCluster: string): Seat[] {
   const parsed = parseUrlsMap(initialCluster);
   if (!parsed.ok) throw new ToolError(`--initial-cluster: ${parsed.reason}`);
   return [...parsed.members].map(([name, peerURLs]) => ({ name, peerURLs, isLearner: false }));
 }
 
-/** The value of --initial-cluster, which cannot name a learner. */
+/** Formats members as a value for --initial-cluster. That format cannot mark a member as a learner. */
 export function initialClusterOf(seats: readonly Seat[]): string {
   return seats.flatMap(({ name, peerURLs }) => peerURLs.map((url) => `${name}=${url}`)).join(",");
 }
 
-/** A member that never started has no name to restore it by, and would count against the quorum. */
+/**
+ * Returns the members to restore. A member that never started is dropped: it has no name to restore it by, and would
+ * count against the quorum.
+ */
 export function seatsOf(members: readonly Member[]): Seat[] {
   return members.filter(isStarted).map(({ name, peerURLs, isLearner }) => ({ name, peerURLs, isLearner }));
 }
 
-/** Throws ToolError unless the seats make a cluster that has this member. `listName` says where they are from. */
+/**
+ * Throws ToolError unless the members form a valid cluster that includes `name`. `listName` names the list's source in
+ * the error message.
+ */
 export function requireSeat(seats: readonly Seat[], { name, listName }: { name: string; listName: string }): void {
   const list = seats.map((seat) => `${goQuote(seat.name)} (${seat.peerURLs.join(",")})`).sort();
   const refuse = (problem: string): never => {
@@ -52,7 +61,8 @@ export function requireSeat(seats: readonly Seat[], { name, listName }: { name: 
 }
 
 /**
- * `contents` is all that decides the restored database, apart from its members. `name` has passed {@link requireSeat}.
+ * Derives the cluster's IDs. `contents` must cover everything that determines the restored database, apart from its
+ * members. `name` must have passed {@link requireSeat}.
  */
 export function restoredCluster(
   seats: readonly Seat[],
@@ -69,7 +79,10 @@ export function restoredCluster(
   };
 }
 
-/** The token of a restore that is given none. `randomHex` has eight digits. */
+/**
+ * Creates the cluster token for a restore without --initial-cluster-token: eight hex digits of Unix seconds, then the
+ * eight digits of `randomHex`.
+ */
 export function newToken(unixMs: number, randomHex: string): string {
   return (
     Math.floor(unixMs / 1000)
@@ -78,7 +91,10 @@ export function newToken(unixMs: number, randomHex: string): string {
   );
 }
 
-/** It begins with the time of {@link newToken}, so members that agree on the highest ID take the newest attempt's. */
+/**
+ * Derives the cluster ID. Its high bits are the time from {@link newToken}, so members that settle on the highest ID
+ * pick the newest restore attempt.
+ */
 function clusterIdFor(digest: string, token: string): bigint {
   const hash = sha1Id(utf8(`${digest} ${token}`));
   return /^[0-9a-f]{16}$/.test(token) ? (BigInt(`0x${token.slice(0, 8)}`) << 32n) | BigInt.asUintN(32, hash) : hash;

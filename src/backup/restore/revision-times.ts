@@ -1,4 +1,4 @@
-/** Looks up when revisions were written. Needs no private key. */
+/** Looks up in a backup history when revisions were written. Needs no private key. */
 
 import type { Archive, StoredSegment } from "../archive/archive.ts";
 import { ObjectError } from "../archive/envelope.ts";
@@ -6,8 +6,8 @@ import { readLog } from "../archive/log-reader.ts";
 import { isMerged } from "../archive/object-names.ts";
 
 /**
- * Maps each revision to the time by which it was applied, in Unix milliseconds. Revisions from before the archived log
- * and from gaps are left out.
+ * Maps each revision to the time by which it was applied, in Unix milliseconds. Revisions that precede the archived
+ * log, or fall into a gap, are omitted.
  */
 export async function timesOfRevisions(
   archive: Archive,

@@ -1,4 +1,4 @@
-/** Builds the database of a past moment from an archive. */
+/** Builds the database as of a past moment, from a backup archive. */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { parentOf } from "../../base/text/parent-path.ts";
@@ -15,13 +15,16 @@ import { openBase, type ProgressOptions, replayLog } from "./log-replay.ts";
 import { listAndPlan, planRestore, type RestorePlan, type RestoreTarget } from "./restore-plan.ts";
 
 export interface SnapshotOptions extends ReplayOptions, ProgressOptions {
-  /** Starts from the oldest base that leads to the target. With `skipCompactions` this keeps the most key history. */
+  /**
+   * True to start from the oldest base that can reach the target. With `skipCompactions`, this keeps the most key
+   * history.
+   */
   readonly oldestBase?: boolean | undefined;
   /** Raises the revision by this much and marks it compacted. */
   readonly revisionBump?: number | undefined;
 }
 
-/** The state that was reached, before any bump. */
+/** The state that the replay reached, before any revision bump. */
 export interface Reached extends Point {
   readonly history: string;
   readonly warnings: readonly string[];
@@ -29,7 +32,9 @@ export interface Reached extends Point {
   readonly otherHistories?: readonly string[];
 }
 
-/** Writes a standard snapshot to `path`. Rejects with ToolError or FileError, and leaves no file then. */
+/**
+ * Writes a standard snapshot file to `path`. On failure, rejects with ToolError or FileError and leaves no file behind.
+ */
 export async function snapshotAt(
   environment: ToolEnvironment,
   archive: Archive,
@@ -54,7 +59,10 @@ export async function snapshotAt(
   }
 }
 
-/** Writes a bare database file to `path`. If a base is damaged, the next one that leads to the target is used. */
+/**
+ * Writes a database file, without a snapshot's checksum, to `path`. If a base is damaged, the next base in the plan is
+ * used.
+ */
 export async function buildDatabase(
   environment: ToolEnvironment,
   archive: Archive,

@@ -1,4 +1,7 @@
-/** A snapshot file's part in a first start. It runs in the backup worker, outside the server's bundle. */
+/**
+ * Serves the requests of a new cluster's first start from a snapshot file (--initial-cluster-from-snapshot). It runs in
+ * the backup worker thread, and is not part of the server's bundle.
+ */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -9,10 +12,10 @@ import { NodeFileSystem } from "../../io/node/file-system.ts";
 import { restoreSnapshot } from "../../offline/snapshot/snapshot-restore.ts";
 import type { FirstStartRequest, LoggedWarning, PointWithWarnings } from "./first-start.ts";
 
-/** Clients may have seen revisions after the snapshot's. */
+/** The revision is bumped, because clients may have seen revisions later than the snapshot's. */
 export const SNAPSHOT_REVISION_BUMP = 1e9;
 
-/** The point is the file's digest, so members that agree on it restore the same bytes. */
+/** The restore point is the file's SHA-256, so members that agree on the point restore the same bytes. */
 export async function serveSnapshotStart(path: string, request: FirstStartRequest): Promise<PointWithWarnings> {
   const point = await digestOf(path);
   const warnings: LoggedWarning[] = [];

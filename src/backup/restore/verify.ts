@@ -1,5 +1,6 @@
 /**
- * Verifies a history at three levels: the chain is complete, every object is intact, and replay gives the right data.
+ * Verifies a backup history at three levels: no object is missing, every object is intact, and replay produces the
+ * right data.
  */
 import { withClosing } from "../../io/closing.ts";
 import { type StateDigest, stateDigest } from "../../offline/replay/state-digest.ts";
@@ -11,15 +12,18 @@ import { type BaseManifest, ObjectError, requireKnownVersion } from "../archive/
 import { readLog } from "../archive/log-reader.ts";
 import { openBase, type ProgressOptions, replayLog } from "./log-replay.ts";
 
-/** Segments are compared with so many before them. */
+/** Each segment is checked for consistency with this many preceding segments. */
 const RECENT_SEGMENTS = 512;
 
 export interface VerifyOptions extends ProgressOptions {
-  /** A temporary file for the trial replay. Without it nothing is replayed. */
+  /** A temporary file for the trial replay. If undefined, nothing is replayed. */
   readonly replayPath?: string | undefined;
 }
 
-/** Yields the problems. Encrypted objects are decoded only if the archive has a key. Rejects if the store fails. */
+/**
+ * Yields a message for each problem. Encrypted objects are decoded only if a private key was given. Rejects if the
+ * store fails.
+ */
 export async function* verifyHistory(
   environment: ToolEnvironment,
   archive: Archive,
@@ -73,7 +77,10 @@ async function* checkSegments(
 
 type Link = Pick<StoredSegment, "key" | "index" | "anchor">;
 
-/** Every object that ends within a segment's range must agree with it about the log there. */
+/**
+ * Checks that every object that ends within the segment's index range has the same anchor (log hash) as the segment at
+ * that index.
+ */
 async function checkLinks(archive: Archive, segment: Segment, others: readonly Link[]): Promise<void> {
   const { header, afterIndex } = segment;
   const entries = archive.canDecode(header) ? (await archive.decodeSegment(segment)).entries : undefined;
@@ -88,7 +95,10 @@ async function checkLinks(archive: Archive, segment: Segment, others: readonly L
     throw new ObjectError(segment.key, `foreign object: it disagrees with ${other.key} about entry ${other.index}`);
 }
 
-/** Replays from each base to the next, where the two must hold the same state, or to the end of its period. */
+/**
+ * Replays from each base to the next base, and checks that both states match. The last base of a restorable period is
+ * replayed to the period's end.
+ */
 async function* replayBases(
   environment: ToolEnvironment,
   archive: Archive,

@@ -10,14 +10,14 @@ import { ROOT } from "../archive/object-names.ts";
 export interface S3Location {
   readonly kind: "s3";
   readonly bucket: string;
-  /** Empty, or ends with a slash. */
+  /** The key prefix. It is empty or ends with a slash. */
   readonly prefix: string;
   readonly endpoint: string | undefined;
   readonly region: string | undefined;
   readonly pathStyle: boolean | undefined;
   readonly caFile: string | undefined;
   readonly instanceMetadata: boolean;
-  /** Server-side encryption. */
+  /** The kind of server-side encryption to request. */
   readonly sse?: (typeof SSE_KINDS)[number] | undefined;
   readonly sseKmsKeyId?: string | undefined;
 }
@@ -25,7 +25,7 @@ export interface S3Location {
 export interface AzureLocation {
   readonly kind: "azure";
   readonly container: string;
-  /** Empty, or ends with a slash. */
+  /** The blob name prefix. It is empty or ends with a slash. */
   readonly prefix: string;
   readonly account: string | undefined;
   readonly endpoint: string | undefined;
@@ -44,13 +44,19 @@ const SSE_KINDS = ["AES256", "aws:kms"] as const;
 const AZURE_OPTIONS = ["account", "endpoint", "ca-file", "instance-metadata"];
 export const AZURE_ACCOUNT: RegExp = /^[a-z0-9]{3,24}$/;
 const SCHEME = /^(?:(?:s3|azblob):\/\/|file:)/i;
-/** Another scheme, `host:/path`, or a bucket's URL with a slip. Taking it for a directory would hide the mistake. */
+/**
+ * Matches an unknown scheme, `host:/path`, or a mistyped bucket URL. Treating these as directories would hide the
+ * mistake.
+ */
 const MISTYPED_URL = /^[^/]*:\/|^(?:s3|azblob)(?::|\/\/)|\?[\w-]+=/i;
 const RELATIVE_FILE_URL = /^file:(?:\/\/(?=\.\.?(?:\/|$)))?(?=[^/])/i;
 const NO_CREDENTIALS = "credentials do not belong in the URL: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
 const NO_AZURE_CREDENTIALS = "credentials do not belong in the URL: set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN";
 
-/** For arguments that may also name a snapshot or a data directory: a plain path counts only if it holds an archive. */
+/**
+ * True if an argument names an archive rather than a snapshot file or a data directory. A plain path qualifies only if
+ * it contains an archive.
+ */
 export function isArchiveUrl(text: string): boolean {
   return SCHEME.test(text) || (text !== "" && existsSync(`${text}/${ROOT}`) && !existsSync(`${text}/member`));
 }
@@ -60,7 +66,7 @@ export function parseArchiveUrl(text: string): ArchiveUrlResult {
   return typeof location === "string" ? { ok: false, reason: location } : { ok: true, location };
 }
 
-/** The same archive, for a printed command that may be run in another directory. */
+/** Makes the paths in an archive URL absolute, for a suggested command that may be run from another directory. */
 export function absoluteArchiveUrl(text: string): string {
   const trimmed = text.trim();
   const location = locationOrReason(trimmed);
@@ -80,7 +86,7 @@ function locationOrReason(text: string): ArchiveLocation | string {
   if (/^\.{0,2}\//.test(text) || (text !== "" && !SCHEME.test(text) && !MISTYPED_URL.test(text)))
     return directoryOrReason(text);
   const relative = RELATIVE_FILE_URL.test(text) ? text.replace(RELATIVE_FILE_URL, "") : undefined;
-  // As a URL, a relative path would lose its `..`.
+  // A relative path is parsed as a URL only for validation, because URL parsing would drop its `..` parts.
   const whole = relative === undefined ? text : `file:///${relative}`;
   if (!SCHEME.test(whole) || !URL.canParse(whole))
     return "expected s3://bucket/prefix, azblob://container/prefix, file:///directory or a directory";
@@ -99,7 +105,7 @@ function locationOrReason(text: string): ArchiveLocation | string {
   }
   if (url.protocol === "s3:") return s3Location(url, path);
   if (isAzure) return azureLocation(url, path);
-  // Usually a slash is missing. As a relative path, it would put the backup on another disk than the intended one.
+  // Usually the third slash is missing. Reading this as a relative path would put the backup on the wrong disk.
   if (url.host !== "") return "a file URL needs three slashes: file:///directory, or ./directory for a relative path";
   if (url.search !== "") return "a file URL takes no options";
   return directoryOrReason(relative === undefined ? `/${path}` : path);

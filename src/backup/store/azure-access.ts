@@ -1,6 +1,7 @@
 /**
- * Chooses the endpoint and the credentials of an Azure container from its URL and the environment. The SDK's default
- * chain is not used: it asks the instance metadata service unbidden, and runs programs such as `az`.
+ * Chooses the endpoint and the credentials for an Azure container from its URL and the environment variables. The SDK's
+ * default credential chain is not used, because it queries the instance metadata service without being asked to, and
+ * runs programs such as `az`.
  */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { AZURE_ACCOUNT, type AzureLocation } from "./archive-url.ts";
@@ -17,19 +18,21 @@ export type AzureIdentity =
 
 export type AzureCredentials =
   | { readonly kind: "key"; readonly account: string; readonly secret: string }
-  /** The secret is a query string. */
+  /** A shared access signature. The secret is a URL query string. */
   | { readonly kind: "sas"; readonly secret: string }
   | AzureIdentity;
 
 export interface AzureAccess {
-  /** Of the account, without a slash at the end. */
+  /** The storage account's URL, without a trailing slash. */
   readonly endpoint: string;
   readonly credentials: AzureCredentials;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Errors never quote a value, which may be a secret in the wrong variable. */
+/**
+ * Throws ToolError for unusable settings. Errors never quote a value, because it may be a secret in the wrong variable.
+ */
 export function azureAccess(location: AzureLocation, env: Environment): AzureAccess {
   const account = (): string => {
     const name = location.account ?? variable(env, "AZURE_STORAGE_ACCOUNT");
@@ -74,12 +77,12 @@ function identityOf({ instanceMetadata }: AzureLocation, env: Environment): Azur
   );
 }
 
-/** A Secret that was made from a file often ends with a newline. */
+/** Reads a variable and trims it. A Kubernetes Secret that was created from a file often ends with a newline. */
 function variable(env: Environment, name: string): string | undefined {
   return env[name]?.trim() || undefined;
 }
 
-/** The texts that no message may contain. */
+/** Returns the strings that must be redacted from error messages. */
 export function secretsOf(credentials: AzureCredentials): string[] {
   if (credentials.kind === "sas") return [new URLSearchParams(credentials.secret).get("sig")!];
   return "secret" in credentials ? [credentials.secret] : [];

@@ -1,4 +1,7 @@
-/** Builds the SDK's client of a container. Its connections follow the same CA and proxy rules as those to S3. */
+/**
+ * Creates the Azure SDK's client for a container. Its connections follow the same CA and proxy rules as connections to
+ * S3.
+ */
 import { Agent, type ClientRequest } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import type { TokenCredential } from "@azure/identity";
@@ -11,7 +14,10 @@ import { type Agents, IDLE_TIMEOUT_MS, s3Agents } from "./s3-agents.ts";
 
 const POOL = { keepAlive: true, timeout: IDLE_TIMEOUT_MS } as const;
 const RETRY_DELAYS = { retryDelayInMs: 200, maxRetryDelayInMs: 2000 } as const;
-/** Never connected to, because every request has an agent. It keeps the SDK from parsing the proxy variables itself. */
+/**
+ * A dummy proxy setting that keeps the SDK from parsing the proxy variables itself. It is never used, because every
+ * request has an agent.
+ */
 const UNUSED_PROXY = { host: "http://127.0.0.1", port: 0 } as const;
 
 export interface AzureClient {
@@ -27,7 +33,7 @@ export async function azureClient(
   const sdk = await import("@azure/storage-blob");
   const agents = await s3Agents(location.caFile, process.env);
   const agent = agentOf(endpoint.startsWith("https:") ? agents.store : { httpAgent: agents.store.httpAgent });
-  // The metadata service speaks plain HTTP, and only to this machine: no proxy may be used.
+  // A managed identity uses no proxy: the metadata service speaks plain HTTP, and is reachable only from this machine.
   const tokenAgent = agentOf(credentials.kind === "managed identity" ? {} : agents.credentials);
   const url = `${endpoint}/${location.container}${credentials.kind === "sas" ? `?${credentials.secret}` : ""}`;
   const credential =
@@ -46,7 +52,10 @@ export async function azureClient(
   };
 }
 
-/** For HTTPS if `httpsAgent` is given. The SDK would wait for ever on a silent connection. */
+/**
+ * Returns an agent, for HTTPS if `httpsAgent` is given, that sets an idle timeout on each request. The SDK would wait
+ * forever on a silent connection.
+ */
 function agentOf({
   httpsAgent,
   httpAgent,
@@ -55,7 +64,7 @@ function agentOf({
   httpAgent?: Agent | undefined;
 }): Agent {
   const secure = httpsAgent && (httpsAgent instanceof Agent ? httpsAgent : new HttpsAgent({ ...POOL, ...httpsAgent }));
-  // node:http hands each request to this method of an agent, which its types omit.
+  // node:http passes each request to the agent's `addRequest`, which Node's type definitions omit.
   const agent = (secure ?? httpAgent ?? new Agent(POOL)) as Agent & {
     addRequest(request: ClientRequest, target: unknown): void;
   };
@@ -75,7 +84,7 @@ async function tokenCredential(identity: AzureIdentity, agent: Agent): Promise<T
     agent,
     proxyOptions: UNUSED_PROXY,
     retryOptions: { maxRetries: 2, ...RETRY_DELAYS },
-    // Discovery would ask the public cloud about the authority of AZURE_AUTHORITY_HOST.
+    // Instance discovery would ask Azure's public cloud to validate the authority in AZURE_AUTHORITY_HOST.
     disableInstanceDiscovery: true,
   };
   const create = (): TokenCredential => {
@@ -96,7 +105,7 @@ async function tokenCredential(identity: AzureIdentity, agent: Agent): Promise<T
           throw new TokenError(`no token for the ${identity.kind}: ${reasonOf(error)}`);
         }
       };
-      // The store has refused the cached token, and asks for a different one.
+      // A tenant ID or claims mean that the store has rejected the cached token, and demands a different one.
       const isChallenge = Boolean(tokenOptions?.tenantId || tokenOptions?.claims);
       return { token: isChallenge ? (await fetch()).token : await cache.get(fetch), expiresOnTimestamp: 0 };
     },

@@ -1,4 +1,4 @@
-/** Failures of Azure requests, with the service's own message and without credentials. */
+/** Errors for failed Azure requests. They include the service's own message, with credentials redacted. */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { TokenError } from "./azure-token.ts";
@@ -7,7 +7,7 @@ import { type Transient, transientNetwork, transientResponse } from "./back-off.
 export const NOT_AZURE = "the response is not from Azure Blob Storage";
 const MESSAGE_LENGTH_MAX = 600;
 const REDACTED = "[redacted]";
-/** A SAS signature, a JSON web token, or anything as long as a token. */
+/** Matches a SAS signature, a JSON web token, or any string long enough to be a token. */
 const TOKENS = /(?<=\bsig=)[^&\s"'<]+|\beyJ[\w.-]+|[\w+/=%]{100,}/g;
 
 interface SdkError extends Error {
@@ -17,15 +17,15 @@ interface SdkError extends Error {
   readonly response?: { readonly headers?: { get(name: string): string | undefined } };
 }
 
-/** Has no cause: the SDK's errors carry the signed request. */
+/** A failed Azure request. It has no `cause`, because the SDK's errors contain the signed request. */
 export class AzureError extends ToolError {
-  /** The service's, such as `ContainerNotFound`. Undefined if the service did not respond. */
+  /** Azure's error code, such as `ContainerNotFound`. Undefined if the service did not respond. */
   readonly code: string | undefined;
   readonly transient: Transient | undefined;
-  /** Something other than Azure has responded. */
+  /** True if the response came from something other than Azure, such as a proxy. */
   readonly isForeign: boolean;
 
-  /** `action` is such as "read azblob://container/key". */
+  /** `action` describes the request, such as "read azblob://container/key". */
   constructor(action: string, error: unknown, context: { readonly host: string; readonly secrets: readonly string[] }) {
     const { name, message, code, statusCode, details } = error as SdkError;
     const serviceCode = statusCode === undefined || code === "PARSE_ERROR" ? undefined : (details?.errorCode ?? code);

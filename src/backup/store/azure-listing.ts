@@ -1,9 +1,10 @@
 /**
- * Lists the objects after a key without reading those before it each time.
+ * Lists the Azure blobs after a given key, without rereading all earlier keys each time.
  *
- * Azure starts a listing at `startFrom` (service version 2026-02-06). Azurite and older services ignore the parameter.
- * Once a store has shown that, the markers that continue its listings are kept as bookmarks, and a listing resumes
- * from the last one before its key. Pages start small and grow, so bookmarks become dense where a member polls.
+ * Azure can start a listing at `startFrom` (service version 2026-02-06), but Azurite and older services ignore that
+ * parameter. Once a store is seen to ignore it, the continuation markers of its listings are kept as bookmarks, and a
+ * listing resumes from the last bookmark before the wanted key. Pages start small and grow, so bookmarks become dense
+ * around the keys that a member polls.
  */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { StoredObject } from "./object-store.ts";
@@ -15,17 +16,17 @@ const BOOKMARKS_MAX = 1024;
 export interface PageRequest {
   readonly folder: string;
   readonly keysMax: number;
-  /** A key, inclusive. */
+  /** The first key to list, inclusive. */
   readonly startFrom?: string | undefined;
   readonly marker?: string | undefined;
 }
 
-/** A page can be empty and still be continued. */
+/** Reads one page of a listing. A page can be empty and still have a continuation marker. */
 export type ReadPage = (
   request: PageRequest,
 ) => Promise<{ readonly objects: readonly StoredObject[]; readonly marker: string | undefined }>;
 
-/** A listing of `folder` from `marker` has every key from `key` on. */
+/** A saved continuation marker. Listing `folder` from `marker` returns every key from `key` on. */
 interface Bookmark {
   readonly folder: string;
   readonly key: string;
@@ -34,7 +35,7 @@ interface Bookmark {
 
 export class ResumingListing {
   readonly #readPage: ReadPage;
-  /** The most recently used is last. */
+  /** The bookmarks, ordered from least to most recently used. */
   readonly #bookmarks = new Set<Bookmark>();
   #ignoresStart = false;
 
@@ -43,7 +44,7 @@ export class ResumingListing {
   }
 
   async *list(folder: string, after: string): AsyncGenerator<StoredObject> {
-    // Taken out, so that a marker that the store no longer accepts fails only once.
+    // The bookmark is removed on use, so that a marker that the store no longer accepts fails only once.
     let marker = this.#takeBookmark(folder, after)?.marker;
     let keysMax = this.#ignoresStart && after !== "" ? RESUMED_PAGE_KEYS : PAGE_KEYS_MAX;
     let last = "";

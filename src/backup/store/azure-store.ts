@@ -1,4 +1,4 @@
-/** An archive in a container of Azure Blob Storage, through the Azure SDK. Every object is a block blob. */
+/** An ObjectStore in an Azure Blob Storage container, accessed through the Azure SDK. Every object is a block blob. */
 import { createHash, getFips, randomBytes } from "node:crypto";
 import type { Readable } from "node:stream";
 import type { BlobClient, BlockBlobClient } from "@azure/storage-blob";
@@ -13,11 +13,11 @@ import { BackOff, type BackOffOptions, brokenDownload } from "./back-off.ts";
 import type { ObjectStore, ObjectVersion, StoredObject, Upload } from "./object-store.ts";
 
 export interface AzureStoreOptions extends BackOffOptions {
-  /** Keys in one page of a listing. */
+  /** The maximum number of keys in one page of a listing. */
   readonly pageKeysMax?: number;
-  /** Hears of each version that this client creates in an account with versioning. */
+  /** Called for each blob version that this client creates in an account with versioning. */
   readonly onVersion?: (version: ObjectVersion) => void;
-  /** Hears of each deletion after which the account still keeps the blob. */
+  /** Called for each deletion that is only a soft delete, after which the account still keeps the blob. */
   readonly onSoftDelete?: () => void;
 }
 
@@ -40,7 +40,7 @@ export class AzureStore implements ObjectStore {
     this.#backOff = new BackOff(options);
   }
 
-  /** Loads the SDK. Sends no request. */
+  /** Loads the SDK and creates the store. Sends no request. */
   static async open(location: AzureLocation, options: AzureStoreOptions = {}): Promise<AzureStore> {
     const access = azureAccess(location, process.env);
     return new AzureStore(await azureClient(location, access), location, access, options);
@@ -75,7 +75,7 @@ export class AzureStore implements ObjectStore {
       return firstPage(listing, { marker, keysMax: Math.min(keysMax, this.#pageKeysMax) });
     });
     const objects = page.segment.blobItems
-      // Some tools mark folders with empty blobs.
+      // Skip the empty blobs that some tools create to represent folders.
       .filter(({ name }) => !name.endsWith("/"))
       .map(({ name, properties }) => ({ key: name.slice(root.length), bytes: properties.contentLength ?? 0 }));
     return { objects, marker: page.continuationToken || undefined };
@@ -110,12 +110,13 @@ export class AzureStore implements ObjectStore {
   }
 
   /**
-   * Each part is a staged block, and only the list of blocks makes a blob of them. Azure has no call that aborts: it
-   * discards blocks that are not committed within a week.
+   * Starts a multipart upload. Each part is a staged block, and committing the block list creates the blob. Azure has
+   * no abort call: it discards uncommitted blocks after a week.
    */
   async upload(key: string): Promise<Upload> {
     const blob = this.#blob(key);
-    // Keeps apart the blocks of an earlier upload to this key. All IDs of a blob must have the same length.
+    // A random prefix distinguishes these blocks from those of an earlier upload to the same key. All block IDs of a
+    // blob must have the same length.
     const uploadId = randomBytes(8).toString("hex");
     const blockIds: string[] = [];
     let isAborted = false;
@@ -168,7 +169,10 @@ export class AzureStore implements ObjectStore {
     return _response.headers.get("x-ms-is-hns-enabled") === "true";
   }
 
-  /** Whether a policy or a legal hold forbids deleting blobs. A policy on versions does not: it keeps the version. */
+  /**
+   * True if an immutability policy or a legal hold forbids deleting blobs. A version-level policy does not: it allows
+   * the deletion and keeps the version.
+   */
   async isImmutable(): Promise<boolean> {
     const container = await this.#request("read the properties of", "", (abortSignal) =>
       this.#client.container.getProperties({ abortSignal }),
@@ -205,7 +209,7 @@ async function firstPage<Page extends { readonly continuationToken?: string | un
 ): Promise<Page> {
   const pages = listing.byPage({ maxPageSize: keysMax, ...(marker && { continuationToken: marker }) });
   const { value } = await pages.next().catch((error: unknown) => {
-    // The SDK does not check that the body is a listing.
+    // The SDK fails with a plain TypeError if the response body is not a listing.
     throw error instanceof TypeError && !("code" in error) ? new Error(NOT_AZURE) : error;
   });
   const page = value as Page;
@@ -214,12 +218,12 @@ async function firstPage<Page extends { readonly continuationToken?: string | un
   return page;
 }
 
-/** Of any other view than a Buffer, the SDK sends the whole underlying memory. */
+/** Wraps the bytes in a Buffer. For any other kind of view, the SDK would send the whole underlying ArrayBuffer. */
 function bodyOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** The service refuses bytes that do not match. FIPS mode forbids MD5. */
+/** Returns the MD5 with which the service verifies an upload. Undefined in FIPS mode, which forbids MD5. */
 function md5Of(bytes: Uint8Array): Uint8Array | undefined {
   return getFips() ? undefined : createHash("md5").update(bytes).digest();
 }

@@ -1,14 +1,14 @@
 /**
- * Keeps an access token of Entra ID, and renews it before it expires.
+ * Caches an Entra ID access token, and renews it before it expires.
  *
- * The SDK's own cache renews in a promise that nobody awaits, so a failure there ends the process. It does that only
- * for a token that is still valid, and is therefore told that every token has expired.
+ * The SDK's own cache renews tokens in a promise that is never awaited, so a failed renewal would crash the process. It
+ * does that only for tokens that are still valid, so `azure-client.ts` reports every token to the SDK as expired.
  */
 import { ToolError } from "../../base/errors/tool-error.ts";
 
 const RENEWAL_WINDOW_MS = 300_000;
 const RENEWAL_INTERVAL_MS = 10_000;
-/** A request must reach the store before its token expires. */
+/** A token is treated as expired this much early, so that a request reaches the store while it is still valid. */
 const EXPIRY_MARGIN_MS = 5000;
 
 export interface Token {
@@ -17,7 +17,7 @@ export interface Token {
   readonly refreshAfterTimestamp?: number;
 }
 
-/** The token service has refused, or could not be reached. */
+/** The token service rejected the request, or could not be reached. */
 export class TokenError extends ToolError {}
 
 export class TokenCache {
@@ -30,14 +30,14 @@ export class TokenCache {
     this.#nowMs = nowMs;
   }
 
-  /** Waits for `fetch`, and fails with it, only if there is no valid token. */
+  /** Returns a valid token. Waits for `fetch`, and rejects if it fails, only when no valid token is cached. */
   async get(fetch: () => Promise<Token>): Promise<string> {
     const nowMs = this.#nowMs();
     if (this.#token === undefined || nowMs >= this.#token.expiresOnTimestamp - EXPIRY_MARGIN_MS)
       return (await this.#renew(fetch)).token;
     const { token, expiresOnTimestamp, refreshAfterTimestamp = expiresOnTimestamp } = this.#token;
     const isDue = nowMs >= Math.min(refreshAfterTimestamp, expiresOnTimestamp - RENEWAL_WINDOW_MS);
-    // A failure that lasts is reported when the token has expired.
+    // Renew in the background and ignore errors. A persistent failure surfaces once the token has expired.
     if (isDue && nowMs - this.#renewalMs >= RENEWAL_INTERVAL_MS) this.#renew(fetch).catch(() => undefined);
     return token;
   }

@@ -1,8 +1,8 @@
 /**
- * Retries of requests to S3 and Azure, with exponential back-off and jitter. The SDKs' own retries are switched off.
+ * Retries requests to S3 and Azure, with exponential backoff and jitter. The SDKs' own retries are disabled.
  *
- * A store that has responded before, or that says it is busy, is waited for. Any other gets three quick attempts, so
- * that a wrong address fails at once.
+ * If the store has responded before, or reports that it is busy, a request is retried for up to `PATIENCE_MS`.
+ * Otherwise it gets three quick attempts, so that a wrong address fails at once.
  */
 import { setTimeout as delay } from "node:timers/promises";
 
@@ -11,31 +11,32 @@ const QUICK_ATTEMPTS = 3;
 const QUICK_DELAY_MS_MAX = 1000;
 const DELAY_MS_FIRST = 200;
 const DELAY_MS_MAX = 15_000;
-/** No request carries more than one part. */
+/** The timeout of one attempt. It can be fixed, because no request carries more than one upload part. */
 const ATTEMPT_TIMEOUT_MS = 120_000;
 const NOTICE_INTERVAL_MS = 30_000;
 
 const TRANSIENT_STATUSES = [408, 429, 500, 502, 503, 504];
 const NETWORK_CODES = /^(ECONN(RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|ENOTFOUND|EAI_AGAIN)$/;
 
-/** A failure that a later attempt may not have. */
+/** A failure that a retry may fix. */
 export interface Transient {
   /**
-   * `busy`: the store says so itself. `unreachable`: the network or a gateway failed. `credentials`: none were issued.
+   * `busy`: the store reports overload. `unreachable`: the network or a gateway failed. `credentials`: credentials
+   * could not be obtained.
    */
   readonly kind: "busy" | "unreachable" | "credentials";
   readonly retryAfterMs?: number | undefined;
 }
 
 export interface RequestError extends Error {
-  /** Undefined if the failure is permanent. */
+  /** The kind of transient failure. Undefined if the failure is permanent. */
   readonly transient: Transient | undefined;
 }
 
 export interface BackOffOptions {
-  /** How long one request is retried; two minutes by default. With 0 it gets only the quick attempts. */
+  /** How long one request is retried; two minutes by default. With 0, a request gets only the three quick attempts. */
   readonly patienceMs?: number | undefined;
-  /** Ends the waiting. Later requests get only the quick attempts. */
+  /** Cancels pending retries when aborted. Later requests get only the three quick attempts. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -43,11 +44,11 @@ export interface Attempts {
   readonly failures: number;
   readonly elapsedMs: number;
   readonly patienceMs: number;
-  /** Whether any request to this store has succeeded. */
+  /** True if any request to this store has succeeded. */
   readonly hasResponded: boolean;
 }
 
-/** The delay before the next attempt, or undefined to give up. `random` is in [0, 1). */
+/** Returns the delay before the next attempt, or undefined to give up. `random` is in [0, 1). */
 export function retryDelayMs(
   { kind, retryAfterMs = 0 }: Transient,
   { failures, elapsedMs, patienceMs, hasResponded }: Attempts,
@@ -56,11 +57,14 @@ export function retryDelayMs(
   const ceilingMs = Math.min(DELAY_MS_MAX, DELAY_MS_FIRST * 2 ** (failures - 1));
   const delayMs = Math.max(retryAfterMs, ceilingMs / 2) + (random * ceilingMs) / 2;
   if ((hasResponded || kind === "busy") && elapsedMs + delayMs <= patienceMs) return delayMs;
-  // The libraries that fetch credentials have made their own quick attempts.
+  // Credential failures get no quick attempts, because the credential libraries have already retried.
   return kind !== "credentials" && failures < QUICK_ATTEMPTS && delayMs <= QUICK_DELAY_MS_MAX ? delayMs : undefined;
 }
 
-/** `isFromStore`: the response has an error code of the store's API, which a proxy's error page lacks. */
+/**
+ * Classifies an HTTP error response. `isFromStore` is true if it has an error code of the store's API, which a proxy's
+ * error page lacks.
+ */
 export function transientResponse(response: {
   readonly status: number;
   readonly isFromStore: boolean;
@@ -68,13 +72,13 @@ export function transientResponse(response: {
 }): Transient | undefined {
   const { status, isFromStore, retryAfter = "" } = response;
   if (!TRANSIENT_STATUSES.includes(status)) return undefined;
-  // Seconds or a date (RFC 9110, section 10.2.3).
+  // Retry-After is a number of seconds or a date (RFC 9110, section 10.2.3).
   const ms = /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1000 : Date.parse(retryAfter) - Date.now();
   const retryAfterMs = Number.isNaN(ms) ? undefined : ms;
   return { kind: isFromStore || status === 429 || retryAfterMs !== undefined ? "busy" : "unreachable", retryAfterMs };
 }
 
-/** For an error without a response, or in the middle of one. */
+/** Classifies an error that occurred before or during a response. */
 export function transientNetwork({
   name,
   code = "",
@@ -85,19 +89,22 @@ export function transientNetwork({
   return name === "TimeoutError" || NETWORK_CODES.test(code) ? { kind: "unreachable" } : undefined;
 }
 
-/** The SDKs report a response that ends early in several ways. */
+/** Returns one retryable error for a truncated response, which the SDKs report in several different ways. */
 export function brokenDownload(): Error {
   return Object.assign(new Error("the download broke off"), { code: "ECONNRESET" });
 }
 
-/** One for each open store. */
+/** The retry state of one open store. */
 export class BackOff {
   readonly #patienceMs: number;
   readonly #signal: AbortSignal | undefined;
-  /** One for each request that is waiting. */
+  /** One controller for each request that is waiting for its next attempt. */
   readonly #waits = new Set<AbortController>();
   #hasResponded = false;
-  /** Until the next success, so that a command with many requests does not wait for each in turn. */
+  /**
+   * True from when a request runs out of retries until the next success. Requests then get only the quick attempts, so
+   * that a command does not wait the full time for each one.
+   */
   #hasGivenUp = false;
   #isClosed = false;
   #noticeMs = Number.NEGATIVE_INFINITY;
@@ -108,7 +115,10 @@ export class BackOff {
     signal?.addEventListener("abort", () => this.#endWaits(), { once: true });
   }
 
-  /** `send` must be safe to repeat. `explain` turns what it throws into the error for the caller. */
+  /**
+   * Sends a request with retries, so `send` must be safe to repeat. `explain` converts what `send` throws into the
+   * error for the caller.
+   */
   async run<T>(
     send: (abortSignal: AbortSignal) => Promise<T>,
     explain: (error: unknown) => RequestError | Promise<RequestError>,
@@ -138,7 +148,7 @@ export class BackOff {
     }
   }
 
-  /** Requests that are waiting fail with their last error. */
+  /** Cancels pending retries. Those requests reject with their last error. */
   close(): void {
     this.#isClosed = true;
     this.#endWaits();
@@ -156,7 +166,10 @@ export class BackOff {
     for (const wait of this.#waits) wait.abort();
   }
 
-  /** In a member's worker, the console leads to the member's log (`forwardWarnings`). */
+  /**
+   * Warns that a request is being retried. In a member's worker thread, console output goes to the member's logger
+   * (`forwardWarnings`).
+   */
   #notify({ message }: Error, remainingMs: number): void {
     if (performance.now() - this.#noticeMs < NOTICE_INTERVAL_MS) return;
     this.#noticeMs = performance.now();

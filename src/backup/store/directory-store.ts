@@ -1,8 +1,8 @@
 /**
- * An archive in a directory. Files have mode 0600 and get their names only once they are durable.
+ * An ObjectStore in a directory. Files have mode 0600, and are renamed to their final names only once they are durable.
  *
- * The calls are synchronous on purpose. A member runs this store in a worker, where a hung network mount blocks that
- * worker alone. Asynchronous calls would occupy the thread pool that the WAL needs.
+ * The file system calls are synchronous on purpose. A member runs this store in a worker thread, so a hung network
+ * mount blocks only that thread. Asynchronous calls would occupy the thread pool that the WAL needs.
  */
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
@@ -11,7 +11,7 @@ import { ToolError } from "../../base/errors/tool-error.ts";
 import { mkdirForService, touchForService } from "../../io/node/service-owner.ts";
 import { type ObjectStore, PARTIAL_SUFFIX, type StoredObject, type Upload } from "./object-store.ts";
 
-/** The archive may share its disk with a member, which must not run out of space because of it. */
+/** Writes fail rather than leave less free space than this, because the archive may share its disk with a member. */
 const FREE_BYTES_MIN = 256 << 20;
 
 export class DirectoryStore implements ObjectStore {
@@ -37,7 +37,7 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
-  /** Sorted. The names of folders end with a slash. */
+  /** Returns the sorted names in a folder. Names of subfolders end with a slash. */
   #names(folder: string): Promise<string[]> {
     return this.#at(folder, (path) => {
       const entries = ignoring(["ENOENT"], () => fs.readdirSync(path, { withFileTypes: true })) ?? [];
@@ -75,7 +75,7 @@ export class DirectoryStore implements ObjectStore {
       makeDirectory(dirname(path));
       touchForService(path, 0o600);
       fs.writeFileSync(path, "", { mode: 0o600 });
-      // A backup must go on without CAP_CHOWN, and through a linked folder.
+      // Changing the owner is best effort: a backup must work without CAP_CHOWN, and through a symlinked folder.
       ignoring(["EPERM", "EINVAL", "ENOTSUP", "ELOOP"], () => giveToHistoryOwner(this.#root, partial));
     });
     return {
@@ -114,7 +114,7 @@ export class DirectoryStore implements ObjectStore {
 
 function append(path: string, bytes: Uint8Array): void {
   const { bavail, blocks, bsize } = fs.statfsSync(path);
-  // Some network file systems report no sizes.
+  // Skip the check if the total size is 0, as some network file systems report.
   if (blocks > 0 && bavail * bsize - bytes.length < Math.min(FREE_BYTES_MIN, (blocks * bsize) / 4))
     throw new Error("the disk is almost full");
   withFile(path, "a", (file) => {
@@ -153,7 +153,7 @@ function ignoring<T>(codes: readonly string[], operation: () => T): T | undefine
   }
 }
 
-/** `format-1/HISTORY` */
+/** The number of path components in a backup history's folder, `format-1/HISTORY`. */
 const HISTORY_DEPTH = 2;
 const OPEN_ENTRY: number = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
 

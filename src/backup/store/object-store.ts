@@ -1,11 +1,14 @@
-/** The operations that an archive needs from a directory or a bucket. Keys are relative to the archive's URL. */
+/**
+ * The interface to the storage of a backup archive: a directory, an S3 bucket or an Azure container. Keys are relative
+ * to the archive's URL.
+ */
 
 export interface StoredObject {
   readonly key: string;
   readonly bytes: number;
 }
 
-/** In a store with versioning. */
+/** One version of an object, in a store with versioning. */
 export interface ObjectVersion {
   readonly key: string;
   readonly versionId: string;
@@ -21,26 +24,29 @@ export interface Upload {
 
 /** Every method rejects with a ToolError that names the object and contains no credentials. */
 export interface ObjectStore {
-  /** The sorted names of the folders directly in `folder`, which is empty or ends with a slash. */
+  /** Returns the sorted names of the direct subfolders of `folder`. `folder` must be "" or end with a slash. */
   folders(folder: string): Promise<string[]>;
-  /** All objects at any depth below `folder` whose keys sort after `after`, in key order. */
+  /** Yields, in key order, all objects at any depth below `folder` whose keys sort after `after`. */
   list(folder: string, after?: string): AsyncIterable<StoredObject>;
-  /** Returns fewer than `length` bytes only at the end of the object. */
+  /** Reads a byte range. Returns fewer than `length` bytes only at the end of the object. */
   read(key: string, offset: number, length: number): Promise<Uint8Array>;
-  /** Atomic and durable. A put that rejects may still have taken effect. */
+  /** Writes an object atomically and durably. A put that rejects may still have taken effect. */
   put(key: string, bytes: Uint8Array): Promise<void>;
   upload(key: string): Promise<Upload>;
-  /** Succeeds if the object does not exist. */
+  /** Removes an object. Also succeeds if the object does not exist. */
   remove(key: string): Promise<void>;
-  /** For stores, such as SeaweedFS, in which a folder outlasts its objects. Does nothing if one is left in it. */
+  /**
+   * Removes a folder, in stores such as SeaweedFS that keep a folder after its objects are deleted. Does nothing if the
+   * folder still contains an object.
+   */
   removeEmptyFolder?(folder: string): Promise<void>;
   close(): void;
 }
 
-/** Ends the name of a file that the directory store has not finished writing. */
+/** The suffix of a file that the directory store has not finished writing. */
 export const PARTIAL_SUFFIX = ".partial";
 
-/** Maps `items` in order, running ahead by at most 32 objects or 16 MiB to hide the store's latency. */
+/** Yields `fetch(item)` for each item in order, prefetching up to 32 objects or 16 MiB to hide the store's latency. */
 export async function* prefetched<Item extends { readonly bytes: number }, Result>(
   items: AsyncIterable<Item> | Iterable<Item>,
   fetch: (item: Item) => Promise<Result>,
@@ -49,7 +55,7 @@ export async function* prefetched<Item extends { readonly bytes: number }, Resul
   let bytes = 0;
   for await (const item of items) {
     const result = fetch(item);
-    // A failure is reported when its turn comes.
+    // Avoid an unhandled rejection. The error is thrown when this result is due to be yielded.
     result.catch(() => undefined);
     running.push({ bytes: item.bytes, result });
     bytes += item.bytes;

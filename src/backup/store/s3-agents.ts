@@ -1,4 +1,7 @@
-/** How connections to a store are made: with a private CA, and through the proxy that the environment names. */
+/**
+ * Creates the HTTP agents for connections to a store. They trust a private CA, and use the proxy from HTTP_PROXY or
+ * HTTPS_PROXY.
+ */
 
 import { Agent, type ClientRequest } from "node:http";
 import type { Socket } from "node:net";
@@ -16,15 +19,16 @@ const POOL = { keepAlive: true, timeout: IDLE_TIMEOUT_MS } as const;
 type Trust = Pick<ConnectionOptions, "ca" | "secureContext">;
 type IsDirect = (host: string, port: number) => boolean;
 
-/** Options of the SDK's request handler. */
+/** The agent options for the AWS SDK's request handler. */
 export interface Agents {
   readonly httpsAgent: Agent | Trust;
   readonly httpAgent?: Agent;
 }
 
 /**
- * `caFile` replaces the default authorities for the store only. Proxies and the services that issue credentials (STS)
- * may have a certificate from either. The proxy libraries are loaded only if a proxy is named.
+ * Creates the agents for the store and for credential services (STS). `caFile` replaces the default CAs for the store
+ * only; proxies and credential services may have a certificate from either set. The proxy libraries are loaded only if
+ * a proxy is configured.
  */
 export async function s3Agents(
   caFile: string | undefined,
@@ -41,10 +45,13 @@ export async function s3Agents(
   return { store: await agents(ca ? { ca } : {}), credentials: await agents(others) };
 }
 
-/** Decides for each request, because the SDK may take the endpoint from its own configuration files. */
+/**
+ * Creates the agent for HTTP_PROXY. It checks NO_PROXY for each request, because the SDK may take the endpoint from its
+ * own configuration files.
+ */
 async function forwardingAgent(env: NodeJS.ProcessEnv, isDirect: IsDirect, proxyTrust: Trust): Promise<Agent> {
   const { HttpProxyAgent } = await import("http-proxy-agent");
-  // node:http hands each request to this method of an agent, which its types omit.
+  // node:http passes each request to the agent's `addRequest`, which Node's type definitions omit.
   type Dispatcher = Agent & { addRequest(request: ClientRequest, target: Target): void };
   type Target = { readonly host: string; readonly port: number | string };
   const direct = new Agent(POOL) as Dispatcher;
@@ -53,7 +60,7 @@ async function forwardingAgent(env: NodeJS.ProcessEnv, isDirect: IsDirect, proxy
     addRequest(request: ClientRequest, target: Target): void {
       if (isDirect(target.host.toLowerCase(), Number(target.port))) direct.addRequest(request, target);
       else {
-        // An unusable variable matters only to requests that need it.
+        // Parse HTTP_PROXY lazily, so that an invalid value fails only the requests that need the proxy.
         proxied ??= new HttpProxyAgent(proxyUrl(env, "HTTP_PROXY"), { ...POOL, ...proxyTrust }) as Agent as Dispatcher;
         proxied.addRequest(request, target);
       }
@@ -67,7 +74,10 @@ async function forwardingAgent(env: NodeJS.ProcessEnv, isDirect: IsDirect, proxy
   return new ForwardingAgent(POOL);
 }
 
-/** Decides for each connection, because the SDK also calls STS and follows redirects to other regions. */
+/**
+ * Creates the agent for HTTPS_PROXY. It checks NO_PROXY for each connection, because the SDK also calls STS and follows
+ * redirects to other regions.
+ */
 async function tunnelAgent(
   env: NodeJS.ProcessEnv,
   isDirect: IsDirect,
@@ -75,7 +85,7 @@ async function tunnelAgent(
 ): Promise<Agent> {
   const [base, { HttpsProxyAgent }] = await Promise.all([import("agent-base"), import("https-proxy-agent")]);
   class TunnelAgent extends base.Agent {
-    /** The library guesses this from the call stack, and then does not find its pooled connections. */
+    /** By default, agent-base guesses this from the call stack, and then fails to find its pooled connections. */
     override isSecureEndpoint(): boolean {
       return true;
     }
@@ -83,7 +93,7 @@ async function tunnelAgent(
     override async connect(request: ClientRequest, target: AgentConnectOpts): Promise<Socket> {
       const options = { ...target, ...trust.target };
       if (isDirect(target.host!.toLowerCase(), Number(target.port))) return connect(options as ConnectionOptions);
-      // An unusable variable matters only to connections that need it.
+      // Parse HTTPS_PROXY here, so that an invalid value fails only the connections that need the proxy.
       const proxy = proxyUrl(env, "HTTPS_PROXY");
       let status = 0;
       request.once("proxyConnect", ({ statusCode }: { statusCode: number }) => {
@@ -91,7 +101,7 @@ async function tunnelAgent(
       });
       try {
         const socket = await new HttpsProxyAgent(proxy, { ...POOL, ...trust.proxy }).connect(request, options);
-        // The library would pass the refusal on as the store's response.
+        // https-proxy-agent would present the proxy's rejection as a response from the store.
         if (status !== 200) throw new Error(`it refused the tunnel with HTTP ${status}`);
         return socket;
       } catch (error) {
@@ -103,7 +113,7 @@ async function tunnelAgent(
   return new TunnelAgent(POOL);
 }
 
-/** The error does not quote the value, which may hold a password. */
+/** Parses a proxy variable. The error does not quote the value, which may contain a password. */
 function proxyUrl(env: NodeJS.ProcessEnv, name: string): URL {
   const value = (env[name] || env[name.toLowerCase()] || "").trim();
   const text = value.includes("://") ? value : `http://${value}`;
@@ -121,13 +131,13 @@ function readAuthorities(path: string): string {
   }
 }
 
-/** The authorities that Node trusts without a `ca` option. Before 22.15 it lists only the bundled ones. */
+/** Returns the CAs that Node trusts without a `ca` option. Before Node 22.15, only the bundled CAs can be listed. */
 function defaultAuthorities({ NODE_EXTRA_CA_CERTS: extraFile }: NodeJS.ProcessEnv): string[] {
   const listed = (tls as { getCACertificates?: () => string[] }).getCACertificates?.() ?? [...tls.rootCertificates];
   try {
     return extraFile ? [...listed, readAuthorities(extraFile)] : listed;
   } catch {
-    // Node has warned of that file, and goes on without it too.
+    // Ignore an unusable NODE_EXTRA_CA_CERTS. Node has already warned about it, and ignores it too.
     return listed;
   }
 }

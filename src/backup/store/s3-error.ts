@@ -1,4 +1,4 @@
-/** Failures of S3 requests, with the store's own message and without credentials. */
+/** Errors for failed S3 requests. They include the store's own message, with credentials redacted. */
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
@@ -7,11 +7,14 @@ import { type Transient, transientNetwork, transientResponse } from "./back-off.
 const MESSAGE_LENGTH_MAX = 600;
 const REDACTED = "[redacted]";
 
-/** Transient also with status 400 or 409. */
+/** Error codes that are transient even if the HTTP status is 400 or 409. */
 const BUSY_CODES = /^(SlowDown|RequestTimeout|OperationAborted|RequestLimitExceeded|(KMS\.)?Throttling(Exception)?)$/;
-/** The completion of an upload can report these after status 200, which the SDK turns into 503. */
+/**
+ * Permanent errors that CompleteMultipartUpload can report after status 200. The SDK changes their status to 503, which
+ * would look transient.
+ */
 const COMPLETION_CODES = ["InvalidPart", "InvalidPartOrder", "EntityTooSmall", "NoSuchUpload", "AccessDenied"];
-/** The SDK's names for a response without an error code. */
+/** The error names that the SDK uses for a response without an S3 error code. */
 const NO_CODE = /^(Error|Unknown|UnknownError|\d+)$/;
 
 export type SdkError = NodeJS.ErrnoException & {
@@ -23,11 +26,11 @@ export type SdkError = NodeJS.ErrnoException & {
   readonly $response?: { readonly headers?: Readonly<Record<string, string>> };
 };
 
-/** Has no cause: the SDK's errors carry the signed request. */
+/** A failed S3 request. It has no `cause`, because the SDK's errors contain the signed request. */
 export class S3Error extends ToolError {
-  /** Such as `AccessDenied`. */
+  /** The S3 error code, such as `AccessDenied`. */
   readonly code: string;
-  /** Undefined if there was no response. */
+  /** The HTTP status. Undefined if there was no response. */
   readonly httpStatus: number | undefined;
   readonly transient: Transient | undefined;
 
@@ -42,7 +45,7 @@ export class S3Error extends ToolError {
 function transientOf(error: SdkError): Transient | undefined {
   const { name, $metadata: { httpStatusCode: status, clockSkewCorrected, credentialsInvalidated } = {} } = error;
   if (name === "CredentialsProviderError") return { kind: "credentials" };
-  // The SDK has corrected its clock, or will fetch new credentials.
+  // A retry can succeed, because the SDK has corrected its clock offset or will fetch new credentials.
   if (clockSkewCorrected || credentialsInvalidated) return { kind: "unreachable" };
   const network = transientNetwork(error);
   if (network !== undefined || status === undefined || COMPLETION_CODES.includes(name)) return network;
@@ -62,9 +65,12 @@ export function describeFailure(error: SdkError, secrets: readonly string[]): st
   return error.name === "AbortError" ? "timed out" : error.message || (error.code ?? error.name);
 }
 
-/** Some stores repeat the access key, the signature or the session token. */
+/**
+ * Returns the store's error message with secrets redacted. Some stores echo the access key, the signature or the
+ * session token.
+ */
 function storeMessage({ name, message }: SdkError, secrets: readonly string[]): string {
-  // The SDK's placeholders for a body without a message.
+  // The SDK uses these placeholders if the response body has no message.
   if (["", name, "Unknown", "UnknownError"].includes(message)) return "";
   if (message.includes("Deserialization error")) return ": the response is not from an S3 API";
   let text = message;

@@ -1,9 +1,9 @@
 /**
- * Makes one listing in key order from the pages of a store.
+ * Combines the pages of an S3 listing into one listing in key order.
  *
- * Not every store orders its keys. rclone 1.73 lists by modification time, looks `start-after` up in that list, and
- * starts from the beginning if it is not there. So a stored key is never sent as `start-after`, and pages are streamed
- * only from a store that has shown that it compares keys. Any other is read to the end and sorted.
+ * Not every store sorts by key. rclone 1.73 lists by modification time, looks up `start-after` in that list, and starts
+ * from the beginning if the key is not there. So an existing key is never sent as `start-after`, and pages are streamed
+ * only from a store that is proven to compare keys. For any other store, the whole listing is read and sorted.
  */
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { StoredObject } from "./object-store.ts";
@@ -13,7 +13,7 @@ export interface ObjectPage {
   readonly isLast: boolean;
 }
 
-/** `startAfter` is empty to start from the beginning. */
+/** Yields the pages of a listing. An empty `startAfter` starts from the beginning. */
 export type Pages = (folder: string, startAfter: string) => AsyncIterable<ObjectPage>;
 
 export class OrderedListing {
@@ -41,11 +41,11 @@ export class OrderedListing {
     }
   }
 
-  /** Costs an ordered store one request, once. */
+  /** Tests whether the store lists in key order. For a store that does, this costs one extra request in total. */
   async #isOrdered(folder: string, firstPage: readonly StoredObject[]): Promise<boolean> {
     if (firstPage.some(({ key }, i) => i > 0 && firstPage[i - 1]!.key > key)) return false;
     if (this.#comparesKeys) return true;
-    // The last key, because retention is least likely to remove it meanwhile.
+    // Test with the page's last key, because retention is least likely to remove that key meanwhile.
     const marker = justAfter(firstPage.at(-1)!.key);
     for await (const { objects } of this.#pages(folder, marker)) {
       this.#comparesKeys = objects.length > 0 && objects.every(({ key }) => key > marker);
@@ -55,7 +55,7 @@ export class OrderedListing {
   }
 }
 
-/** "!" sorts before every character in an archive's keys. */
+/** Returns a string that sorts directly after `key`. "!" sorts before every character in an archive's keys. */
 function justAfter(key: string): string {
   return `${key}!`;
 }

@@ -1,6 +1,6 @@
 /**
- * An archive in an S3 bucket, through the AWS SDK. Only requests that S3-compatible stores share are used: known
- * lengths and signed payloads, no checksum trailers, no conditional puts and no bulk deletes.
+ * An ObjectStore in an S3 bucket, accessed through the AWS SDK. It uses only requests that S3-compatible stores have in
+ * common: known lengths and signed payloads, and no checksum trailers, conditional puts or bulk deletes.
  */
 import { createHash, getFips } from "node:crypto";
 import type { CompletedPart, ListObjectsV2Output, PutObjectRequest, S3 } from "@aws-sdk/client-s3";
@@ -16,9 +16,9 @@ import { type ObjectPage, OrderedListing } from "./s3-listing.ts";
 const CONNECT_TIMEOUT_MS = 5000;
 
 export interface S3StoreOptions extends BackOffOptions {
-  /** Keys in one page of a listing. */
+  /** The maximum number of keys in one page of a listing. */
   readonly pageKeysMax?: number;
-  /** Hears of each version and delete marker that this client creates in a bucket with versioning. */
+  /** Called for each version and delete marker that this client creates in a bucket with versioning. */
   readonly onVersion?: (version: ObjectVersion) => void;
 }
 
@@ -45,10 +45,11 @@ export class S3Store implements ObjectStore {
     this.#backOff = new BackOff(options);
   }
 
-  /** Loads the SDK. Sends no request. */
+  /** Loads the SDK and creates the store. Sends no request. */
   static async open(location: S3Location, options: S3StoreOptions = {}): Promise<S3Store> {
     const { env } = process;
-    // The SDK has no options for these two. A worker changes only its own copy of the environment.
+    // The SDK offers these two settings only as environment variables. A worker thread changes only its own copy of the
+    // environment.
     if (!location.instanceMetadata) env.AWS_EC2_METADATA_DISABLED = "true";
     env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = "true";
     const endpoint = location.endpoint || env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL;
@@ -60,7 +61,7 @@ export class S3Store implements ObjectStore {
       region: location.region || env.AWS_REGION || env.AWS_DEFAULT_REGION || "us-east-1",
       defaultsMode: "standard",
     } as const;
-    // The SDK calls STS with the agents of the client that looks up the credentials, so that is a client of its own.
+    // Look up credentials with a separate client, because the SDK calls STS with that client's agents.
     const identity = new sdk.S3({ ...common, requestHandler: { ...timeouts, ...agents.credentials } });
     const client = new sdk.S3({
       ...common,
@@ -71,12 +72,12 @@ export class S3Store implements ObjectStore {
       forcePathStyle: location.pathStyle ?? Boolean(endpoint),
       requestChecksumCalculation: "WHEN_REQUIRED",
       responseChecksumValidation: "WHEN_REQUIRED",
-      // For such requests the SDK makes a new agent, which lacks the private CA.
+      // For requests with `Expect: 100-continue`, the SDK creates a new agent, which would lack the private CA.
       expectContinueHeader: false,
       requestHandler: { ...timeouts, ...agents.store },
     });
-    // The SDK names the operation in the query. S3 does not need that, and some stores, such as Google's, can refuse
-    // it.
+    // The SDK adds the operation's name to the query as `x-id`. S3 does not need it, and some stores, such as Google's,
+    // may reject it.
     if (endpoint)
       client.middlewareStack.add(
         (next) => (args) => {
@@ -92,7 +93,8 @@ export class S3Store implements ObjectStore {
     const names = new Set<string>();
     const start = this.#location.prefix + folder;
     for await (const { CommonPrefixes = [], Contents = [] } of this.#pages(folder, { Delimiter: "/" })) {
-      // A store that ignores the delimiter returns the objects instead.
+      // Also derive folders from object keys, because a store that ignores the delimiter returns objects instead of
+      // prefixes.
       for (const path of [
         ...CommonPrefixes.map(({ Prefix }) => `${Prefix}/`),
         ...Contents.map(({ Key = "" }) => Key),
@@ -134,7 +136,8 @@ export class S3Store implements ObjectStore {
         return next.Marker ? this.#client.listObjects(request, options) : this.#client.listObjectsV2(request, options);
       });
       const { NextContinuationToken: token, IsTruncated = Boolean(token), Contents, CommonPrefixes } = page;
-      // A store that knows only the first version of the call gives no token.
+      // A store that supports only version 1 of ListObjects returns no token. Continue from the last key or prefix
+      // instead.
       const position = token || [Contents?.at(-1)?.Key ?? "", CommonPrefixes?.at(-1)?.Prefix ?? ""].sort()[1]!;
       if (IsTruncated && (!position || position === (next.ContinuationToken ?? next.Marker)))
         throw new ToolError(`cannot list ${this.#url(folder)}: the store does not continue a truncated listing`);
@@ -200,7 +203,7 @@ export class S3Store implements ObjectStore {
       );
       this.#reportVersion(key, result);
     } catch (error) {
-      // Unlike S3, some stores report a missing object.
+      // Unlike S3, some stores return an error for deleting a missing object.
       if (!(error instanceof S3Error && ["NoSuchKey", "NotFound"].includes(error.code))) throw error;
     }
   }
@@ -247,7 +250,9 @@ export class S3Store implements ObjectStore {
     return `s3://${this.#location.bucket}/${this.#location.prefix}${key}`;
   }
 
-  /** The SDK has cached the credentials with which it signed. */
+  /**
+   * Returns the secrets to redact from an error. The SDK has cached the credentials that it signed the request with.
+   */
   async #secrets(): Promise<string[]> {
     const found = await this.#client.config.credentials().catch(() => undefined);
     return [found?.accessKeyId, found?.secretAccessKey, found?.sessionToken].flatMap((secret) => secret || []);
@@ -270,13 +275,16 @@ export class S3Store implements ObjectStore {
   }
 }
 
-/** A bucket with Object Lock refuses an upload without a checksum. All stores know MD5, but FIPS mode forbids it. */
+/**
+ * Returns a request body with its checksum, which a bucket with Object Lock requires. All stores support MD5, but FIPS
+ * mode forbids it, so SHA-256 is used there.
+ */
 function payload(Body: Uint8Array): { Body: Uint8Array; ContentMD5?: string; ChecksumSHA256?: string } {
   const digest = (algorithm: string): string => createHash(algorithm).update(Body).digest("base64");
   return getFips() ? { Body, ChecksumSHA256: digest("sha256") } : { Body, ContentMD5: digest("md5") };
 }
 
-/** For a store that ignores Range and sends the whole object. */
+/** Extracts a byte range from the response of a store that ignores `Range` and sends the whole object. */
 async function rangeOf(
   body: AsyncIterable<Uint8Array>,
   { offset, length }: { readonly offset: number; readonly length: number },

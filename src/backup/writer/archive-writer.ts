@@ -1,6 +1,6 @@
 /**
- * Everything that a writer does to an archive. Arguments and results are plain data, so that a member can call it in
- * a worker (`worker-writer.ts`), away from its event loop.
+ * The operations for writing to a backup archive. Arguments and results are plain data, so that a member can run them
+ * in a worker thread (`worker-writer.ts`), off its event loop.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -48,35 +48,41 @@ export interface NewBase extends Position {
 
 export type BaseFacts = Pick<BaseManifest, "revision" | "anchor" | "etcdVersion" | "runMs" | "samples">;
 
-/** The writer takes over the memory of every byte array that it is given. */
+/** Writes to one archive. The writer takes ownership of every byte array that is passed to it. */
 export interface ArchiveWriter {
-  /** Oldest first. */
+  /** Returns the IDs of this cluster's backup histories of one kind, oldest first. */
   histories(clusterId: bigint, kind: HistoryKind): Promise<string[]>;
-  /** Of all histories, oldest first. Empty if the archive has no other history than `unlessOnly`. */
+  /**
+   * Returns the outlines of all backup histories, oldest first. Returns none if `unlessOnly` is the archive's only
+   * history.
+   */
   outlines(unlessOnly?: string): Promise<Outline[]>;
-  /** `name` comes from `newNoteName()`. */
+  /** Stores a lineage note. `name` comes from `newNoteName()`. */
   putNote(history: string, name: string, note: Note): Promise<void>;
-  /** The last segment in key order; with `after`, only if it sorts after that one. */
+  /** Returns the last segment in key order. With `after`, returns undefined unless a segment sorts after that one. */
   newestSegment(history: string, after?: SegmentName): Promise<SegmentName | undefined>;
   newestBase(history: string): Promise<BaseManifest | undefined>;
-  /** The last hole that a lost object has left in the log after this base. */
+  /** Returns the last gap that a lost object has left in the archived log after this base. */
   lastLoss(history: string, base: Position): Promise<{ index: number; problem: string } | undefined>;
-  /** The running time that the segment at this position records, or else the newest base; 0 if neither does. */
+  /**
+   * Returns the `runMs` (how long the backup history has been written to) of the segment at this position, or else of
+   * the newest base. 0 if neither records it.
+   */
   runMsAt(history: string, position: Position): Promise<number>;
-  /** Whether the segment at this position or the newest base is encrypted. */
+  /** True if the segment at this position or the newest base is encrypted. */
   isEncryptedAt(history: string, position: Position): Promise<boolean>;
   /**
-   * Whether this base, or a segment that is replayed onto it, is not known to be encrypted to exactly this writer's
-   * recipients. False if the writer has none.
+   * True unless this base and all segments after it are known to be encrypted to exactly this writer's recipients.
+   * False if the writer has no recipients.
    */
   hasOtherRecipients(history: string, base: BaseManifest): Promise<boolean>;
   putSegment(history: string, segment: NewSegment, entries: Uint8Array): Promise<void>;
-  /** One base is written at a time. */
+  /** Starts uploading a base snapshot. Only one base can be in progress at a time. */
   beginBase(history: string, base: NewBase): Promise<void>;
-  /** Takes the next chunk of the database file. The snapshot's checksum is added by the writer. */
+  /** Appends the next chunk of the database file. The writer adds the snapshot's checksum itself. */
   appendBase(chunk: Uint8Array): Promise<void>;
   finishBase(facts: BaseFacts): Promise<BaseManifest>;
-  /** Does nothing unless a base is unfinished. */
+  /** Aborts the base that is in progress. Does nothing if there is none. */
   abortBase(): Promise<void>;
   expire(history: string, cutoffMs: number, window?: RetentionWindow): Promise<Expiry>;
   merge(request: MergeRequest): Promise<MergeResult>;
@@ -137,7 +143,7 @@ export class StoreWriter implements ArchiveWriter {
       await this.#yieldTurn();
     }
     if (coverage.losses([base], base.index).length === 0) return undefined;
-    // Another shipper may have added a base and applied retention meanwhile.
+    // Check again with the current bases: another member may have added a base and applied retention meanwhile.
     const { bases, floor } = await this.#archive.bases(history);
     const firstIndex = Math.max(base.index, floor.index);
     return coverage.losses(bases, firstIndex).findLast(({ index }) => index > firstIndex);
@@ -156,7 +162,8 @@ export class StoreWriter implements ArchiveWriter {
     const own = this.#encrypter?.recipientsDigest;
     if (own === undefined) return false;
     if (base.recipientsDigest !== own) return true;
-    // A process never changes its recipients, so its smallest segment stands for all. Replay skips heartbeats.
+    // A process never changes its recipients, so checking its smallest segment is enough. Empty segments are skipped,
+    // because replay does not read them.
     const samples = new Map<string, StoredSegment>();
     for await (const segment of this.#archive.segments(history, base)) {
       await this.#yieldTurn();
@@ -168,7 +175,7 @@ export class StoreWriter implements ArchiveWriter {
     for (const sample of samples.values()) {
       const segments = await orObjectError(this.#archive.readSegments(sample));
       if (segments instanceof VanishedError) return await this.hasOtherRecipients(history, base);
-      // A damaged segment proves nothing, and needs a new base as well.
+      // A damaged segment also counts: its recipients are unknown, and the damage calls for a new base anyway.
       if (segments instanceof ObjectError || segments.some(({ header }) => header.recipientsDigest !== own))
         return true;
     }

@@ -1,4 +1,7 @@
-/** Streams a database into a base: SHA-256 trailer, gzip, age, equal parts. At most one part is held in memory. */
+/**
+ * Uploads a database as a base snapshot. It appends the SHA-256, compresses with gzip, encrypts with age, and uploads
+ * in equal parts. At most one part is held in memory.
+ */
 import { createHash, type Hash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { concatBytes, totalLength } from "../../base/bytes.ts";
@@ -6,10 +9,10 @@ import type { ArchiveEncrypter } from "../archive/encryption.ts";
 import type { Upload } from "../store/object-store.ts";
 
 const PART_BYTES_MIN = 8 << 20;
-/** S3 allows 10,000. The rest is a margin for data that does not compress. */
+/** S3 allows 10,000 parts. The remainder is a margin for data that does not compress. */
 const PARTS_MAX = 9000;
 
-/** The fastest level: a member compresses while it serves. */
+/** Compresses at the fastest gzip level, because the member is serving clients at the same time. */
 export function compress(bytes: Uint8Array): Uint8Array {
   return gzipSync(bytes, { level: 1 });
 }
@@ -31,7 +34,7 @@ export class BaseUpload {
     if (encrypter === undefined) return;
     const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
     this.#encryption = { input: writable.getWriter(), ended: this.#collect(encrypter.encrypt(readable)) };
-    // finish() reports it.
+    // `finish()` rethrows the error.
     this.#encryption.ended.catch(() => undefined);
   }
 
@@ -45,7 +48,7 @@ export class BaseUpload {
     while (totalLength(this.#unsent) >= this.#partBytes) await this.#sendPart();
   }
 
-  /** Returns the size and hash of the stored object. */
+  /** Completes the upload, and returns the size and hash of the stored object. */
   async finish(): Promise<{ readonly bytes: number; readonly sha256: string }> {
     await this.#write(this.#databaseHash.digest());
     await this.#encryption?.input.close();
@@ -59,7 +62,10 @@ export class BaseUpload {
     return this.#upload.abort();
   }
 
-  /** Each chunk is a gzip member of its own. Their concatenation is a gzip file (RFC 1952, section 2.2). */
+  /**
+   * Each chunk is compressed as a separate gzip member. Their concatenation is a valid gzip file (RFC 1952, section
+   * 2.2).
+   */
   async #write(chunk: Uint8Array): Promise<void> {
     if (this.#encryption === undefined) this.#unsent.push(compress(chunk));
     else await this.#encryption.input.write(compress(chunk));

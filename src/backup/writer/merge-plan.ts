@@ -1,9 +1,9 @@
 /**
- * Chooses the segments to merge, from their names. Pure.
+ * Chooses which archive segments to merge, based only on their names. These functions are pure.
  *
- * A segment is merged only if it plainly continues the object before it. So the first segment after a gap, a change of
- * writer, a first base or a step of the clock stays, as does the announcement of an outage, and the names go on
- * showing the same restorable periods.
+ * A segment is merged only if it directly continues the object before it. So the first segment after a gap, a change of
+ * writer, a first base or a clock step is never merged, and neither is the marker of a standby's outage. The remaining
+ * names therefore show the same restorable periods.
  */
 import type { StoredSegment } from "../archive/merged-segment.ts";
 import { announcesOutage, comparePositions, isMerged, type Position, shipperOf } from "../archive/object-names.ts";
@@ -14,14 +14,14 @@ export interface MergeLimits {
 }
 
 export interface MergePlan {
-  /** Merged segments whose parts may not all have been removed. */
+  /** Merged segments whose original parts may not all have been removed yet. */
   readonly unfinished: readonly { readonly merged: StoredSegment; readonly leftovers: readonly StoredSegment[] }[];
   readonly groups: readonly (readonly StoredSegment[])[];
-  /** Where the next listing starts. */
+  /** The position at which the next pass starts listing. */
   readonly next: Position | undefined;
 }
 
-/** `names` are consecutive in the log's listing. The last `spared` ones are not merged. */
+/** Plans the merges. `names` must be consecutive in the log's listing. The last `spared` segments are not merged. */
 export function planMerges(names: readonly StoredSegment[], limits: MergeLimits, spared: number): MergePlan {
   const plain = names.filter((name) => !isMerged(name));
   const unfinished = names

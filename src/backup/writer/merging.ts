@@ -1,6 +1,7 @@
 /**
- * Merges segments. A segment is removed only after it was read back from a merged one, and merging never removes a
- * merged segment. So neither a crash nor a second member that merges at the same time can lose an entry.
+ * Merges small archive segments into larger objects. A segment is removed only after it has been read back from a
+ * merged segment, and merging never removes a merged segment. So neither a crash nor another member that merges at the
+ * same time can lose an entry.
  */
 import { type Archive, orObjectError, VanishedError } from "../archive/archive.ts";
 import { ObjectError } from "../archive/envelope.ts";
@@ -9,24 +10,30 @@ import { isMerged, mergedWriterId, type Position, segmentKey } from "../archive/
 import { prefetched } from "../store/object-store.ts";
 import { type MergeLimits, planMerges } from "./merge-plan.ts";
 
-/** Bounds one pass over a long unmerged log. The parts of so many merged segments are removed concurrently. */
+/**
+ * The maximum number of merged segments per batch, which bounds one pass over a long unmerged log. The parts of a
+ * batch's groups are removed concurrently.
+ */
 const GROUPS_MAX = 8;
-/** The newest segments, which members poll and most restores read, stay: this share of a full merged segment. */
+/**
+ * The newest segments are not merged, because members poll them and most restores read them. Their number is this
+ * fraction of `segmentsMax`.
+ */
 const SPARED_SHARE = 0.2;
 
 export interface MergeRequest extends MergeLimits {
   readonly history: string;
-  /** Of the process that merges. */
+  /** The writer ID of the merging process. */
   readonly writer: string;
-  /** From the previous pass. Undefined starts at the beginning. */
+  /** The `next` position of the previous pass. Undefined starts at the beginning. */
   readonly from?: Position | undefined;
 }
 
 export interface MergeResult {
   readonly removedSegments: number;
-  /** Damaged objects. They stay as they are. */
+  /** The error messages of damaged objects. Those objects are left unchanged. */
   readonly problems: readonly string[];
-  /** The last entry in a damaged object, or 0. */
+  /** The highest Raft index in any damaged object, or 0. */
   readonly damagedIndex: number;
   readonly next: Position;
   readonly hasMore: boolean;
@@ -40,21 +47,22 @@ export class MergePass {
   #removedSegments = 0;
   #damagedIndex = 0;
 
-  /** `yieldTurn` lets uploads go between the operations of a synchronous store. */
+  /** `yieldTurn` yields to the event loop, so that uploads can run between the operations of a synchronous store. */
   constructor(archive: Archive, request: MergeRequest, yieldTurn: () => Promise<void>) {
     this.#archive = archive;
     this.#request = request;
     this.#yieldTurn = yieldTurn;
   }
 
-  /** Rejects if the store fails. The same request then finishes the work. */
+  /** Runs one pass. Rejects if the store fails; repeating the request then finishes the work. */
   async run(): Promise<MergeResult> {
     const { history, segmentsMax } = this.#request;
     const from = this.#request.from ?? (await this.#archive.baseFiles(history)).floor;
     const { names, hasMore } = await this.#list(from);
-    // The last names of a partial listing may be parts of a merged segment beyond it.
+    // If the listing was cut off, spare more segments: the last ones may be parts of a merged segment that was not
+    // listed.
     const plan = planMerges(names, this.#request, hasMore ? segmentsMax : Math.ceil(segmentsMax * SPARED_SHARE));
-    // First, so that a store that refuses removals does not fill with copies.
+    // Remove leftovers first, so that a store that rejects deletions does not fill up with merged copies.
     for (const { merged, leftovers } of plan.unfinished) await this.#remove(await this.#heldBy(merged, leftovers));
     for (let at = 0; at < plan.groups.length; at += GROUPS_MAX) {
       const copied: StoredSegment[][] = [];
@@ -84,12 +92,12 @@ export class MergePass {
     return { names, hasMore: false };
   }
 
-  /** Merges the intact stretches of a group, and returns the segments that may now be removed. */
+  /** Merges each run of intact segments in a group, and returns the segments that are now safe to remove. */
   async #copy(group: readonly StoredSegment[]): Promise<StoredSegment[]> {
     const stretches: SealedSegment[][] = [[]];
     const read = async (stored: StoredSegment) => ({ stored, part: await orObjectError(this.#readIntact(stored)) });
     for await (const { stored, part } of prefetched(group, read)) {
-      // Another member merges here, or retention has come this far.
+      // Skip the group: another member is merging it, or retention has expired it.
       if (part instanceof VanishedError) return [];
       if (part instanceof ObjectError) {
         this.#noteDamage(stored, part);
@@ -124,7 +132,7 @@ export class MergePass {
     return { ...name, key, bytes: sealed.length };
   }
 
-  /** The candidates of which the store returns an intact copy within `merged`. */
+  /** Reads `merged` back from the store, and returns the candidates of which it contains an intact copy. */
   async #heldBy(merged: StoredSegment, candidates: readonly StoredSegment[]): Promise<StoredSegment[]> {
     const parts = await orObjectError(this.#archive.read(merged).then((bytes) => unsealSegments(merged, bytes)));
     if (parts instanceof ObjectError) {
@@ -135,7 +143,10 @@ export class MergePass {
     return candidates.filter(({ key }) => keys.has(key));
   }
 
-  /** Newest first and one by one: earlier releases would take a hole among the parts for a time without writes. */
+  /**
+   * Removes the parts one by one, newest first. Earlier releases would mistake a gap between the parts for a time
+   * without writes.
+   */
   async #remove(parts: readonly StoredSegment[]): Promise<void> {
     for (const { key } of parts.toReversed()) {
       await this.#archive.store.remove(key);

@@ -1,8 +1,9 @@
 /**
- * Removes what is older than the retention window from one history. The newest good base before the window stays, with
- * everything after it. A marker is written first, so an interrupted removal never looks like lost objects.
+ * Removes the objects that are older than the retention window from one backup history. The newest intact base before
+ * the window is kept, with everything after it. An expiry marker is written first, so an interrupted removal never
+ * looks like lost objects.
  *
- * One reading of the wall clock removes nothing: a base must also be old by evidence that a jump cannot fake.
+ * The wall clock alone never causes a removal. A base must also be old by a measure that a clock jump cannot fake.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { type Archive, orObjectError } from "../archive/archive.ts";
@@ -20,22 +21,28 @@ import { PARTIAL_SUFFIX, prefetched, type StoredObject } from "../store/object-s
 
 export interface Expiry {
   readonly removedObjects: number;
-  /** Damaged bases that were found on the way. */
+  /** The error messages of the damaged bases that were found. */
   readonly problems: readonly string[];
 }
 
 export interface RetentionWindow {
   readonly retentionMs: number;
-  /** The history's running time now. Scheduled snapshots have none. */
+  /** How long the backup history has been written to so far, by monotonic clocks. Undefined for scheduled snapshots. */
   readonly runMs?: number | undefined;
 }
 
-/** The least age of each base, by the running time. A base without one is as young as the next that has one. */
+/**
+ * Returns a lower bound on each base's age, from the recorded `runMs`. A base without `runMs` gets the age of the next
+ * base that has it.
+ */
 function agesByRunningTime(bases: readonly BaseManifest[], runMs: number): number[] {
   return bases.map((_, i) => runMs - (bases.slice(i).find((base) => base.runMs !== undefined)?.runMs ?? runMs));
 }
 
-/** The least age of each snapshot, by the intervals since. None counts for more than their median. */
+/**
+ * Returns a lower bound on each snapshot's age: the sum of the intervals between the later snapshots, each capped at
+ * the median interval.
+ */
 function agesBySpacing(bases: readonly BaseManifest[]): number[] {
   const intervals = bases.slice(1).map(({ timeMs }, i) => Math.max(0, timeMs - bases[i]!.timeMs));
   const medianMs = intervals.toSorted((a, b) => a - b)[(intervals.length - 1) >> 1] ?? 0;

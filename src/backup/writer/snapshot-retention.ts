@@ -1,16 +1,19 @@
-/** Keeps scheduled snapshots by age, by count, or both. A snapshot stays if either rule keeps it. */
+/** Applies retention to scheduled snapshots: by age, by count, or both. A snapshot is kept if either rule keeps it. */
 import type { Archive } from "../archive/archive.ts";
 import { sharesNoRevision } from "../lineage/samples.ts";
 import type { ArchiveWriter } from "./archive-writer.ts";
 import type { Expiry } from "./retention.ts";
 
-/** The count alone removes nothing while a snapshot may be the last one before an empty restart. */
+/**
+ * The retention time that applies despite --keep while a snapshot may be the last one from before the cluster lost its
+ * data.
+ */
 const UNPROVEN_RETENTION_MS = 7 * 24 * 3_600_000;
 
 export interface SnapshotPolicy {
-  /** 0: only the age counts. */
+  /** The number of snapshots to keep. 0 means that only the age limit applies. */
   readonly keep: number;
-  /** 0 keeps all. Undefined: only the count does. */
+  /** How long to keep snapshots. 0 keeps all of them. Undefined means that only the count applies. */
   readonly retentionMs: number | undefined;
 }
 
@@ -24,7 +27,8 @@ export async function expireSnapshots(
   const unproven =
     retentionMs === undefined ? bases.findLast((base, i) => sharesNoRevision(base, bases[i + 1]?.samples)) : undefined;
   const windowMs = unproven === undefined ? (retentionMs ?? 0) : UNPROVEN_RETENTION_MS;
-  // Expiry keeps one intact snapshot at or before the cutoff. The others must be after it, whatever the clock did.
+  // Expiry keeps one intact snapshot at or before the cutoff. So the cutoff must precede the newest `keep - 1`
+  // snapshots, even if the clock has jumped.
   const newest = keep > 1 ? bases.slice(1 - keep) : [];
   const cutoffMs = newest.reduce((least, { timeMs }) => Math.min(least, timeMs - 1), nowMs - windowMs);
   const expiry = await writer.expire(history, cutoffMs, { retentionMs: windowMs });

@@ -1,4 +1,4 @@
-/** Adds a snapshot that a client has fetched to an archive, as a base without a log. */
+/** Adds a snapshot that a client has downloaded to a backup archive, as a base without log segments. */
 import { loadConsistentIndex } from "../../core/apply/consistent-index.ts";
 import type { BackendReader } from "../../core/mvcc/backend.ts";
 import { readCompactionMarks } from "../../core/mvcc/compaction-marks.ts";
@@ -18,7 +18,7 @@ import { contradicts, takeSamples } from "../lineage/samples.ts";
 import type { ArchiveWriter } from "./archive-writer.ts";
 
 export interface FetchedSnapshot {
-  /** The database file, without the checksum. */
+  /** The path of the database file, which has no trailing checksum. */
   readonly path: string;
   readonly timeMs: number;
   readonly clusterId: bigint;
@@ -26,7 +26,7 @@ export interface FetchedSnapshot {
   readonly etcdVersion: string;
 }
 
-/** Checks every page of the database before it uploads anything. */
+/** Verifies every page of the database, and then uploads it. */
 export async function uploadSnapshot(
   environment: ToolEnvironment,
   writer: ArchiveWriter,
@@ -58,7 +58,7 @@ async function inspect(
   writer: ArchiveWriter,
   { path, timeMs, clusterId }: FetchedSnapshot,
 ): Promise<{ point: Point; samples: Samples; history: string }> {
-  // Without makeRoomForKeys, which would restart the program.
+  // Pass an environment without `makeRoomForKeys`, which would restart the program with a larger heap.
   const { revision } = await snapshotStatus({ fileSystem, clock, logger, resolve }, path);
   const bolt = await OfflineBolt.open({ fileSystem, clock, path, lock: false });
   return await withClosing(bolt, async () => {
@@ -69,14 +69,18 @@ async function inspect(
       revision: Math.max(1, revision, scheduled, finished),
     };
     const continued = await continuedHistory(writer, clusterId, point, bolt.reader);
-    // Names sort by index and then by time. One before the last could count as expired as soon as it is written.
+    // Names sort by index and then by time. A snapshot that sorted before the previous one could count as expired as
+    // soon as it is written.
     if (continued?.last.index === point.index) point.timeMs = Math.max(timeMs, continued.last.timeMs + 1);
     const history = continued?.history ?? (await newHistory(writer, clusterId, point));
     return { point, samples: takeSamples(bolt.reader, point.revision), history };
   });
 }
 
-/** A cluster that went back, or has other data, was restored or rebuilt. Its snapshots must not expire the old ones. */
+/**
+ * Returns the backup history that this snapshot continues, if any. A cluster with a lower revision or different data
+ * was restored or rebuilt. It gets a new history, so that its snapshots do not expire the old ones.
+ */
 async function continuedHistory(
   writer: ArchiveWriter,
   clusterId: bigint,

@@ -1,4 +1,4 @@
-/** An ArchiveWriter that runs in a worker thread. A worker that dies is replaced at the next call. */
+/** An ArchiveWriter that runs in a worker thread. If the worker dies, the next call starts a new one. */
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { ToolError } from "../../base/errors/tool-error.ts";
@@ -6,10 +6,13 @@ import type { WorkerWarning } from "../../io/node/worker-warnings.ts";
 import type { ArchiveWriter } from "./archive-writer.ts";
 import type { WorkerCall, WorkerReply, WriterSettings } from "./worker.ts";
 
-/** The worker's bundle: a file in dist/, and the name of an asset in a single executable. */
+/** The name of the worker's bundle: a file in dist/, or an asset in the single executable. */
 const BUNDLE = "backup-worker.js";
 
-/** Rejects with ToolError if the URL, the CA file or a recipient is invalid. Sends nothing to the store. */
+/**
+ * Starts the worker. Rejects with ToolError if the URL, the CA file or a recipient is invalid. Sends no request to the
+ * store.
+ */
 export async function startWorkerWriter(settings: WriterSettings): Promise<ArchiveWriter> {
   const thread = new WriterThread(settings);
   try {
@@ -39,7 +42,7 @@ export async function startWorkerWriter(settings: WriterSettings): Promise<Archi
   };
 }
 
-/** One call in a worker of its own, which `signal` ends early. Rejects with ToolError. */
+/** Runs one call in a new worker thread, which `signal` terminates early. Rejects with ToolError. */
 export async function callWorker<T>(
   url: string,
   method: WorkerCall["method"],
@@ -83,7 +86,7 @@ export class WriterThread {
     });
   }
 
-  /** Does not wait for the thread, which may hang in a file system call. */
+  /** Terminates the worker without waiting for it, because it may hang in a file system call. */
   close(): Promise<void> {
     this.#isClosed = true;
     void this.#worker?.terminate();
@@ -119,15 +122,15 @@ export class WriterThread {
   }
 }
 
-/** A CommonJS script that runs `worker.ts`: in a single executable, from the sources, or from the package. */
+/** Returns a CommonJS script that runs `worker.ts`, whether from the single executable, the sources or the package. */
 function workerSource(): string {
   const sea = process.getBuiltinModule("node:sea");
   if (sea.isSea()) return sea.getAsset(BUNDLE, "utf8");
   const here = fileURLToPath(import.meta.url);
-  // Compiled file by file, as the tests are.
+  // The sources were compiled file by file rather than bundled, as for the tests.
   if (here.endsWith("worker-writer.js"))
     return `import(${JSON.stringify(import.meta.url.replace(/worker-writer\.js$/, "worker.js"))});`;
-  // Not imported, because webpack removes an imported createRequire().
+  // `createRequire` is not imported, because webpack would remove an imported `createRequire()`.
   const modules = process.getBuiltinModule("node:module").createRequire(here);
   const names = here.endsWith(".ts") ? ["tsx/cjs", "./worker.ts"] : [`../${BUNDLE}`];
   return names.map((name) => `require(${JSON.stringify(modules.resolve(name))});`).join("");

@@ -18,7 +18,7 @@ export interface WriterSettings {
 
 export interface WorkerCall {
   readonly id: number;
-  /** `open` only checks the settings. */
+  /** The method to call. `open` only validates the settings. */
   readonly method: keyof ArchiveWriter | "open" | "firstStart" | "snapshotStart" | "repair";
   readonly args: readonly unknown[];
 }
@@ -32,7 +32,8 @@ export interface WorkerReply {
 let opening: Promise<ArchiveWriter> | undefined;
 
 async function open({ url, recipients }: WriterSettings): Promise<ArchiveWriter> {
-  // A member tries again by itself, and must learn of a failure in time to hand the shipping over.
+  // Use no long retries. The member retries by itself, and must see a failure in time to let another member take over
+  // the backup.
   return new StoreWriter(await openStore(url, { patienceMs: 0 }), await loadEncrypter(recipients), setImmediate);
 }
 

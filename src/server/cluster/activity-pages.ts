@@ -1,6 +1,7 @@
 /**
- * `GET /etcd-ts/activity`. On a peer port it has the member's own report. On a client port it also has those of its
- * peers, which it asks at that moment: the caller may lack a peer certificate, and their client ports may be closed.
+ * Serves `GET /etcd-ts/activity`. On a peer port, the page has this member's report. On a client port, it also has the
+ * reports of all peers, fetched for that request, because the caller may lack a peer certificate and the peers' client
+ * ports may be closed.
  */
 import { readFileSync } from "node:fs";
 import { idHex, utf8Text } from "../../base/bytes.ts";
@@ -32,9 +33,9 @@ import { peerDialer } from "./peers.ts";
 /** The parts of a running member that the activity pages report on. */
 type ReportingMember = Pick<Member, "clusterId" | "memberId" | "config" | "state" | "leader">;
 
-/** Below the dial timeout of doctor, which waits for the whole page. */
+/** Shorter than the dial timeout of `etcdctl doctor`, which waits for the whole page. */
 const PEER_TIMEOUT_MS = 1200;
-/** A starting member's peer port is closed for a moment between two of its listeners. */
+/** The delay before a second dial. A starting member closes its peer port briefly when it switches listeners. */
 const REDIAL_MS = 100;
 const NAMED_ENTRY = /entry "(?:[^"\\]|\\.)*" cannot be read[^;]*/g;
 const PAGE_BYTES_MAX = 64 * 1024;
@@ -46,13 +47,13 @@ export interface Run {
 }
 
 export class ActivityPages {
-  /** Undefined while no member runs. */
+  /** The running member and its peer network. Undefined while no member runs. */
   run: Run | undefined;
   readonly #config: ServerConfig;
   readonly #outside: Outside;
   readonly #board: ActivityBoard;
   readonly #tls: ServerTls;
-  /** Requests that overlap share one round. */
+  /** The pending fetch of the peers' reports. Concurrent requests share it. */
   #round: Promise<ActivityReport[]> | undefined;
 
   constructor(config: ServerConfig, outside: Outside, parts: { board: ActivityBoard; tls: ServerTls }) {
@@ -98,7 +99,10 @@ export class ActivityPages {
     exchange.respond(200, headers, JSON.stringify({ members: [own, ...peers] }));
   }
 
-  /** The page needs no login, and an obstacle may quote a URL with a password, or a damaged entry such as a user. */
+  /**
+   * Returns the activity with secrets removed and cluster facts added. The page needs no login, and the `obstacle` text
+   * may quote a URL with a password, or a damaged database entry such as a user.
+   */
   #published(activity: Activity): Activity {
     const member = this.run?.member;
     const listed = parseUrlsMap(this.#config.initialCluster);
@@ -110,13 +114,14 @@ export class ActivityPages {
     };
   }
 
-  /** Never rejects. */
+  /** Fetches the activity reports of all reachable peers. Never rejects. */
   async #askPeers(): Promise<ActivityReport[]> {
     if (this.run === undefined) return [];
     const { member, network } = this.run;
     const members = member.state.cluster.members();
     const others = members.filter(({ id }) => id !== member.memberId);
-    // A member that replaces itself is not listed between its removal and its addition.
+    // Also query the URLs of removed members: a member that replaces itself is unlisted between its removal and its
+    // re-addition.
     const former = network.formerUrls().filter((url) => !members.some(({ peerURLs }) => peerURLs.includes(url)));
     const dialer = peerDialer(member.config, { ...this.#outside, logger: SILENT_LOGGER }, () => ({
       ...this.#tls.dialPeers(),
@@ -125,7 +130,7 @@ export class ActivityPages {
     const ask = async (url: string): Promise<ActivityReport[]> => {
       const report = await this.#ask(dialer, url);
       if (report === undefined || (former.includes(url) && report.servingSeconds !== undefined)) return [];
-      // The member list has this URL, whatever the peer's flags say.
+      // Include the URL from the member list, even if the peer's flags advertise other URLs.
       return [{ ...report, peerUrls: [...new Set([url, ...report.peerUrls])] }];
     };
     const reports = await Promise.all([...others.flatMap(({ peerURLs }) => peerURLs), ...former].map(ask));

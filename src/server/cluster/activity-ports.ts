@@ -1,9 +1,10 @@
 /**
- * Serves the activity page on the ports of a member that does not serve yet. Every other connection waits or fails
- * there as `starting-ports.ts` says.
+ * Serves the activity page (`activity-pages.ts`) on the ports of a member that is still starting. All other connections
+ * wait or fail, as described in `starting-ports.ts`.
  *
- * Client ports that a start has closed stay closed while a peer runs: clients and load balancers go to that peer, and
- * so does doctor. If none runs, nobody else can say what this member is doing, so they open for the page alone.
+ * If the start has closed the client ports, they stay closed while a peer is running, so that clients, load balancers
+ * and `etcdctl doctor` use that peer. If no peer is running, only this member can report what it is doing, so the
+ * client ports reopen for the activity page only.
  */
 import type { Socket } from "node:net";
 import { AccessControl } from "../../api/http/access-control.ts";
@@ -24,7 +25,10 @@ import { ActivityPages, type Run } from "./activity-pages.ts";
 import { closePorts, ListenError, type ReservedPorts, reservePorts } from "./listeners.ts";
 
 const CHECK_MS = 250;
-/** Running members dial a missing peer every 100 ms. */
+/**
+ * After this long without a dial from a peer, no peer is assumed to run. Running members dial a missing peer every 100
+ * ms.
+ */
 const QUIET_MS = 1500;
 const CONNECTIONS_MAX = 256;
 const TLS_HANDSHAKE = 0x16;
@@ -32,7 +36,7 @@ const TLS_HANDSHAKE = 0x16;
 interface Parts {
   readonly board: ActivityBoard;
   readonly tls: ServerTls;
-  /** The ports that the start holds at the moment. */
+  /** Returns the ports that are currently reserved for the starting member. */
   readonly reserved: () => ReservedPorts | undefined;
 }
 
@@ -41,7 +45,7 @@ export class ActivityPorts {
   readonly #config: ServerConfig;
   readonly #outside: Outside;
   readonly #parts: Parts;
-  /** By listener address. Made for the first request. */
+  /** The transport for each listener address, created on the first request. */
   readonly #transports: Map<string, { readonly transport: Transport; readonly accept: (socket: Socket) => void }>;
   #timer: Timer | undefined;
   #opened: Promise<ReservedPorts | undefined> | undefined;
@@ -57,7 +61,7 @@ export class ActivityPorts {
     this.#peerSeenMs = 0;
   }
 
-  /** Makes reserved ports serve the page, and watches the start until {@link stop}. */
+  /** Serves the activity page on the reserved ports, and monitors the starting member until {@link stop} is called. */
   attach(ports: ReservedPorts): ReservedPorts {
     if (this.#timer === undefined) {
       this.notePeer();
@@ -67,12 +71,12 @@ export class ActivityPorts {
     return this.#divert(ports);
   }
 
-  /** A running peer has dialed this member. */
+  /** Records that a peer is running, as when it has dialed this member. */
   notePeer(): void {
     this.#peerSeenMs = this.#outside.clock.now();
   }
 
-  /** Resolves when the client ports are free for the member's own listeners. */
+  /** Stops serving the page. Resolves when the client ports are free for the member's own listeners. */
   async stop(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -114,7 +118,7 @@ export class ActivityPorts {
     const held = reserved();
     if (run !== undefined) board.lackLeader(leaderlessReason(run));
     const hasWaitingPeer = listenPeerUrls.some(({ host }) => held?.get(host)?.hasWaiting === true);
-    // A member that joins has found a cluster, which does not dial it while it is not listed.
+    // A joining member has found a running cluster, even though that cluster does not dial an unlisted member.
     if (hasWaitingPeer || board.kind === "joining" || (run !== undefined && run.member.leader !== NONE))
       this.notePeer();
     const holdsClients = [...listenClientUrls, ...listenClientHttpUrls].some(({ host }) => held?.has(host) === true);
@@ -122,7 +126,10 @@ export class ActivityPorts {
     else this.#opened ??= this.#openClientPorts();
   }
 
-  /** Undefined if another process has taken one meanwhile. The member reports that when it needs the port. */
+  /**
+   * Reopens the client ports. Resolves to undefined if another process has taken one of them; the member reports that
+   * error when it needs the port.
+   */
   async #openClientPorts(): Promise<ReservedPorts | undefined> {
     const onlyClients = { ...this.#config, listenPeerUrls: [], listenMetricsUrls: [] };
     try {

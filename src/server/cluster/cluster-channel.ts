@@ -1,4 +1,4 @@
-/** The dial and login by which a member becomes a client: of a discovery service, or of the cluster that it joins. */
+/** Dials and logs in when a member acts as a client, either of a discovery service or of the cluster that it joins. */
 import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { joinHostPort } from "../../base/go/go-address.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -14,21 +14,24 @@ import type { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import { TlsSettingsError } from "../../tls/tls-settings.ts";
 
 export interface ClusterTls {
-  /** What the endpoint's scheme demands. */
+  /** Whether the endpoint's URL scheme requires TLS, forbids it, or allows both. */
   readonly use: EndpointAddress["tls"];
-  /** Use TLS also where the scheme leaves it open. */
+  /** True to use TLS if the URL scheme allows both TLS and plain text. */
   readonly isPreferred: boolean;
   readonly flags: Omit<ClientTlsFlags, "serverName">;
   readonly secondOpinions: SecondOpinionPolicy | undefined;
-  /** The error message for unusable TLS files. */
+  /** Builds the error message for unusable TLS files. */
   readonly refusal: (reason: string) => string;
-  /** The flags to name when the dial fails. Default: those of --join. */
+  /** The flags that the error message names when the dial fails. Defaults to --join and the --join-* flags. */
   readonly hop?: Hop;
 }
 
 const JOIN_HOP = memberAsClient({ address: "--join (or its --advertise-client-urls)", prefix: "--join-" });
 
-/** Rejects with GrpcError, or with BootstrapError for unusable TLS files, which no retry would fix. */
+/**
+ * Connects to one endpoint. Rejects with GrpcError, or with BootstrapError for unusable TLS files, which no retry would
+ * fix.
+ */
 export async function dialCluster(options: Omit<ChannelOptions, "tls">, tls: ClusterTls): Promise<GrpcChannel> {
   const loaded = tls.use === "always" || tls.isPreferred ? loadTls(tls, options.clock) : undefined;
   const secure = tls.use === "never" ? undefined : loaded;
@@ -55,7 +58,10 @@ function loadTls({ flags, secondOpinions, refusal }: ClusterTls, clock: Clock): 
   }
 }
 
-/** Later calls on `channel` carry the user's token, unless authentication is off. Rejects with GrpcError. */
+/**
+ * Logs in, so that later calls on `channel` carry the user's token. Succeeds without a token if authentication is off.
+ * Rejects with GrpcError.
+ */
 export async function logIn(channel: GrpcChannel, user: AuthenticateRequest, timeoutMs: number): Promise<void> {
   try {
     const response = await channel.unary(AuthService.authenticate.path, AuthenticateRequest.encode(user), {

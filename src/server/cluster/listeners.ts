@@ -1,6 +1,6 @@
 /**
- * The listeners of a server: clients (gRPC and plain HTTP on one port), peers, metrics. Which address speaks TLS
- * follows from its URL's scheme, as in etcd (server/embed/serve.go, etcd.go).
+ * Opens a server's listeners: for clients (gRPC and plain HTTP on one port), for peers and for metrics. As in etcd, a
+ * URL's scheme determines whether its listener uses TLS (server/embed/serve.go, etcd.go).
  */
 import { once } from "node:events";
 import { joinHostPort } from "../../base/go/go-address.ts";
@@ -19,15 +19,13 @@ import {
 import type { ListenerTls } from "../../net/transport/socket/tls-context.ts";
 import type { ServerConfig } from "../config/config.ts";
 
-/**
- * Descriptors that clients do not get: for the log, the database, snapshots and peers (etcd: reservedInternalFDNum).
- */
+/** File descriptors reserved for the WAL, the database, snapshots and peers (etcd: reservedInternalFDNum). */
 const RESERVED_DESCRIPTORS = 150;
 
 /**
- * How many connections clients may have open under the process's limit of descriptors (0: unknown). With one more file
- * that cannot be opened a member cannot write its log, and would have to stop. Throws ListenError when nothing is left
- * for clients.
+ * Returns the maximum number of client connections for the process's file descriptor limit (0 if unknown). Clients must
+ * not use up all descriptors: a member that cannot open a WAL file has to stop. Throws ListenError if the limit leaves
+ * none for clients.
  */
 export function clientConnectionsMax(descriptorLimit: number): number {
   if (descriptorLimit === 0) return Number.POSITIVE_INFINITY;
@@ -37,7 +35,7 @@ export function clientConnectionsMax(descriptorLimit: number): number {
   );
 }
 
-/** An address could not be opened. The message is etcd's: what, where, why. */
+/** A listener could not be opened. The message has etcd's format: operation, address and cause. */
 export class ListenError extends Error {
   override readonly name = "ListenError";
   readonly #url: GoUrl | undefined;
@@ -52,20 +50,20 @@ export class ListenError extends Error {
   }
 }
 
-/** An opened URL. */
+/** The listener that was opened for one URL. */
 export interface Listening {
   readonly isSecure: boolean;
   /**
-   * That of the listener, as the log names it: `127.0.0.1:2379` for `http://localhost:2379`, or the path of a socket.
+   * The bound address, for log messages: `127.0.0.1:2379` for `http://localhost:2379`, or the path of a Unix socket.
    */
   readonly address: string;
-  /** The one that was picked where the URL says 0. */
+  /** The bound port. The system picks it if the URL has port 0. */
   readonly port: number;
 }
 
 /**
- * Opens the URLs of a group; those of one address share a listener, which speaks TLS and plaintext when their schemes
- * say both. Rejects with ListenError. Returns them in the order of the URLs.
+ * Opens listeners for a group of URLs, and returns them in the same order. URLs with the same address share a listener,
+ * which accepts both TLS and plain text if their schemes differ. Rejects with ListenError.
  */
 export async function listenAll(
   transport: Transport,
@@ -98,7 +96,7 @@ export async function listenAll(
   return all;
 }
 
-/** HTTP of its own cannot share an address with gRPC. Throws ListenError. */
+/** Throws ListenError if an HTTP-only client URL shares its address with a gRPC client URL. */
 export function requireSeparate(grpcUrls: readonly GoUrl[], httpUrls: readonly GoUrl[]): void {
   for (const url of httpUrls) {
     if (url.port === "0" || !grpcUrls.some((other) => addressText(other) === addressText(url))) continue;
@@ -109,7 +107,7 @@ export function requireSeparate(grpcUrls: readonly GoUrl[], httpUrls: readonly G
   }
 }
 
-/** Says what is served, and whether anybody on the way can read it. */
+/** Logs each client listener, and whether its traffic is encrypted. */
 export function logServing(logger: Logger, listening: readonly Listening[], traffic: string): void {
   for (const { isSecure, address } of listening) {
     const fields = { traffic, address };
@@ -118,7 +116,7 @@ export function logServing(logger: Logger, listening: readonly Listening[], traf
   }
 }
 
-/** Says of each address for peers that it is `serving`, or no longer. */
+/** Logs, for each peer listener, that it has started or stopped serving. */
 export function logPeerTraffic(
   logger: Logger,
   listening: readonly Listening[],
@@ -127,12 +125,12 @@ export function logPeerTraffic(
   for (const { address } of listening) logger.info(`${what} peer traffic`, { address });
 }
 
-/** `host:port`, or the path of a socket. */
+/** Returns `host:port`, or the path of a Unix socket. */
 function addressText(url: GoUrl): string {
   return url.scheme.startsWith("unix") ? url.host + url.path : url.host;
 }
 
-/** By `host:port`. */
+/** Ports that are bound but not served yet, keyed by `host:port`. */
 export type ReservedPorts = ReadonlyMap<string, ReservedPort>;
 
 type ListenConfig = Pick<
@@ -143,8 +141,8 @@ type ListenConfig = Pick<
 const WAITING_CONNECTIONS_MAX = 1024;
 
 /**
- * Opens the TCP ports before any file is touched; {@link listenAll} serves them later. URLs of one group may share an
- * address. Unix sockets are left out, since binding one would unlink that of a running member. Rejects with
+ * Binds the TCP ports before any file is touched; {@link listenAll} serves them later. URLs of one group may share an
+ * address. Unix sockets are skipped, because binding one would unlink the socket of a running member. Rejects with
  * ListenError.
  */
 export async function reservePorts(
@@ -190,8 +188,9 @@ export function closePorts(ports: ReservedPorts): void {
 }
 
 /**
- * DIVERGES: in etcd every peer request waits. Members that start together ask each other for member lists and hashes
- * before they serve peers, and each of those requests would run into its timeout.
+ * Only Raft streams may wait on a reserved peer port. DIVERGES: in etcd every peer request waits. Members that start
+ * together ask each other for member lists and hashes before they serve peers, and each of those requests would time
+ * out.
  */
 function isRaftStream(first: Buffer): boolean {
   return first.includes("GET /raft/stream/");
@@ -201,12 +200,12 @@ function addressOf(url: GoUrl): ListenAddress {
   if (url.scheme === "unix" || url.scheme === "unixs") return { socketPath: addressText(url) };
   return {
     host: url.hostname === "" ? "0.0.0.0" : url.hostname,
-    // `127.0.0.1:` is any port, to Go.
+    // An empty port, as in `127.0.0.1:`, becomes 0 (any port), as in Go.
     port: Number(url.port),
   };
 }
 
-/** Without its final zero. Node would cut a longer path off and listen there. */
+/** The longest Unix socket path, excluding the terminating NUL. Node would truncate a longer path and listen there. */
 const SOCKET_PATH_BYTES_MAX = process.platform === "linux" ? 107 : 103;
 
 function requireSocketPath(url: GoUrl): void {

@@ -1,6 +1,7 @@
 /**
- * Warns while a client's certificate would pass as a peer's. Without authentication such a client may do everything
- * anyway. Both can change while the member runs. `etcdctl doctor` reads the result from a metric.
+ * Warns while the peer port would accept a client's certificate as a peer's. This matters only if authentication is
+ * enabled; otherwise the client may do everything anyway. Both the CA files and the authentication setting can change
+ * at run time. `etcdctl doctor` reads the result from a metric.
  */
 import { FollowedFiles, readTlsFile } from "../../tls/followed-files.ts";
 import {

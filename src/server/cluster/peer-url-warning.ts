@@ -1,6 +1,7 @@
 /**
- * `--initial-advertise-peer-urls` counts only at the first start. After a move, or a restore with other URLs, the other
- * members keep dialing the stored ones. DIVERGES: etcd does not mention it.
+ * Warns if --initial-advertise-peer-urls differs from the peer URLs in the member list. The flag takes effect only at
+ * the first start, so after a move, or a restore with other URLs, peers keep dialing the stored URLs. DIVERGES: etcd
+ * does not warn.
  */
 
 import { resolve } from "node:path";
@@ -19,15 +20,18 @@ const FLAG_DEFAULT = "http://localhost:2380";
 
 const listText = (urls: readonly string[]): string => [...new Set(urls)].sort().join(",");
 
-/** `member update` needs a quorum. A member that has none is told of the way that works without one. */
+/**
+ * Logs the warning with a hint. `etcdctl member update` needs a quorum, so without one the hint suggests `etcdutl
+ * recover`.
+ */
 export function warnOfStalePeerUrls(member: RegisteredMember, { hasQuorum }: { readonly hasQuorum: boolean }): void {
   const { config, logger, state } = member;
-  // A joining member has no record yet, and an embedded one may have no peer listener at all.
+  // A joining member is not in its own member list yet, and an embedded member may have no peer listener.
   const stored = state.cluster.member(member.memberId);
   if (stored === undefined || config.listenPeerUrls.length === 0) return;
   const configured = listText(urlTexts(config.advertisePeerUrls));
   if (configured === listText(stored.peerURLs)) return;
-  // A restart may omit the flag, and its default says nothing about a member that listens elsewhere.
+  // A restart may omit the flag. Ignore the flag's default value if the member listens on other URLs.
   if (configured === FLAG_DEFAULT && configured !== listText(urlTexts(config.listenPeerUrls))) return;
   member.metrics.maintenance.unregisteredPeerUrls = () =>
     listText(state.cluster.member(member.memberId)?.peerURLs ?? []) === FLAG_DEFAULT && configured !== FLAG_DEFAULT

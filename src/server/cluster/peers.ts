@@ -1,6 +1,6 @@
 /**
- * A member's place among its peers: the network that carries raft, and what it asks them before it begins or joins a
- * cluster.
+ * Connects a member to its peers: the network that carries Raft messages, and the requests that a member sends before
+ * it founds or joins a cluster.
  */
 import { isIP } from "node:net";
 import { type GoUrl, urlTexts } from "../../base/go/go-url.ts";
@@ -23,9 +23,9 @@ import { discoverMembers } from "./discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER, NameError } from "./discovery/name-resolver.ts";
 
 export interface Peers {
-  /** What the member reaches the others by. */
+  /** The interface through which the member talks to its peers. */
   readonly network: MemberNetwork;
-  /** To be called as soon as the member runs. Gives what serves the peer URLs. */
+  /** Call this as soon as the member runs. Returns the peer network, which serves the peer URLs. */
   attach(running: ServingMember): PeerNetwork;
 }
 
@@ -67,7 +67,7 @@ export function createPeers(options: {
   };
 }
 
-/** Checks a member without data against its configuration. Throws BootstrapError. */
+/** Validates the initial cluster configuration of a member without data. Rejects with BootstrapError. */
 async function verifyFirstStart(config: MemberConfig): Promise<void> {
   const { initialCluster, initialClusterState } = config;
   const isNew = initialClusterState === "new";
@@ -90,7 +90,10 @@ export function peerDialer(
   });
 }
 
-/** The first that is advertised and not a loopback one; undefined: the system's choice. */
+/**
+ * Returns the local address to dial peers from: the first advertised IP address that is neither loopback nor a
+ * wildcard. Undefined lets the system choose.
+ */
 function localAddress(advertisePeerUrls: readonly GoUrl[], logger: Logger): string | undefined {
   const fields = { "advertise-peer-urls": urlTexts(advertisePeerUrls) };
   logger.info("searching for a suitable member local address in AdvertisePeerURLs", fields);

@@ -1,6 +1,6 @@
 /**
- * A client of the etcd cluster behind --discovery-endpoints: reads, writes and watches the registry. One connection, to
- * the first endpoint that takes one; after a failure the next is tried.
+ * A client of the etcd cluster at --discovery-endpoints. It reads, writes and watches the discovery registry. It keeps
+ * one connection, to the first endpoint that accepts it, and moves to the next endpoint after a failure.
  */
 
 import { prefixRangeEnd, utf8, utf8Text } from "../../../base/bytes.ts";
@@ -43,8 +43,8 @@ export class DiscoveryService {
   #channel: GrpcChannel | undefined;
   #next: number;
   /**
-   * Endpoints are dialled one after the other, so it is long only once none was reached: one that is switched off holds
-   * up the next.
+   * The dial timeout is raised only after all endpoints have failed. Endpoints are dialed in sequence, so a long
+   * timeout would let a powered-off host delay the next endpoint.
    */
   #dialTimeoutMs: number;
 
@@ -57,18 +57,18 @@ export class DiscoveryService {
     this.#dialTimeoutMs = config.dialTimeoutMs;
   }
 
-  /** Rejects with GrpcError. */
+  /** Reads one key. Rejects with GrpcError. */
   async get(key: string): Promise<RegistryEntry | undefined> {
     return (await this.#range({ key: utf8(key) })).entries[0];
   }
 
-  /** All entries below a prefix and the revision they were read at. Rejects with GrpcError. */
+  /** Returns all entries with a prefix, and the revision at which they were read. Rejects with GrpcError. */
   list(prefix: string): Promise<{ entries: readonly RegistryEntry[]; revision: number }> {
     const key = utf8(prefix);
     return this.#range({ key, rangeEnd: prefixRangeEnd(key) });
   }
 
-  /** Rejects with GrpcError. */
+  /** Writes one key. Rejects with GrpcError. */
   async put(key: string, value: string): Promise<void> {
     const channel = await this.#connected();
     const request = PutRequest.encode({ key: utf8(key), value: utf8(value) });
@@ -76,8 +76,8 @@ export class DiscoveryService {
   }
 
   /**
-   * Hands over what is written below a prefix from a revision on, until `take` returns true. Rejects with GrpcError
-   * when the stream ends before.
+   * Watches a prefix from `startRevision` and passes each entry to the callback, until the callback returns true.
+   * Rejects with GrpcError if the stream closes first.
    */
   async watch(prefix: string, startRevision: number, take: (entry: RegistryEntry) => boolean): Promise<void> {
     const channel = await this.#connected();
@@ -107,7 +107,8 @@ export class DiscoveryService {
           isDone = true;
         },
       };
-      // DIVERGES from etcd, which waits at a member that is cut off for as long as that lasts.
+      // DIVERGES: the watch requires a leader. etcd keeps waiting on a partitioned member for as long as the partition
+      // lasts.
       const call = channel.open(WatchService.watch.path, listener, { metadata: { hasleader: "true" } });
       const createRequest = { key, rangeEnd: prefixRangeEnd(key), startRevision };
       call.send(WatchRequest.encode({ createRequest }));
@@ -128,7 +129,7 @@ export class DiscoveryService {
     return { entries: reply.kvs.map(entryOf), revision: reply.header?.revision ?? 0 };
   }
 
-  /** After a failure the connection is not used again. */
+  /** Awaits a call, and closes the connection if the call fails. */
   async #watched<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;
@@ -152,7 +153,7 @@ export class DiscoveryService {
         failure = error;
       }
     }
-    // etcd's client gives a connection as long, whatever --discovery-dial-timeout says.
+    // etcd's client allows this long for a connection, regardless of --discovery-dial-timeout.
     this.#dialTimeoutMs = Math.max(this.#dialTimeoutMs, GRPC_DIAL_TIMEOUT_MS);
     throw failure;
   }
@@ -184,10 +185,11 @@ export class DiscoveryService {
       return channel;
     } catch (error) {
       const code = error instanceof GrpcError ? error.code : undefined;
-      // The calls themselves show whether this endpoint serves them without a token.
+      // The login was rejected as unnecessary or impossible. Later calls show whether the endpoint works without a
+      // token.
       if (code === GrpcCode.FailedPrecondition) return channel;
       channel.close();
-      // A wrong password stays wrong: the start ends.
+      // A retry cannot fix a wrong password, so fail the start.
       if (code === GrpcCode.InvalidArgument)
         throw new BootstrapError(`failed to join discovery cluster (${(error as GrpcError).details})`, {
           cause: error,

@@ -1,6 +1,7 @@
 /**
- * Where the initial members of a member without data come from: the configuration, DNS SRV records, or a discovery
- * service that hears of this member first (etcd server/embed/config.go PeerURLsMapAndToken, etcdserver/bootstrap.go).
+ * Determines the initial cluster for a member without data. The sources are the configuration, DNS SRV records, or a
+ * discovery service with which this member first registers (etcd server/embed/config.go PeerURLsMapAndToken,
+ * etcdserver/bootstrap.go).
  */
 
 import { goQuote } from "../../../base/go/go-quote.ts";
@@ -18,8 +19,8 @@ import type { NameResolver } from "./name-resolver.ts";
 import { srvCluster } from "./srv-cluster.ts";
 
 /**
- * The configuration with the members to start from; with a discovery service only this member, until it has joined.
- * Rejects with BootstrapError.
+ * Returns the configuration with `initialCluster` filled in. With a discovery service, it lists only this member;
+ * {@link discoverMembers} finds the rest. Rejects with BootstrapError.
  */
 export async function planInitialCluster(
   config: ServerConfig,
@@ -55,8 +56,8 @@ export async function planInitialCluster(
 }
 
 /**
- * The initial cluster, which the discovery service knows where there is one: the member joins through it. Rejects with
- * BootstrapError.
+ * Returns the initial cluster. If a discovery service is configured, registers this member there and waits for the
+ * other members. Rejects with BootstrapError.
  */
 export async function discoverMembers(
   config: MemberConfig,

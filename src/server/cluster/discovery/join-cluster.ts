@@ -1,7 +1,6 @@
 /**
- * Registration of a new member with a discovery service, and the wait for the others
- * (etcd server/etcdserver/api/v3discovery/discovery.go, JoinCluster). A service that does not answer is asked again and
- * again.
+ * Registers a new member with a discovery service, and waits for the other members (etcd
+ * server/etcdserver/api/v3discovery/discovery.go, JoinCluster). Failed requests to the service are retried forever.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
@@ -16,9 +15,9 @@ import { memberKey, membersPrefix, parseClusterSize, RegisteredMembers, sizeKey 
 
 const EXPONENTIAL_RETRIES_MAX = 8;
 
-/** The service answered, and what it answered excludes this member. */
+/** The discovery service responded, but its contents do not allow this member to join, as when the cluster is full. */
 export class DiscoveryError extends BootstrapError {
-  /** As the discovery itself words it. */
+  /** The reason in the wording of etcd's discovery package, with the prefix `discovery: `. */
   readonly reason: string;
 
   constructor(reason: string) {
@@ -34,8 +33,8 @@ interface ClusterView {
 }
 
 /**
- * Registers `memberId` with `urls` ("name=url,name=url") and waits until the cluster is complete; resolves to the text
- * of --initial-cluster. Rejects with {@link DiscoveryError}.
+ * Registers the member's ID and URLs ("name=url,name=url"), and waits until the cluster is complete. Resolves to a
+ * value for --initial-cluster. Rejects with {@link DiscoveryError}.
  */
 export async function joinByDiscovery(
   config: DiscoveryConfig,
@@ -99,7 +98,7 @@ class Joining {
     return cluster;
   }
 
-  /** The members so far; refused when the cluster is full without this one. */
+  /** Reads the members registered so far. Rejects if the cluster is full without this member. */
   async #checkCluster(): Promise<ClusterView> {
     const size = await this.#retried("cluster status check", () => this.#clusterSize());
     const prefix = membersPrefix(this.#token);
@@ -136,7 +135,10 @@ class Joining {
     this.#logger.info("register member itself successfully", { ...fields, memberInfo: this.#member.urls });
   }
 
-  /** False when the service was lost meanwhile: what happened there must be read again. */
+  /**
+   * Waits until all members have registered. Resolves to false if the watch failed, in which case the caller must read
+   * the registry again.
+   */
   async #waitPeers({ members, size, revision }: ClusterView): Promise<boolean> {
     const fields = (): { clusterSize: number; "found-peers": number } => ({
       clusterSize: size,
@@ -173,7 +175,7 @@ class Joining {
     }
   }
 
-  /** Asks until the service answers. */
+  /** Retries a request, with backoff, until the discovery service responds. */
   async #retried<T>(step: string, ask: () => Promise<T>): Promise<T> {
     for (;;) {
       try {

@@ -1,25 +1,25 @@
-/** What DNS discovery asks of the resolver of the machine; tests give their own. */
+/** The DNS lookups that SRV discovery needs, and their implementation by the system resolver. Tests pass their own. */
 import { isIPv6 } from "node:net";
 import { shortestSpelling } from "../../../net/transport/socket/bind-host.ts";
 import { hostAddresses, lookupFaultText, srvRecords } from "../../../net/transport/socket/host-lookup.ts";
 
 export interface SrvTarget {
-  /** Without the dot at its end. */
+  /** The host name, without the trailing dot. */
   readonly host: string;
   readonly port: number;
 }
 
 export interface NameResolver {
-  /** Targets of an SRV name, in the order of their priorities. Rejects with {@link NameError}. */
+  /** Returns the targets of an SRV name, sorted by priority. Rejects with {@link NameError}. */
   srv(name: string): Promise<readonly SrvTarget[]>;
   /**
-   * An address of a host, IPv4 before IPv6, in its shortest spelling: also of a host that is an address. Rejects with
-   * {@link NameError}.
+   * Returns one IP address of a host in its shortest form, preferring IPv4 to IPv6. `host` may itself be an IP address.
+   * Rejects with {@link NameError}.
    */
   address(host: string): Promise<string>;
 }
 
-/** The message is as Go words it: `lookup <name>: <why>`. */
+/** A failed DNS lookup. The message has Go's format: `lookup <name>: <reason>`. */
 export class NameError extends Error {
   override readonly name = "NameError";
 }

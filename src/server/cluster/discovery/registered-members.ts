@@ -1,11 +1,10 @@
 /**
- * The members that registered themselves under one discovery token (etcd server/etcdserver/api/v3discovery,
- * clusterInfo):
+ * The members that have registered under one discovery token (etcd server/etcdserver/api/v3discovery, clusterInfo):
  *
  *     /_etcd/registry/<token>/_config/size            "3"
  *     /_etcd/registry/<token>/members/<member ID>     "name=http://host:2380"
  *
- * Those that registered first, by the revision that created their key, are the cluster.
+ * The first `size` members, ordered by the create revision of their keys, form the cluster.
  */
 import { posix } from "node:path";
 import { idHex } from "../../../base/bytes.ts";
@@ -25,7 +24,7 @@ export function memberKey(token: string, memberId: bigint): string {
   return posix.join(membersPrefix(token), idHex(memberId));
 }
 
-/** The cluster's size from the text of the size key; undefined for anything that is no positive number. */
+/** Parses the value of the size key. Returns undefined unless it is a positive integer. */
 export function parseClusterSize(text: string): number | undefined {
   if (!/^\+?\d{1,15}$/.test(text)) return undefined;
   const size = Number(text);
@@ -51,7 +50,7 @@ export class RegisteredMembers {
     return this.#members.length;
   }
 
-  /** Why the registration is not taken, or undefined. */
+  /** Adds a registration. Returns the reason if it is rejected, and otherwise undefined. */
   add(key: string, urls: string, createRevision: number): string | undefined {
     if (!key.startsWith(membersPrefix(this.#token))) return "invalid peer registry key";
     if (!urls.includes("=")) return "invalid peer info returned from discovery service";
@@ -61,14 +60,14 @@ export class RegisteredMembers {
     return undefined;
   }
 
-  /** True when that many others have registered before this member. */
+  /** True if at least `clusterSize` other members have registered before this member. */
   isFullFor(memberId: bigint, clusterSize: number): boolean {
     const own = memberKey(this.#token, memberId);
     const at = this.#members.findIndex((member) => member.key === own);
     return (at < 0 ? this.#members.length : at) >= clusterSize;
   }
 
-  /** The text of --initial-cluster; undefined when one of the members gave URLs that are none. */
+  /** Returns a value for --initial-cluster, or undefined if a member has registered an invalid URL. */
   initialCluster(clusterSize: number): string | undefined {
     const text = this.#members
       .slice(0, clusterSize)

@@ -1,8 +1,8 @@
 /**
- * The initial cluster by DNS SRV records: `_etcd-server-ssl._tcp.<domain>` for members with TLS,
- * `_etcd-server._tcp.<domain>` for those without (etcd client/pkg/srv/srv.go, server/embed/config.go
- * GetDNSClusterNames). The record whose address is that of an advertised peer URL is this member; the others get
- * numbers as names.
+ * Builds the initial cluster from DNS SRV records: `_etcd-server-ssl._tcp.<domain>` for members with TLS, and
+ * `_etcd-server._tcp.<domain>` for members without (etcd client/pkg/srv/srv.go, server/embed/config.go
+ * GetDNSClusterNames). The record that resolves to the address of an advertised peer URL is this member. The other
+ * records get numbers as member names.
  */
 import { joinHostPort, splitHostPort } from "../../../base/go/go-address.ts";
 import { type GoUrl, urlTexts } from "../../../base/go/go-url.ts";
@@ -10,22 +10,22 @@ import type { Logger } from "../../../io/logger.ts";
 import { NameError, type NameResolver } from "./name-resolver.ts";
 
 export interface SrvOptions {
-  /** This member's. */
+  /** This member's name. */
   readonly name: string;
   readonly domain: string;
-  /** Suffix of the services' names; empty: none. */
+  /** The suffix of the SRV service names (--discovery-srv-name). Empty for no suffix. */
   readonly serviceName: string;
   readonly advertisePeerUrls: readonly GoUrl[];
 }
 
 export interface SrvCluster {
-  /** `name=url` of each record. */
+  /** One `name=url` string for each SRV record. */
   readonly members: readonly string[];
-  /** What failed; a cluster may have been found all the same. */
+  /** The text of the lookup errors, if any. `members` may be non-empty despite an error. */
   readonly problem: string | undefined;
 }
 
-/** Looks up both services. */
+/** Looks up the SRV records of both the TLS and the plain-text service. */
 export async function srvCluster(options: SrvOptions, resolver: NameResolver, logger: Logger): Promise<SrvCluster> {
   const members: string[] = [];
   const problems: string[] = [];

@@ -1,5 +1,6 @@
 /**
- * The budget of `core/follow/source-budget.ts` over time. Work is on record before it begins, so a crash forgives none.
+ * Maintains and persists a standby's budget, the rate limit on expensive reads from the source cluster
+ * (`source-budget.ts`). Work is charged on disk before it starts, so a crash cannot reset the limit.
  */
 import { LateAttempts, type Transfer } from "../../../base/transfer-speed.ts";
 import {
@@ -16,10 +17,10 @@ import {
 import type { Clock } from "../../../io/clock.ts";
 
 export class BudgetKeeper {
-  /** During a promotion: work is charged, but does not wait. */
+  /** True during a promotion. Work is then still charged, but never waits for the budget. */
   isSuspended = false;
   readonly #clock: Clock;
-  /** The wall clock may jump, so it is read only once. */
+  /** The wall-clock time at zero of the monotonic clock. The wall clock may jump, so it is read only once. */
   readonly #epochMs: number;
   readonly #save: (budget: Budget) => Promise<void>;
   readonly #attempts = new LateAttempts();
@@ -45,7 +46,7 @@ export class BudgetKeeper {
     return snapshotTimeoutMs(databaseBytes, this.#budget.slowness);
   }
 
-  /** Rejects with FileError, and then the work must not begin. */
+  /** Charges work to the budget and saves the budget. If this rejects (with FileError), the work must not start. */
   async charge(work: Work, databaseBytes: number): Promise<void> {
     const before = repaid(this.#budget, { nowMs: this.#nowMs, databaseBytes });
     this.#budget = charged(before, work, databaseBytes);
@@ -55,7 +56,10 @@ export class BudgetKeeper {
     });
   }
 
-  /** Never rejects: if this is not recorded, the snapshot only counts for longer. */
+  /**
+   * Records that a snapshot transfer has finished. Never rejects: if the save fails, the snapshot only counts against
+   * the budget for longer.
+   */
   endSnapshot(transfer: Transfer, end: Parameters<typeof afterTransfer>[2]): Promise<void> {
     this.#budget = afterTransfer(withSnapshotClosed(this.#budget, this.#nowMs), transfer, end, this.#attempts);
     return this.#save(this.#budget).catch(() => undefined);

@@ -1,8 +1,9 @@
 /**
- * Compares the copy with its source: by hash, and by keys and values where hashes differ or cannot be compared.
+ * Compares a standby's copy with the source cluster. It compares hashes first, and keys and values if the hashes differ
+ * or are not comparable.
  *
- * A hash covers the history since the source's last compaction. The standby may keep more, and hashes as if it had
- * compacted at the same revision.
+ * A hash covers the key history since the source's last compaction. The standby may keep more history, so it hashes as
+ * if it had compacted at the same revision.
  */
 import { assert } from "../../../base/assert.ts";
 import { latin1, latin1Bytes, utf8Text } from "../../../base/bytes.ts";
@@ -32,16 +33,19 @@ type StoreOwner = Pick<Member, "clock" | "state">;
 const PAGE_KEYS = 1000;
 const PAGE_BYTES = 2 << 20;
 const ALL_FOLLOWING = "\0";
-/** As the revision of a read. */
+/** In a range request, revision 0 means the latest revision. */
 const LATEST = 0;
 
 export type Comparison =
-  /** Without a hash if keys and values were compared instead. */
+  /** The copy equals the source. `hash` is undefined if keys and values were compared instead of hashes. */
   | { readonly kind: "equal"; readonly hash: number | undefined }
-  /** The source has compacted the revision, and only its oldest keys could be compared. */
+  /** The source has compacted the revision, so only keys that have not changed since could be compared. */
   | { readonly kind: "compacted" };
 
-/** Reads all keys of the source at most once. Rejects with SourceConflict. */
+/**
+ * Compares the copy with the source at `revision`. Reads the source's keys at most once. Rejects with SourceConflict if
+ * they differ.
+ */
 export function compareCopy(member: Member, source: Source, revision: number): Promise<Comparison> {
   const { store } = member.state;
   const { compactRevision } = store;
@@ -52,7 +56,8 @@ export function compareCopy(member: Member, source: Source, revision: number): P
     if (isComparable && theirs.hash === (await runHash(member, store.startHash(revision, theirs.compactRevision))).hash)
       return { kind: "equal", hash: theirs.hash };
     const oldest = isComparable ? Math.max(1, theirs.compactRevision) : revision;
-    // The history shows the first differing revision, but that is not worth any price.
+    // Comparing the events since `oldest` finds the first differing revision. Skip that if it would cost the source
+    // more than a snapshot.
     const base = source.prefersSnapshot(oldest) ? revision : oldest;
     const keys = await compareKeys(store, source, { base, revision });
     const isWhole = keys.readRevision === base;
@@ -66,10 +71,13 @@ export function compareCopy(member: Member, source: Source, revision: number): P
   });
 }
 
-/** Rejects with SourceConflict if any version of a key in a snapshot contradicts the copy, which must stand still. */
+/**
+ * Rejects with SourceConflict if any key version in a snapshot of the source contradicts the copy. The copy must not
+ * change during the check.
+ */
 export async function checkSnapshot({ state: { store }, clock }: StoreOwner, snapshot: BackendReader): Promise<void> {
   const { revision } = store;
-  // Until a compaction has removed them, older entries may be versions that were replaced before the copy's revision.
+  // Skip entries up to the copy's revision unless the snapshot is compacted that far: they may be superseded versions.
   const isCompacted = (readCompactionMarks(snapshot).finished ?? 0) >= revision;
   let from = revisionKey(isCompacted ? 0 : revision + 1, 0);
   let first: KeyDifference | undefined;
@@ -77,7 +85,7 @@ export async function checkSnapshot({ state: { store }, clock }: StoreOwner, sna
     let [keys, bytes] = [0, 0];
     isDone = snapshot.scan(Bucket.Key, from, undefined, (position, value) => {
       from = revisionKey(mainOf(position), subOf(position) + 1);
-      // A bump of the revision leaves an empty entry.
+      // A revision bump leaves an entry with an empty value.
       if (!isTombstoneKey(position) && value.length > 0) {
         const theirs = KeyValue.decode(new Uint8Array(value));
         const key = latin1(theirs.key);
@@ -93,7 +101,7 @@ export async function checkSnapshot({ state: { store }, clock }: StoreOwner, sna
     throw new SourceConflict(`the source was wiped or restored: ${differenceText(first)} or earlier`);
 }
 
-/** How many keys of a replaced store the member no longer has. Reads only the two indexes. */
+/** Counts the keys of the replaced store that the current store lacks. Reads only the two key indexes. */
 export async function countGoneKeys({ state: { store }, clock }: StoreOwner, replaced: Store): Promise<number> {
   let count = 0;
   for (let from: string | undefined = "\0"; from !== undefined; await yieldTurn(clock))
@@ -117,10 +125,12 @@ async function holding<T>(store: Store, revision: number, use: () => Promise<T>)
 }
 
 /**
- * Compares at `base`. If the source compacts that meanwhile, it goes on at `revision`, and then with the source's
- * latest keys, so it never starts over. `readRevision` is that of the last page.
+ * Compares keys and values page by page at revision `base`. If the source compacts `base` meanwhile, the comparison
+ * continues at `revision`, and then at the source's latest revision, so it never restarts. The result's `readRevision`
+ * is the revision at which the last page was read.
  *
- * The copy's keys bound each request: etcd counts all keys up to the end of a range, whatever its limit.
+ * Each request's range end is taken from the copy's keys, because etcd counts all keys in a range regardless of the
+ * limit.
  */
 async function compareKeys(
   store: Store,

@@ -1,6 +1,7 @@
 /**
- * A standby's way into its own log. It writes one batch at a time, and only when all earlier entries are applied. So
- * the batch meets the state for which it was planned, and no alarm can refuse one revision and let the next one pass.
+ * Proposes copied writes to a standby's own Raft log. It proposes one batch at a time, and only when all earlier
+ * entries are applied. Each batch is therefore applied to the state for which it was planned, and an alarm cannot
+ * reject one revision and then let the next one through.
  */
 import { etcdError } from "../../../base/errors/etcd-error.ts";
 import type { LogRequest } from "../../../core/follow/revision-request.ts";
@@ -36,7 +37,7 @@ export class CopyLog {
     this.#member = member;
   }
 
-  /** Why nothing can be copied now, or undefined. */
+  /** The reason why the standby cannot write now, such as a full disk or an alarm. Undefined if it can. */
   get obstacle(): string | undefined {
     const { state, outOfSpace, misplacement, damage } = this.#member;
     if (outOfSpace) return "this member's disk is full";
@@ -47,7 +48,8 @@ export class CopyLog {
   }
 
   /**
-   * Calls `then` in a turn in which this member leads, and has applied all that was proposed. Rejects once it stops.
+   * Waits until this member is the leader and has applied all proposals, and calls `then` in the same event-loop
+   * iteration. Rejects if the member stops.
    */
   async whenIdle<T>(then: () => T | Promise<T>): Promise<T> {
     const member = this.#member;
@@ -59,10 +61,13 @@ export class CopyLog {
     }
   }
 
-  /** No other batch is written from the call of `plan` until its own is applied. Rejects if a request has failed. */
+  /**
+   * Proposes the requests that `plan` returns. No other batch is proposed between the call of `plan` and the
+   * application of its requests. Rejects if a request fails.
+   */
   write(plan: () => readonly LogRequest[] | Promise<readonly LogRequest[]>): Promise<void> {
     return this.#turns.run(async () => {
-      // A batch that has timed out may still be applied.
+      // Wait before planning, because an earlier batch that timed out may still be applied.
       const requests = await this.whenIdle(plan);
       if (requests.length === 0) return;
       await this.whenIdle(() => {

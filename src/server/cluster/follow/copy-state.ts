@@ -1,4 +1,7 @@
-/** What a standby knows about its copy and its source, beyond one connection. The record is `member/follow.json`. */
+/**
+ * A standby's state that outlives a connection: what it knows about its copy and the source cluster. The durable part,
+ * `record`, is stored in `member/follow.json`.
+ */
 import { idHex, latin1Bytes } from "../../../base/bytes.ts";
 import { CopyLag } from "../../../core/follow/copy-lag.ts";
 import { staleUrls } from "../../../core/follow/source-members.ts";
@@ -16,11 +19,11 @@ type StandbyMember = Pick<Member, "config" | "clock" | "state" | "snapshotFiles"
 export class CopyState implements CopyView {
   record: FollowRecord;
   hasCopy = false;
-  /** The next connection takes a snapshot, for this reason. */
+  /** If set, the next session takes a snapshot of the source, and logs this as the reason. */
   snapshotReason: string | undefined = undefined;
-  /** The member of the source that it reads from now. */
+  /** The client URL of the source member that the standby is reading from. Undefined while disconnected. */
   endpoint: string | undefined = undefined;
-  /** Why the last connection has ended, until the next one works. */
+  /** Why the last session failed, or why the standby is waiting. Cleared when a session succeeds. */
   problem = "";
   revisionsCopied = 0;
   snapshotsCopied = 0;
@@ -33,7 +36,7 @@ export class CopyState implements CopyView {
 
   constructor(member: StandbyMember, location: MarkerLocation, record: FollowRecord) {
     const { clock } = member;
-    // After a damaged record, the copy may be of any age.
+    // Only a new standby starts with no lag. If the record was damaged, the age of the copy is unknown.
     const isNew = record.currentMs === 0 && record.phase === "following";
     const ageMs = isNew ? 0 : Math.max(0, clock.wallNow() - record.currentMs);
     this.record = record;
@@ -80,7 +83,7 @@ export class CopyState implements CopyView {
     return await read();
   }
 
-  /** The changes count once they are durable. */
+  /** Saves changes to the record. `record` shows them only once they are durable. */
   save(changes: Partial<FollowRecord>): Promise<void> {
     return this.#saves.run(async () => {
       const currentMs = Math.round(this.#member.clock.wallNow() - this.lagMs);
@@ -90,7 +93,7 @@ export class CopyState implements CopyView {
     });
   }
 
-  /** Shows the progress in the status, until the caller clears `snapshot`. */
+  /** Passes the chunks through, and reports the progress in the `snapshot` field. The caller must clear that field. */
   async *withProgress(chunks: AsyncIterable<Uint8Array>, sizeBytes: number): AsyncGenerator<Uint8Array> {
     let receivedBytes = 0;
     this.snapshot = { receivedBytes, totalBytes: sizeBytes };
@@ -114,7 +117,7 @@ export class CopyState implements CopyView {
       ...(stale.length === 0 ? {} : { staleUrls: stale }),
       sourceClusterId: idHex(sourceId),
       revision: state.store.revision,
-      // The watch may be ahead of the last read.
+      // The watch may have delivered revisions newer than the last polled source revision.
       sourceRevision: Math.max(this.lag.sourceRevision, phase === "following" ? state.store.revision : 0),
       lagSeconds: Math.round(this.lagMs) / 1000,
       revisionsCopied: this.revisionsCopied,

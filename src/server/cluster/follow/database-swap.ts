@@ -1,6 +1,6 @@
 /**
- * Replaces a standby's database while it runs, as a snapshot from a Raft leader would. So a crash leaves the old
- * database or the new one, and the backup goes on in the same history, with a gap.
+ * Replaces a running standby's database by the path that installs a snapshot from a Raft leader. A crash therefore
+ * leaves either the old database or the new one, and continuous backup stays in the same backup history, with a gap.
  */
 
 import { AlarmStore } from "../../../core/alarm/alarm-store.ts";
@@ -31,7 +31,10 @@ import type { Member } from "../../member/member.ts";
 import { openDatabaseCopy } from "../../member/snapshot/database-copy.ts";
 import type { CopyLog } from "./copy-log.ts";
 
-/** The new database stands so far after the log's end, which logins may move while it is written. */
+/**
+ * The new database's consistent index is this far past the end of the Raft log, because logins may append entries while
+ * the database is written.
+ */
 const INDEX_MARGIN = 100_000;
 const CACHE_BYTES = 8 << 20;
 const POLL_MS = 10;
@@ -44,13 +47,13 @@ export interface SwapParts {
 }
 
 interface SwapOptions {
-  /** The database gets this revision, and no history before. */
+  /** If set, the new database is bumped to this revision, and all earlier revisions are compacted. */
   readonly bumpedRevision?: number;
-  /** If it rejects, the old database stays. */
+  /** Validates the new database before it is installed. If this rejects, the old database stays. */
   readonly check?: ((database: BackendReader) => Promise<void>) | undefined;
 }
 
-/** `chunks` are a database without a checksum. */
+/** Installs the database in `chunks`, which must not include a snapshot's trailing checksum. */
 export async function swapDatabase(
   parts: SwapParts,
   chunks: AsyncIterable<Uint8Array>,
@@ -98,7 +101,7 @@ export async function swapDatabase(
   await log.whenIdle(() => undefined);
 }
 
-/** Stores a database for as long as `read` takes. */
+/** Writes a database to a temporary file, calls `read` on it, and removes the file. */
 export async function readDatabase<T>(
   { member, fileSystem }: SwapParts,
   chunks: AsyncIterable<Uint8Array>,
@@ -116,7 +119,7 @@ export async function readDatabase<T>(
   return result!;
 }
 
-/** The member's own database, for {@link swapDatabase}. */
+/** Yields the member's own database in chunks, as input for {@link swapDatabase}. */
 export async function* ownDatabase({ state: { backend } }: Pick<Member, "state">): AsyncGenerator<Uint8Array> {
   const snapshot = await backend.snapshot();
   try {
@@ -126,15 +129,15 @@ export async function* ownDatabase({ state: { backend } }: Pick<Member, "state">
   }
 }
 
-/** The free space that {@link keepDatabase} uses up. It also needs that of the whole database for a moment. */
+/** The net disk space that {@link keepDatabase} will consume. It also briefly needs space for the whole database. */
 export async function keptBytes({ member, fileSystem }: SwapParts): Promise<number> {
   const replaced = await fileSystem.stat(asidePath(member.config.dataDir, KEPT_NAME));
   return Math.max(0, member.state.backend.sizeBytes - (replaced?.size ?? 0));
 }
 
 /**
- * Saves the member's own database as a snapshot file, over the one saved before, and resolves to its path. A wiped
- * source that has been filled again can look like one that has only compacted.
+ * Saves the member's own database as a snapshot file in `set-aside`, replacing the previous one, and resolves to its
+ * path. This is a safeguard: a source that was wiped and refilled can look like one that has only compacted.
  */
 export async function keepDatabase({ member, fileSystem }: SwapParts): Promise<string> {
   const folder = asidePath(member.config.dataDir);

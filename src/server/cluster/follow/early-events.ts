@@ -1,11 +1,12 @@
 /**
- * Keeps the source's changes while a snapshot arrives and is installed. Otherwise a source that compacts sooner than
- * that would always have compacted the snapshot's revision, and the standby would never get beyond snapshots.
+ * Buffers the source's watch events while a standby receives and installs a snapshot. Without this, a source that
+ * compacts more often than a snapshot takes would always have compacted the snapshot's revision, and the standby would
+ * take snapshots forever.
  */
 import type { Source } from "./source.ts";
 import type { EventGroup } from "./source-watch.ts";
 
-/** Beyond this it stops reading, and the watch is resumed later like that of any standby that has stalled. */
+/** The buffer limit. When it is reached, reading pauses, and the watch is resumed later as after any other stall. */
 const KEPT_BYTES_MAX = 64 << 20;
 const EVENT_OVERHEAD_BYTES = 300;
 
@@ -21,7 +22,7 @@ export class EarlyEvents {
     this.startRevision = startRevision;
     this.#events = source.events(startRevision, "copy", this.#closing.signal);
     this.#keeping = this.#keep();
-    // Reported by `take`.
+    // `take()` rethrows the error.
     this.#keeping.catch(() => undefined);
   }
 
@@ -29,7 +30,7 @@ export class EarlyEvents {
     this.#closing.abort();
   }
 
-  /** All changes from the start revision on, as {@link Source.events}. */
+  /** Yields the buffered events and then the live ones, in the same form as {@link Source.events}. */
   async *take(): AsyncGenerator<EventGroup> {
     this.#isTaken = true;
     while (this.#kept.length > 0) yield this.#kept.splice(0, 100).flat();

@@ -1,21 +1,21 @@
-/** The failures after which a standby does something other than connect again. */
+/** The errors that a standby handles in some other way than by simply reconnecting. */
 
-/** The source does not continue the copy. The standby stops. */
+/** The source's data is not a continuation of the copy, as after a wipe or a restore. The standby stops following. */
 export class SourceConflict extends Error {
   override readonly name = "SourceConflict";
 }
 
-/** The source is reachable, but refuses the credentials or cannot be followed. Without a copy, the member exits. */
+/** The source is reachable, but rejects the credentials or is unsupported. A standby that has no copy yet exits. */
 export class SourceRefusal extends Error {
   override readonly name = "SourceRefusal";
 }
 
-/** No log entry can repeat what the source has done. The standby takes a new snapshot. */
+/** A change at the source cannot be replayed as a Raft log entry. The standby takes a new snapshot. */
 export class SnapshotNeeded extends Error {
   override readonly name = "SnapshotNeeded";
 }
 
-/** An open connection may lead to another history now. Only the comparison of a new session can tell. */
+/** The connection may have switched to a cluster with different data. A new session must compare the copy again. */
 export class SourceChanged extends Error {
   override readonly name = "SourceChanged";
 }
@@ -23,9 +23,9 @@ export class SourceChanged extends Error {
 /** No member of the source responds in time, or none has a quorum. */
 export class SourceUnreachable extends Error {
   override readonly name = "SourceUnreachable";
-  /** The message without its advice on how to reach them. */
+  /** The error message without the connection advice. */
   readonly brief: string;
-  /** The URLs at which nobody responds, or a member without a leader. */
+  /** The URLs that do not respond, or whose member has no leader. */
   readonly silentUrls: readonly string[];
   /** The URLs at which a server completes the HTTP/2 handshake, and then lets a call time out. */
   readonly slowUrls: readonly string[];

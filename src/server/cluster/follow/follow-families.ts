@@ -1,4 +1,4 @@
-/** The metrics of a standby. They have samples only while the member follows. */
+/** The Prometheus metrics of a standby. They have samples only while the member follows a source cluster. */
 import type { MetricFamilies } from "../../../api/http/metric-families.ts";
 import type { FollowStatus } from "../../../proto/follow-methods.ts";
 import type { Member } from "../../member/member.ts";

@@ -1,4 +1,7 @@
-/** Serves the RPCs of `proto/follow-methods.ts`. Every member has them, so a client can ask whether it follows. */
+/**
+ * Serves the RPCs of `follow-methods.ts`: status, promote and reset. Every member serves them, so that a client can ask
+ * any member whether it is a standby.
+ */
 import type { CallGate } from "../../../api/grpc/call-gate.ts";
 import { unaryMethod } from "../../../api/grpc/unary-method.ts";
 import { utf8, utf8Text } from "../../../base/bytes.ts";

@@ -1,6 +1,6 @@
 /**
- * The job of a member with --follow (docs/internals/following.md): it runs one session after another, until the source
- * conflicts with the copy, or the member is promoted.
+ * The background job of a standby, a member started with --follow (docs/internals/following.md). It runs one session (a
+ * connection to the source cluster) after another, until the source conflicts with the copy or the member is promoted.
  */
 
 import { type EtcdError, etcdError, textError } from "../../../base/errors/etcd-error.ts";
@@ -30,18 +30,23 @@ import { SourceRoster } from "./source-roster.ts";
 import { type FoundSource, failureText } from "./source-search.ts";
 
 const RETRY_MS_MIN = 250;
-/** While the source does not respond; and while sessions keep failing, each of which costs it a hash. */
+/**
+ * The maximum retry delays: the first while the source does not respond, the second while sessions keep failing. Each
+ * new session makes the source compute a hash.
+ */
 const RETRY_MS_MAX = 2000;
 const SESSION_RETRY_MS_MAX = 60_000;
-/** While it refuses the standby. Each login costs its members a password hash. */
+/**
+ * The maximum retry delay while the source rejects the standby. Each login costs the source's members a password hash.
+ */
 const REFUSED_RETRY_MS_MAX = 15_000;
 const LOG_REPEAT_MS = 60_000;
 
-/** The reason in the record while the revision is bumped. */
+/** The stop reason that `follow.json` holds while a promotion bumps the revision. */
 export const PROMOTING = "a promotion is under way, or was interrupted and must be repeated";
 
 const F = RequestField;
-/** They read, or concern only this member. */
+/** The Raft requests that a standby accepts from its clients. They only read, or affect only this member. */
 const OWN_REQUESTS: ReadonlySet<number> = new Set([
   ...[F.Compaction, F.Alarm, F.ClusterMemberAttrSet, F.Authenticate, F.AuthStatus],
   ...[F.AuthUserGet, F.AuthUserList, F.AuthRoleGet, F.AuthRoleList],
@@ -55,7 +60,7 @@ export class Follower implements Job, Following {
   readonly #pauses: Pauses;
   #running: Promise<void> = Promise.resolve();
   #isPaused = false;
-  /** Ends the search or the session that is under way. */
+  /** Aborts the current search for a source member, or the current session. */
   #interrupt: (() => void) | undefined = undefined;
   #failedEndpoint: string | undefined = undefined;
   #loggedMs = Number.NEGATIVE_INFINITY;
@@ -102,7 +107,7 @@ export class Follower implements Job, Following {
     this.#running = this.#run();
   }
 
-  /** Also for a promotion, which starts it again if it is refused. */
+  /** Stops following. A promotion also calls this, and calls `start()` again if the promotion is rejected. */
   stop(): Promise<void> {
     this.#isPaused = true;
     this.#interrupt?.();
@@ -110,12 +115,15 @@ export class Follower implements Job, Following {
     return this.#running;
   }
 
-  /** With `needsOwnCluster`, another cluster at the URLs of --follow does not end the search for the copy's. */
+  /**
+   * Connects to a member of the source. With `needsOwnCluster`, the search continues past a different cluster at the
+   * --follow URLs, to find the cluster that the copy came from.
+   */
   findSource({ needsOwnCluster = false }: { readonly needsOwnCluster?: boolean } = {}): Promise<FoundSource> {
     return this.parts.roster.find({ failed: this.#failedEndpoint, needsOwnCluster });
   }
 
-  /** Calls `use` with a session, which {@link stop} closes. */
+  /** Calls `use` with a new session. {@link stop} closes that session. */
   async withSession<T>(use: (session: Session, found: FoundSource) => Promise<T>): Promise<T> {
     const { member, log } = this.parts;
     await log.whenIdle(() => undefined);
@@ -133,7 +141,7 @@ export class Follower implements Job, Following {
     }
   }
 
-  /** A source that does not respond must not hold up a stop. */
+  /** Like `findSource()`, but rejects at once on `stop()`, so that an unresponsive source cannot delay a shutdown. */
   #searchUntilStopped(): Promise<FoundSource> {
     const search = this.findSource();
     return new Promise((resolve, reject) => {
@@ -152,7 +160,7 @@ export class Follower implements Job, Following {
       let openedMs: number | undefined;
       let retryMsMax = RETRY_MS_MAX;
       try {
-        // An empty store is not worth keeping, and cannot be told from none.
+        // An empty store counts as no copy: it is not worth keeping, and looks the same as a new standby's store.
         copy.hasCopy ||= await log.whenIdle(() => member.state.store.revision > 1);
         if (copy.hasCopy) this.#copied.resolve();
         if (log.obstacle !== undefined) throw new Error(log.obstacle);
@@ -206,7 +214,7 @@ export class Follower implements Job, Following {
     const { member, copy } = this.parts;
     const problem = failureText(error);
     if (error instanceof SourceConflict) {
-      // A copy that was bumped is ahead of its source for that reason.
+      // After an interrupted promotion, the revision bump explains the conflict, so keep that reason.
       await this.halt(copy.record.reason === PROMOTING ? PROMOTING : problem);
       return false;
     }
@@ -224,7 +232,10 @@ export class Follower implements Job, Following {
     return true;
   }
 
-  /** Never rejects: without its record, the next start finds the conflict again. */
+  /**
+   * Records and logs that following has stopped. Never rejects: if the save fails, the next start detects the conflict
+   * again.
+   */
   async halt(reason: string): Promise<void> {
     const { member, copy } = this.parts;
     const administrator = asAdministrator(member);

@@ -1,6 +1,7 @@
 /**
- * A watch carries no leases, so a standby asks for them. An ID may be granted again with another TTL, but only after
- * the lease has lost its keys. So its TTL is asked for whenever it gets a first key, and replaced while it has none.
+ * Copies the source's leases to a standby. A watch does not report leases, so the standby queries them. The source may
+ * grant a lease ID again with another TTL, but only after the old lease has lost its keys. So the standby reads a
+ * lease's TTL whenever the lease gets its first key, and replaces an outdated lease while it has no keys.
  */
 import { RequestField } from "../../../core/apply/raft-request.ts";
 import type { LogRequest } from "../../../core/follow/revision-request.ts";
@@ -17,7 +18,7 @@ type LeaseHolder = Pick<Member, "config" | "clock" | "state">;
 const CALLS_AT_ONCE = 64;
 const LEASES_PER_BATCH = 1000;
 
-/** As the source has granted them; 0 for a lease that has ended there. */
+/** The granted TTL of each lease at the source, in seconds. 0 if the lease no longer exists there. */
 export type LeaseTtls = ReadonlyMap<bigint, number>;
 
 export async function leaseTtls(source: Source, ids: readonly bigint[]): Promise<LeaseTtls> {
@@ -31,13 +32,16 @@ export function keyCount({ state }: LeaseHolder, id: bigint): number {
   return state.lessor.lookup(id)?.keys?.size ?? 0;
 }
 
-/** Whether the copy has this lease with another TTL. */
+/** True if the copy has this lease with a different TTL than the source. */
 export function isOutdated({ state, config }: LeaseHolder, [id, ttl]: readonly [bigint, number]): boolean {
   const own = state.lessor.lookup(id)?.ttlSeconds;
   return own !== undefined && ttl > 0 && own !== ttl && own !== Math.max(ttl, minLeaseTtlSeconds(config));
 }
 
-/** Grants those that are missing, or outdated and without keys. One that has ended gets the shortest TTL. */
+/**
+ * Returns the requests that grant the missing leases, and that replace outdated leases without keys. A lease that no
+ * longer exists at the source gets the minimum TTL.
+ */
 export function leaseGrants(member: LeaseHolder, ttls: Iterable<readonly [bigint, number]>): LogRequest[] {
   return [...ttls].flatMap(([id, ttl]) => {
     const grant = { field: RequestField.LeaseGrant, bytes: LeaseGrantRequest.encode({ id, ttl }) };
@@ -51,8 +55,9 @@ function revocation(id: bigint): LogRequest {
 }
 
 /**
- * `checks`: whose TTL is asked for. Resolves to whether none of them stays outdated. A lease that has keys here is not
- * touched: their deletion is a revision, which the watch will bring.
+ * Makes the copy's leases match the source's. `checks` selects the leases whose TTL is read. Resolves to true if none
+ * of those remains outdated. A lease that has keys in the copy is never revoked here: deleting its keys is a revision,
+ * which the watch will deliver.
  */
 export async function copyLeases(
   { member, log }: { readonly member: LeaseHolder; readonly log: CopyLog },

@@ -1,4 +1,7 @@
-/** The two commands that end following: a promotion, and giving up a copy that conflicts with its source. */
+/**
+ * The two commands that stop following: `follow promote` makes a standby writable, and `follow reset` discards a copy
+ * that conflicts with its source.
+ */
 
 import { textError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -12,9 +15,12 @@ import { SnapshotNeeded, SourceConflict, SourceUnreachable } from "./follow-erro
 import { type Follower, PROMOTING } from "./follower.ts";
 import { type FoundSource, failureText } from "./source-search.ts";
 
-/** Kubernetes' controllers renew their leases every two seconds. */
+/**
+ * The source counts as quiet after this long without a write. Kubernetes' controllers renew their leases every two
+ * seconds.
+ */
 const QUIET_MS = 5000;
-/** Without a further revision in this time, it gives up waiting for the copy. */
+/** A promotion stops waiting for the copy to catch up if no revision is copied for this long. */
 const CATCH_UP_MS = 10_000;
 const POLL_MS = 50;
 const SEARCH_PAUSE_MS = 500;
@@ -25,7 +31,10 @@ interface PromoteOptions {
   readonly call: Pick<ServerCall, "cancelled">;
 }
 
-/** A caller that leaves before the decision cancels it. */
+/**
+ * Promotes the standby, or returns the reason for rejecting. If the client disconnects before the decision, the
+ * promotion is cancelled.
+ */
 export async function promote(follower: Follower, options: PromoteOptions): Promise<Promotion | PromotionRefusal> {
   try {
     return await decideAndPromote(follower, options);
@@ -78,7 +87,10 @@ async function decideAndPromote(
   }
 }
 
-/** Undefined if the source is quiet, and the copy has reached it. */
+/**
+ * Observes whether the source is still taking writes. Resolves to undefined if the source is quiet and the copy has
+ * caught up.
+ */
 async function watchSource(follower: Follower): Promise<SourceFinding | undefined> {
   const { member, copy } = follower.parts;
   const { clock } = member;
@@ -101,7 +113,7 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
   } finally {
     source.close();
   }
-  // The source is quiet, and an operator is waiting.
+  // Lift the rate limit on reads: the source is quiet, and an operator is waiting.
   follower.budget.isSuspended = true;
   const isBehind = (): boolean => member.state.store.revision < seen.revision && copy.record.phase === "following";
   for (let [reached, endMs] = [0, 0]; isBehind(); await sleep(clock, POLL_MS)) {
@@ -114,7 +126,7 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
   return phase === "following" ? undefined : { kind: "conflict", reason, revision: seen.revision };
 }
 
-/** A restart or an election must not pass for an outage, so the source has to stay unreachable for a while. */
+/** Retries the search for `QUIET_MS`, so that a restart or an election at the source is not mistaken for an outage. */
 async function searchPatiently(follower: Follower): Promise<FoundSource> {
   const { member } = follower.parts;
   for (const endMs = member.clock.now() + QUIET_MS; ; await sleep(member.clock, SEARCH_PAUSE_MS)) {
@@ -140,17 +152,17 @@ async function verify(follower: Follower): Promise<SourceFinding> {
     const reason = failureText(error);
     if (error instanceof SnapshotNeeded) copy.snapshotReason = reason;
     if (error instanceof SourceConflict) await follower.halt(reason);
-    // Also after a conflict, which the operator has not seen yet.
+    // Report "unknown" even for a conflict, because the operator has not seen that conflict yet.
     return { kind: "unknown", reason };
   }
 }
 
-/** The next start sets the copy aside, and takes a new one. */
+/** Marks the copy as discarded and restarts the member. The next start sets the copy aside and takes a new one. */
 export async function reset(follower: Follower): Promise<void> {
   const { member, copy } = follower.parts;
   const refusal = (text: string): Error => textError(GrpcCode.FailedPrecondition, text);
   if (copy.record.phase !== "stopped") throw refusal("this standby has not stopped, so it keeps its copy");
-  // Without a source, the member would be left with nothing to serve.
+  // Require a reachable source, or the member would be left with no data to serve.
   const found = await follower.findSource().catch((error: unknown) => {
     throw refusal(`this standby keeps its copy, since it cannot read the source: ${failureText(error)}`);
   });
@@ -158,7 +170,7 @@ export async function reset(follower: Follower): Promise<void> {
   await follower.stop();
   await copy.save({ phase: "discarded" });
   const text = "the member restarts to set its copy aside, and to take a new one";
-  // After the response.
+  // Delay the restart until the response has been sent.
   member.clock.setTimer(RESET_DELAY_MS, () =>
     member.fail(member.mayRestart ? new SnapshotRestart(text) : new Error(text)),
   );

@@ -1,4 +1,4 @@
-/** Watches all keys of the source, and repeats each revision as one entry of this member's log. */
+/** Watches all keys of the source cluster, and replays each revision as one entry in the standby's Raft log. */
 import { RequestField } from "../../../core/apply/raft-request.ts";
 import { type LogRequest, RevisionRequest } from "../../../core/follow/revision-request.ts";
 import { Slices } from "../../../io/slices.ts";
@@ -12,14 +12,14 @@ import type { EventGroup } from "./source-watch.ts";
 /** The parts of the standby that are needed to replay the source's revisions. */
 type ReplayingMember = Pick<Member, "config" | "clock" | "state">;
 
-/** Far below the 5000 unapplied entries at which the member refuses logins. */
+/** Far below the 5000 unapplied entries at which the member rejects logins. */
 const BATCH_REVISIONS_MAX = 1000;
 
 export interface ReplayParts {
   readonly member: ReplayingMember;
   readonly log: CopyLog;
   readonly source: Source;
-  /** They may begin before the copy's next revision. */
+  /** The source's watch events. They may start before the copy's next revision; such events are skipped. */
   readonly events: AsyncIterable<EventGroup>;
   onCopied(revisions: number): void;
 }
@@ -30,18 +30,18 @@ interface Finished extends Pick<RevisionRequest, "leases" | "events"> {
 
 export class Replay {
   readonly #parts: ReplayParts;
-  /** The last revision whose events have begun. */
+  /** The latest revision for which an event has arrived. */
   #revision: number;
   #open: RevisionRequest | undefined = undefined;
   #batch: Finished[] = [];
 
-  /** All earlier entries must be applied. */
+  /** The standby must have applied all entries of its Raft log. */
   constructor(parts: ReplayParts) {
     this.#parts = parts;
     this.#revision = parts.member.state.store.revision;
   }
 
-  /** Ends only with an error. */
+  /** Replays events until an error occurs. Never resolves. */
   async run(): Promise<void> {
     const { member } = this.#parts;
     const copied = this.#revision;
@@ -62,7 +62,7 @@ export class Replay {
 
   #begin(revision: number | undefined): RevisionRequest {
     const { state, config } = this.#parts.member;
-    // etcd before 3.5.16 loses a deletion at the revision of a compaction.
+    // Revisions can be missing: etcd before 3.5.16 loses a delete event at the revision of a compaction.
     if (revision !== this.#revision + 1)
       throw new SnapshotNeeded(`the source has sent revision ${revision} after ${this.#revision}`);
     this.#revision = revision;
@@ -70,14 +70,14 @@ export class Replay {
     return this.#open;
   }
 
-  /** Returns whether the batch must be written before the next revision. */
+  /** Adds the open revision to the batch. Returns true if the batch must be flushed before the next revision. */
   #close(): boolean {
     const open = this.#open!;
     const request = open.finish();
     if (request === undefined) throw new SnapshotNeeded(`revision ${open.revision} does not fit into a log entry`);
     this.#open = undefined;
     this.#batch.push({ request, leases: open.leases, events: open.events });
-    // A later revision may name the revoked lease again.
+    // Flush after a revocation, because a later revision may use the same lease ID again.
     return request.field === RequestField.LeaseRevoke || this.#batch.length >= BATCH_REVISIONS_MAX;
   }
 
@@ -86,13 +86,14 @@ export class Replay {
     const batch = this.#batch.splice(0);
     if (batch.length === 0) return;
     const leasesOf = (part: readonly Finished[]): bigint[] => [...new Set(part.flatMap(({ leases }) => [...leases]))];
-    // Each event takes at most one key from a lease.
+    // Read the TTL of each lease that may run out of keys within the batch. Each event removes at most one key from a
+    // lease.
     const earlierEvents = batch.slice(0, -1).reduce((sum, { events }) => sum + events, 0);
     const ttls = await leaseTtls(
       source,
       leasesOf(batch).filter((id) => keyCount(member, id) <= earlierEvents),
     );
-    // An outdated lease is replaced between the two revisions at which it has no keys.
+    // If a lease is outdated, write one revision at a time, so that the lease can be replaced while it has no keys.
     const parts = [...ttls].some((lease) => isOutdated(member, lease)) ? batch.map((each) => [each]) : [batch];
     for (const part of parts) {
       const before = member.state.store.revision;

@@ -1,6 +1,6 @@
 /**
- * One connection of a standby to a member of its source. Nothing is copied before {@link Session.open} has shown that
- * the source continues the copy (ADR 0065).
+ * One connection from a standby to a member of its source cluster. Nothing is copied until {@link Session.open} has
+ * verified that the source's data is a continuation of the copy (ADR 0065).
  */
 import { parseVersion, versionText } from "../../../base/text/semver.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
@@ -24,17 +24,22 @@ import type { SourceRoster } from "./source-roster.ts";
 import type { FoundSource } from "./source-search.ts";
 
 const POLL_MS = 500;
-/** An election at the source is no reason for a new connection, which would cost it a hash. */
+/**
+ * How long polls may fail before the session is closed. This outlasts an election, because a new session would make the
+ * source compute a hash.
+ */
 const POLL_PATIENCE_MS = 10_000;
-/** For what a watch does not carry: leases, users, compactions and the version. */
+/** The interval for copying what a watch does not report: leases, users, compactions and the cluster version. */
 const SURVEY_MS = 10_000;
-/** Between two snapshots for the sake of users. */
+/** The minimum interval between two snapshots that are taken only to copy users. */
 const USERS_PAUSE_MS = 60_000;
-/** Of a store that never had a user or a role. */
+/** The auth revision of a store that never had a user or a role. */
 const UNUSED_AUTH_REVISION = 1;
-/** A cluster of one can be moved to another member within seconds. */
+/**
+ * The interval for reading the source's member list. A single-member cluster can move to another member within seconds.
+ */
 const MEMBERS_MS = 1000;
-/** Each may be given a longer deadline than the one before. */
+/** How often a snapshot that times out is attempted. Each attempt may get a longer deadline than the previous one. */
 const SNAPSHOT_ATTEMPTS_MAX = 8;
 
 export interface SessionParts extends SwapParts {
@@ -52,7 +57,7 @@ export class Session {
   #comparedMs = Number.NEGATIVE_INFINITY;
   #usersMs = Number.NEGATIVE_INFINITY;
 
-  /** The source must have been sighted after the copy's last change. */
+  /** `seen`, the source's status, must have been read after the copy's last change. */
   constructor(parts: SessionParts, { source, seen }: FoundSource) {
     this.#parts = parts;
     this.#source = source;
@@ -67,14 +72,15 @@ export class Session {
   }
 
   /**
-   * Resolves when the copy is equal to the source at its revision, which may take a snapshot. Rejects with
+   * Resolves once the copy equals the source at the copy's revision, taking a snapshot if needed. Rejects with
    * SourceConflict.
    */
   async open(): Promise<void> {
     const { member, copy, roster } = this.#parts;
     const { clusterId: sourceId, term, surplusMin: surplus } = this.#seen;
     copy.lag.sourceRevision = this.#seen.revision;
-    // A restore may have changed users alone, and left their revision as it was.
+    // If the source may have been restored, copy the users again: a restore can change users and keep the auth
+    // revision.
     const authRevision = logConflict(copy.record, this.#seen) === undefined ? copy.record.authRevision : 0;
     const snapshotReason = copy.hasCopy ? ((await this.#checkSource()) ?? copy.snapshotReason) : "it has no copy yet";
     if (copy.hasCopy && copy.record.phase === "stopped")
@@ -84,14 +90,17 @@ export class Session {
     if (snapshotReason !== undefined) await this.#takeSnapshot(snapshotReason);
   }
 
-  /** Resolves to a reason if the copy is not to be continued revision by revision. */
+  /**
+   * Checks that the source continues the copy. Resolves to the reason if a snapshot is needed, or to undefined if the
+   * standby can catch up by watching.
+   */
   async #checkSource(): Promise<string | undefined> {
     const { member, copy, roster } = this.#parts;
     const { revision } = member.state.store;
     const { record } = copy;
     const other = identityConflict(record, this.#seen, revision);
     if (other !== undefined) throw new SourceConflict(other);
-    // The comparison may take long, or wait for the budget.
+    // Record the source's members first, because the comparison may take long or wait for the read budget.
     if (record.sourceId !== 0n) await roster.read(this.#source);
     const conflict = record.phase === "stopped" ? record.reason : logConflict(record, this.#seen);
     const isComparable = conflict === undefined || (await this.#source.hasRevision(revision));
@@ -103,7 +112,7 @@ export class Session {
     return `the source has compacted revision ${revision}`;
   }
 
-  /** False if the source has compacted the copy's revision. */
+  /** Compares the copy with the source. Resolves to false if the source has compacted the copy's revision. */
   async #compare(): Promise<boolean> {
     const { member, copy } = this.#parts;
     const { revision } = member.state.store;
@@ -123,7 +132,8 @@ export class Session {
     const before = replaced.revision;
     const check = copy.hasCopy ? (snapshot: BackendReader) => checkSnapshot(member, snapshot) : undefined;
     await source.untilSnapshotIsAllowed(copy.hasCopy ? await keptBytes(this.#parts) : 0);
-    // Logged beforehand too: a member that is short of memory restarts to open the snapshot.
+    // The path of the saved copy is also logged before the swap, because a member that is short of memory restarts to
+    // open the snapshot.
     const kept = copy.hasCopy ? { "previous-copy": await keepDatabase(this.#parts) } : {};
     await this.#repeatIfLate(async () => {
       this.#early?.close();
@@ -150,7 +160,9 @@ export class Session {
     await copy.save({ authRevision: auth.revision });
   }
 
-  /** A new session would have to compare the copy again first. */
+  /**
+   * Retries a snapshot that timed out, within this session. A new session would have to compare the copy again first.
+   */
   async #repeatIfLate(takeSnapshot: () => Promise<void>): Promise<void> {
     for (let attempt = 1; ; attempt++)
       try {
@@ -161,11 +173,11 @@ export class Session {
       }
   }
 
-  /** Rejects with the first failure, once nothing of this session runs any more. */
+  /** Copies changes until a task fails. Rejects with the first error, after all tasks of this session have finished. */
   async run(): Promise<void> {
     const { member, log, copy } = this.#parts;
     const next = member.state.store.revision + 1;
-    // Behind a load balancer, a member that lags may have sent the snapshot.
+    // The buffered events may start too late: through a load balancer, a lagging member may have sent the snapshot.
     const early = this.#early !== undefined && this.#early.startRevision <= next ? this.#early : undefined;
     if (early === undefined) this.#early?.close();
     const replay = new Replay({
@@ -203,7 +215,7 @@ export class Session {
   async #followMembers(): Promise<void> {
     const { roster } = this.#parts;
     for (; !this.#isClosed; await this.#pause(MEMBERS_MS)) {
-      // The poll decides when the source has been silent for too long.
+      // Ignore gRPC errors here. `#poll()` decides when the source has been unresponsive for too long.
       await roster.read(this.#source).catch((error: unknown) => {
         if (!(error instanceof GrpcError)) throw error;
       });
@@ -217,12 +229,13 @@ export class Session {
     const source = this.#source;
     let checks: "missing" | "all" = "all";
     for (; !this.#isClosed; await this.#pause(Math.min(SURVEY_MS, config.followCheckIntervalMs))) {
-      // Before the hash, which could use up the budget again and again.
+      // Copy users before comparing hashes, which could otherwise use up the read budget every time.
       const needsUsers = (await this.#hasOtherUsers()) && clock.now() - this.#usersMs >= USERS_PAUSE_MS;
       if (needsUsers) await this.#copyUsersIfAllowed();
       const isDue = clock.now() - this.#comparedMs >= config.followCheckIntervalMs;
       const isAllowed = isDue && (await source.obstacleToRoutine("hash")) === undefined;
-      // Without the revision there is no hash, and all keys would be read in vain.
+      // If the source has compacted the revision, it cannot hash it, and the comparison would read all keys for
+      // nothing.
       if (isAllowed && (await source.hasRevision(copy.revision))) {
         await this.#compare();
         checks = "all";
@@ -240,7 +253,7 @@ export class Session {
     return this.#isClosed ? undefined : this.#pauses.wait(ms);
   }
 
-  /** For a promotion: makes leases and users equal to those of a quiet source, and relies on no earlier comparison. */
+  /** Makes leases and users equal to those of a quiet source, for a promotion. Relies on no earlier comparison. */
   async copyLeasesAndUsers(): Promise<void> {
     if (!(await copyLeases(this.#parts, this.#source, "all"))) throw new SnapshotNeeded("a lease has another TTL");
     if ((await this.#hasOtherUsers()) || this.#parts.copy.record.authRevision > UNUSED_AUTH_REVISION)
@@ -253,7 +266,7 @@ export class Session {
     return enabled !== member.state.auth.enabled || authRevision !== copy.record.authRevision;
   }
 
-  /** The keys go on being copied meanwhile. */
+  /** Copies the users, or postpones that if a snapshot is not allowed now. Keys continue to be copied meanwhile. */
   async #copyUsersIfAllowed(): Promise<void> {
     const { member } = this.#parts;
     const putOff = (reason: string): void => {
@@ -268,7 +281,10 @@ export class Session {
     });
   }
 
-  /** Only a snapshot has password hashes. Their changes become entries, so the copy keeps its history. */
+  /**
+   * Copies users and roles from a snapshot, the only way to read password hashes. The differences are applied as Raft
+   * log entries, so the copy keeps its key history.
+   */
   async #copyUsers(): Promise<void> {
     const { member, log, copy } = this.#parts;
     this.#usersMs = member.clock.now();
@@ -282,7 +298,10 @@ export class Session {
     member.logger.info("copied the users and roles of the source");
   }
 
-  /** With --auto-compaction-retention, the member decides by itself. */
+  /**
+   * Compacts the copy at the source's compaction revision, found by binary search. With --auto-compaction-retention,
+   * the standby compacts on its own schedule instead.
+   */
   async #copyCompaction(): Promise<void> {
     const { member, log } = this.#parts;
     const { store } = member.state;
@@ -298,7 +317,10 @@ export class Session {
     await log.write(() => (revision > store.compactRevision ? [request] : []));
   }
 
-  /** The copy has the source's version, also after a downgrade, so that the source's release can open it. */
+  /**
+   * Sets the copy's cluster version to the source's, even after a downgrade, so that the source's release can open the
+   * copy.
+   */
   async #copyVersion(storageVersion: string): Promise<void> {
     const { member, log } = this.#parts;
     const [own, theirs] = [member.state.cluster.version, parseVersion(storageVersion)];

@@ -1,6 +1,6 @@
 /**
- * The transport under `Source`: the login, a deadline on every call, and the check that one cluster gives all
- * responses.
+ * The transport layer of `Source`. It logs in, sets a deadline on every call, and checks that all responses come from
+ * the same cluster.
  */
 
 import { idHex } from "../../../base/bytes.ts";
@@ -17,14 +17,19 @@ import { SourceChanged, SourceRefusal } from "./follow-errors.ts";
 import type { SourceDialer, SourceLink } from "./source-link.ts";
 
 export const READ_TIMEOUT_MS = 5000;
-/** A small request is repeated with these while its response queues behind other data. */
+/** The timeouts for the retries of a small request whose response is queued behind other data on the connection. */
 const CONGESTED_TIMEOUTS_MS = [60_000, 300_000];
-/** More than the responses to small requests add up to within their timeout. */
+/**
+ * A call that timed out counts as congested if this many bytes arrived meanwhile. Responses to small requests alone add
+ * up to less.
+ */
 const CONGESTED_BYTES_MIN = 16_000;
 
 const TOKEN_ERRORS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
 const CREDENTIAL_ERRORS: readonly EtcdErrorName[] = ["AuthFailed", "PermissionDenied", "UserEmpty", "UserNotFound"];
-/** The Maintenance service of etcd 3.5 responds with the errors of its auth package, untranslated. */
+/**
+ * The Maintenance service of etcd 3.5 returns the raw messages of its auth package instead of the usual gRPC errors.
+ */
 const UNTRANSLATED: Partial<Record<EtcdErrorName, string>> = {
   InvalidAuthToken: "auth: invalid auth token",
   AuthOldRevision: "auth: revision in header is old",
@@ -36,19 +41,22 @@ const UNTRANSLATED: Partial<Record<EtcdErrorName, string>> = {
 export interface CallParts {
   readonly clock: Clock;
   readonly dialer: SourceDialer;
-  /** Empty if the certificate is the login, or none is needed. */
+  /** The user to log in as. Empty if a client certificate identifies the user, or if no login is needed. */
   readonly user: string;
 }
 
 interface UnaryOptions {
   readonly timeoutMs?: number;
-  /** By default, a member without a leader refuses: it would send no events and no error. */
+  /**
+   * If true (the default), a member without a leader rejects the call. Such a member would otherwise send neither
+   * events nor an error.
+   */
   readonly needsLeader?: boolean;
 }
 
 export class SourceCalls {
   readonly endpoint: string;
-  /** The highest that any response has shown. */
+  /** The highest revision seen in any response header. */
   revision = 0;
   readonly #parts: CallParts;
   readonly #link: SourceLink;
@@ -63,7 +71,7 @@ export class SourceCalls {
     this.#parts = parts;
   }
 
-  /** Whether a response is queuing behind other data on a slow link. */
+  /** True while a response is queued behind other data on a slow connection. */
   get isCongested(): boolean {
     return this.#queuedCalls > 0;
   }
@@ -72,14 +80,14 @@ export class SourceCalls {
     this.#link.close();
   }
 
-  /** Ends all calls, present and future, with the error that it returns. */
+  /** Closes the connection, so that all pending and future calls fail with the returned error. */
   changed(reason: string): SourceChanged {
     this.#change ??= new SourceChanged(`the source has changed behind ${this.endpoint}: ${reason}`);
     this.close();
     return this.#change;
   }
 
-  /** Throws SourceChanged. */
+  /** Records a response header's revision. Throws SourceChanged if the header is from another cluster. */
   observe({ clusterId, revision }: ResponseHeader): void {
     this.#clusterId ||= clusterId;
     if (clusterId !== 0n && clusterId !== this.#clusterId) throw this.changed(`it is cluster ${idHex(clusterId)} now`);
@@ -139,7 +147,7 @@ export class SourceCalls {
       const bytesBefore = link.receivedBytes ?? 0;
       const sent = link.unary(method.path, method.request.encode(request), { timeoutMs: ms, metadata });
       return sent.catch((error: unknown) => {
-        // Over a slow link, a response queues behind megabytes of a snapshot or a watch, even one that was given up.
+        // On a slow connection, a response can queue behind megabytes of a snapshot or a watch, even a cancelled one.
         const isCongested = (link.receivedBytes ?? 0) - bytesBefore >= CONGESTED_BYTES_MIN;
         const isLate = error instanceof GrpcError && error.code === GrpcCode.DeadlineExceeded;
         if (nextMs === undefined || !isLate || !isCongested) throw error;
@@ -166,7 +174,7 @@ export class SourceCalls {
   }
 }
 
-/** etcd's errors differ only by their messages. */
+/** True if `error` is one of the named etcd errors. They can be distinguished only by their messages. */
 function isError(error: unknown, names: readonly EtcdErrorName[]): boolean {
   if (!(error instanceof GrpcError)) return false;
   return names.some((name) => ETCD_ERRORS[name].message === error.details || UNTRANSLATED[name] === error.details);

@@ -1,4 +1,7 @@
-/** Keeps the source's members in the record, finds out where each can be reached, and searches among them. */
+/**
+ * Tracks the source cluster's members in a standby's `follow.json`, with the URLs at which each has responded. The
+ * standby uses them to find a member to read from.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { otherUrls, type Reached, staleUrls, withList, withReached } from "../../../core/follow/source-members.ts";
 import type { Member } from "../../member/member.ts";
@@ -9,7 +12,7 @@ import { type FoundSource, findSource, reach } from "./source-search.ts";
 /** The parts of the standby that are needed to track the source's members. */
 type RosterOwner = Pick<Member, "config" | "clock" | "logger">;
 
-/** Between two attempts to reach the same URLs: a new member needs a moment, and others are never reached. */
+/** The backoff range for retrying the same URLs. A new member responds soon, while some members are never reachable. */
 const VISIT_MS_MIN = 2000;
 const VISIT_MS_MAX = 300_000;
 
@@ -17,7 +20,7 @@ export class SourceRoster {
   readonly #member: RosterOwner;
   readonly #copy: CopyState;
   readonly #sourceParts: SourceParts;
-  /** Not in the record yet. */
+  /** The URLs at which members have responded, until they are saved in `follow.json`. */
   #reached: { readonly clusterId: bigint; readonly urls: Reached }[] = [];
   #visit = { urls: "", pauseMs: 0, nextMs: 0 };
   #isVisiting = false;
@@ -42,7 +45,7 @@ export class SourceRoster {
     });
   }
 
-  /** Brings the record up to date. The source must be the recorded cluster. */
+  /** Reads the source's member list and saves it in `follow.json`. `source` must belong to the recorded cluster. */
   async read(source: Source): Promise<void> {
     const { config, logger } = this.#member;
     const { clusterId, members: listed } = await source.members();
@@ -60,9 +63,7 @@ export class SourceRoster {
     this.#warnedOf = stale;
   }
 
-  /**
-   * Tries in the background to reach the voters that have never responded. The next {@link read} records the result.
-   */
+  /** Dials, in the background, the voters that have never responded. The next {@link read} saves the result. */
   visit(): void {
     const { clock, config } = this.#member;
     const { members, sourceId: clusterId } = this.#copy.record;

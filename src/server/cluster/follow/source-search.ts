@@ -1,4 +1,4 @@
-/** Chooses the member of the source to read from. */
+/** Chooses the member of the source cluster that a standby reads from. */
 
 import { idHex } from "../../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";
@@ -18,34 +18,35 @@ export interface FoundSource {
 }
 
 export interface SourceWishes {
-  /** Of --follow. */
+  /** The URLs of --follow. */
   readonly endpoints: readonly string[];
-  /** The cluster of the copy; 0 if there is none. */
+  /** The ID of the cluster that the copy came from. 0 if there is no copy. */
   readonly clusterId: bigint;
-  /** As last listed. They are asked if no URL of --follow can be used. */
+  /** The source's last known members. They are tried if no URL of --follow is usable. */
   readonly members: readonly SourceMember[];
-  /** They are also asked if --follow leads to another cluster. */
+  /** True to also try `members` if the URLs of --follow lead to a different cluster. */
   readonly needsOwnCluster: boolean;
-  /** The endpoint that failed last. */
+  /** The endpoint that failed most recently. Other endpoints are preferred. */
   readonly failed?: string | undefined;
-  /** Where members of this cluster have responded. */
+  /** Called with the URLs at which members of the chosen cluster have responded. */
   onReached(clusterId: bigint, reached: Reached): void;
 }
 
 interface Failure {
   readonly endpoint: string;
   readonly error: unknown;
-  /** It has completed the HTTP/2 handshake, which takes a running process. */
+  /** True if the endpoint completed the HTTP/2 handshake, which proves that a process is running there. */
   readonly isAlive?: boolean;
-  /** From a member that responds, but cannot be used. */
+  /** The member list, if the endpoint is a member that responds but has no leader. */
   readonly list: Awaited<ReturnType<Source["members"]>> | undefined;
 }
 
 type Probe = FoundSource | Failure;
 
 /**
- * Prefers the cluster of the copy, and then a member that does not lead: a hash holds up the writes of etcd. Only
- * members with a quorum count. Rejects with SourceRefusal if one responds and none can be used.
+ * Connects to the best source member. Prefers the cluster that the copy came from, and then a follower, because
+ * computing a hash delays etcd's writes. Only members with a quorum qualify. Rejects with SourceRefusal if no member is
+ * usable and one of them rejects the standby or is unsupported.
  */
 export async function findSource(parts: SourceParts, wishes: SourceWishes): Promise<FoundSource> {
   const { clusterId, failed } = wishes;
@@ -66,7 +67,7 @@ export async function findSource(parts: SourceParts, wishes: SourceWishes): Prom
   return found[0];
 }
 
-/** Which members of a cluster respond at these URLs. */
+/** Dials these URLs, and returns the ID of the member at each URL that leads to the given cluster. */
 export async function reach(parts: SourceParts, urls: readonly string[], clusterId: bigint): Promise<Reached> {
   const found = (await Promise.all(urls.map((url) => probe(parts, url)))).filter((each) => "source" in each);
   for (const { source } of found) source.close();
@@ -78,7 +79,7 @@ function reachedIn(clusterId: bigint, found: readonly FoundSource[]): Reached {
   return new Map(own.map(({ source, seen }) => [source.endpoint, seen.status.header?.memberId ?? 0n]));
 }
 
-/** First --follow, then the known members, and then those that only a member without a quorum knows of. */
+/** Probes the URLs of --follow, then the known members, and then the members that a leaderless member lists. */
 async function probeAll(parts: SourceParts, wishes: SourceWishes): Promise<Probe[]> {
   const { endpoints, clusterId, members, needsOwnCluster } = wishes;
   const probes = await Promise.all(endpoints.map((endpoint) => probe(parts, endpoint)));
@@ -93,7 +94,7 @@ async function probeAll(parts: SourceParts, wishes: SourceWishes): Promise<Probe
     if (urls.length === 0) break;
     for (const url of urls) asked.add(url);
     for (const each of await Promise.all(urls.map((url) => probe(parts, url)))) {
-      // Nobody has told the standby to follow whatever has taken over a member's address.
+      // Never follow a different cluster that has taken over a member's address: the operator has not named it.
       if ("source" in each && each.seen.clusterId !== clusterId) {
         each.source.close();
         probes.push({ endpoint: each.source.endpoint, error: new Error("it is in another cluster"), list: undefined });
@@ -111,7 +112,8 @@ function searchError(failures: readonly Failure[], endpoints: readonly string[])
   const briefText = (error: unknown): string => failureText(error).split(". ")[0]!;
   const list = (text: (error: unknown) => string): string =>
     failures.map((each) => `${each.endpoint}: ${(given.includes(each) ? text : briefText)(each.error)}`).join("; ");
-  // A refused certificate, for one, says nothing about whether the source still serves others.
+  // Only silence or a missing leader suggests an outage. After a rejected certificate, for example, the source may
+  // still be serving other clients.
   const isSilent = ({ error }: Failure): boolean =>
     isUnanswered(briefText(error)) || briefText(error) === ETCD_ERRORS.NoLeader.message;
   if (!given.every(isSilent)) return new Error(list(failureText));
@@ -138,7 +140,7 @@ async function probe(parts: SourceParts, endpoint: string): Promise<Probe> {
         `${endpoint} has version ${JSON.stringify(text)}, and sources must have 3.5 to ${minorVersionText(SERVER_MINOR_VERSION)}`,
       );
     const intermediary = await source.intermediary();
-    // Its copy may be stale, which neither the lag nor a promotion would show.
+    // The other standby's copy may be stale, and neither the lag metric nor a promotion would reveal that.
     if (intermediary === "standby")
       throw new SourceRefusal(`${endpoint} is a standby itself: give --follow the URLs of its source`);
     if (intermediary === "proxy")

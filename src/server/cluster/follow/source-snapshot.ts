@@ -1,4 +1,4 @@
-/** One snapshot of the source, for `Source`, which has charged it to the budget. */
+/** Downloads one snapshot of the source cluster. The caller, `Source`, has already charged it to the read budget. */
 import { createHash } from "node:crypto";
 import { concatBytes, EMPTY_BYTES, equalBytes } from "../../../base/bytes.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
@@ -18,11 +18,11 @@ const SNAPSHOT_BLOB = 3;
 export interface SnapshotParts {
   readonly clock: Clock;
   readonly budget: BudgetKeeper;
-  /** One for all connections. */
+  /** Chooses between gRPC and the HTTP gateway for the download. Shared by all connections. */
   readonly route: SnapshotRoute;
 }
 
-/** The database without its checksum. It ends without an error only if that is right. */
+/** Yields the database without the trailing checksum. Throws at the end if the checksum does not match. */
 export async function* snapshotChunks(
   calls: SourceCalls,
   { clock, budget, route }: SnapshotParts,
@@ -71,7 +71,7 @@ export async function* snapshotChunks(
 
 type Limits = Pick<BodyRequest, "timeoutMs" | "reasonToEnd">;
 
-/** Yields for each chunk of the response, also if that completes no blob. */
+/** Yields the snapshot data in each network chunk. A chunk without such data yields an empty array. */
 async function* grpcBlobs(calls: SourceCalls, limits: Limits): AsyncGenerator<Uint8Array[]> {
   const call = { path: MaintenanceService.snapshot.path, request: EMPTY_BYTES, isBidirectional: false };
   const fields = new FieldStream();

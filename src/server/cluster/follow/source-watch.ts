@@ -1,7 +1,10 @@
 /**
- * The changes of all keys of the source, for `Source`. A watch without a deadline would outlast a frozen standby, and
- * catch up at any cost when that wakes. So this is a series of watches, each of which is admitted and confirmed.
- * None is renewed while it delivers a backlog: the source would send all that was on its way again.
+ * Streams the changes to all keys of the source cluster, for `Source`.
+ *
+ * A watch without a deadline would stay open while the standby is frozen, and then catch up at any cost to the source.
+ * So this uses a series of watches with deadlines. Each one is first charged to the read budget, and checked to lead to
+ * the same cluster data. A watch is not renewed while it delivers a backlog, because the source would have to resend
+ * all events in flight.
  */
 import { utf8Text } from "../../../base/bytes.ts";
 import { FieldStream, MESSAGE_END } from "../../../codec/grpc/field-stream.ts";
@@ -12,19 +15,28 @@ import { ResponseHeader, WatchRequest, WatchService } from "../../../proto/gener
 import { SnapshotNeeded } from "./follow-errors.ts";
 import { READ_TIMEOUT_MS, type SourceCalls } from "./source-calls.ts";
 
-/** `undefined` marks the end of a response, and so of a revision. */
+/** A batch of events. An `undefined` element marks the end of a watch response, and thus the end of a revision. */
 export type EventGroup = (Event | undefined)[];
 
-/** A chunk holds 20,000 deletions. Decoded at once, they would outlive the young generation (`bench/follow.ts`). */
+/**
+ * One network chunk can hold 20,000 delete events. Decoded all at once, they would outlive the garbage collector's
+ * young generation (`bench/follow.ts`).
+ */
 const GROUP_EVENTS_MAX = 1024;
 const LIFETIME_MS = 30_000;
 const TIMEOUT_MS = 45_000;
-/** For a watch that begins far behind, or after one that did not catch up. A watch pins no transaction. */
+/**
+ * The deadline of a watch that starts far behind, or that follows one that did not catch up. A long deadline is safe,
+ * because a watch holds no database transaction open at the source.
+ */
 const CATCH_UP_TIMEOUT_MS = 900_000;
 const FAR_BEHIND_REVISIONS = 100;
-/** The standby ends a watch before its deadline, which etcd's usual alerts would count as a failed request. */
+/**
+ * The standby cancels a watch this long before its deadline. etcd's usual alerts would count an exceeded deadline as a
+ * failed request.
+ */
 const GRACE_MS = 5000;
-/** A watch that falls so many revisions further behind than it began must be admitted again. */
+/** If a watch's backlog grows by this many revisions, the watch is renewed, which checks the read budget again. */
 const DRIFT_REVISIONS_MAX = 5000;
 const LOWEST_KEY = Uint8Array.of(0);
 const FIELDS = { header: 1, canceled: 4, compactRevision: 5, cancelReason: 6, event: 11 } as const;
@@ -34,9 +46,9 @@ export interface WatchParts {
   readonly clock: Clock;
   readonly calls: SourceCalls;
   readonly signal: AbortSignal | undefined;
-  /** A new watch begins after this revision at the earliest. */
+  /** Returns the copy's revision. A new watch never starts at or before it. */
   copiedRevision(): number;
-  /** Resolves when the source may be asked for the revisions after this one. */
+  /** Resolves when the read budget allows watching the revisions after `afterRevision`. */
   admit(afterRevision: number, revisionBytes: number | undefined): Promise<void>;
   confirm(): Promise<unknown>;
   readRevision(): Promise<unknown>;
@@ -44,10 +56,10 @@ export interface WatchParts {
 
 export class SourceWatch {
   readonly #parts: WatchParts;
-  /** The first revision that is not known to be complete, and how many of its events were passed on. */
+  /** The first revision that is not known to be complete, and the number of its events that were already yielded. */
   #revision: number;
   #passed = 0;
-  /** Of the last watch, without the chunk that announces it. */
+  /** The bytes that the latest watch has received, excluding the first chunk, which confirms the watch's creation. */
   #bytes = 0;
   #revisionBytes: number | undefined = undefined;
 
@@ -74,15 +86,15 @@ export class SourceWatch {
       const revisions = this.#revision - first;
       if (revisions > 0) this.#revisionBytes = this.#bytes / revisions;
       wasCutShort = this.#bytes > 0 && calls.revision >= this.#revision;
-      // One silence may be a pause of this process.
+      // Tolerate one watch that delivers nothing: this process may have been paused.
       silences = isBehind && revisions === 0 && this.#bytes === 0 ? silences + 1 : 0;
       if (silences > 1) throw new Error(`${calls.endpoint} has revision ${first}, but its watch does not send it`);
-      // After a pause, only a new read shows the backlog.
+      // Refresh the source's revision. After a pause of this process, only a new read reveals the backlog.
       await this.#parts.readRevision();
     }
   }
 
-  /** Never ends without an error. */
+  /** Runs one watch. It always finishes by throwing, with StreamEnded if it is due for renewal. */
   async *#watch(timeoutMs: number): AsyncGenerator<EventGroup> {
     const { clock, calls, signal, confirm } = this.#parts;
     const createRequest = { key: LOWEST_KEY, rangeEnd: LOWEST_KEY, startRevision: this.#revision };
@@ -91,7 +103,8 @@ export class SourceWatch {
     let movedMs = startMs;
     const isDue = (): boolean => {
       const nowMs = clock.now();
-      // The copy may need a response that queues behind this watch, which is no stall.
+      // The consumer may be waiting for a response that is queued behind this watch's data. That does not count as a
+      // stall.
       if (calls.isCongested) movedMs = nowMs;
       const isDelivering = backlog() >= 0 && nowMs - movedMs < LIFETIME_MS;
       return nowMs - startMs >= (isDelivering ? timeoutMs - GRACE_MS : LIFETIME_MS) || backlog() > backlogMax;
@@ -109,7 +122,7 @@ export class SourceWatch {
     let [repeated, isConfirmed] = [this.#passed, false];
     for await (const chunk of chunks) {
       movedMs = clock.now();
-      // From its first response on, a stream stays with one member.
+      // Confirm the source's identity once: after its first response, a stream stays with the same member.
       if (isConfirmed) this.#bytes += chunk.length;
       else await confirm();
       isConfirmed = true;
@@ -132,7 +145,7 @@ export class SourceWatch {
       if (end.isComplete) break;
     }
     const message = `${calls.endpoint} has ended the watch${end.reason === "" ? "" : `: ${end.reason}`}`;
-    // etcd-ts says so when one revision exceeds its memory, and would say so again.
+    // etcd-ts gives this reason if one revision exceeds its memory limit. A new watch would fail in the same way.
     throw end.reason.includes("read the keys again") ? new SnapshotNeeded(message) : new Error(message);
   }
 
@@ -145,8 +158,8 @@ export class SourceWatch {
 }
 
 /**
- * A gRPC proxy of etcd serves watches itself, and silently resumes them on whatever cluster it finds next. It shows
- * when it refuses a watch of an empty range: a member's refusal names the cluster, and a proxy's does not.
+ * Detects etcd's gRPC proxy, which serves watches itself and silently resumes them on whichever cluster it finds next.
+ * The test is a watch on an empty range: a member's rejection carries the cluster ID, and a proxy's does not.
  */
 export async function isWatchProxied(calls: SourceCalls): Promise<boolean> {
   const request = WatchRequest.encode({ createRequest: { key: Uint8Array.of(2), rangeEnd: Uint8Array.of(1) } });

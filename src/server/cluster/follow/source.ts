@@ -1,6 +1,7 @@
 /**
- * All that a standby asks of a member of its source, and the place that keeps the promise to it (ADR 0065): no request
- * changes a key, a lease or a user, each has a deadline, and large ones wait for the budget.
+ * All requests that a standby sends to a member of its source cluster. This class enforces the guarantees of ADR 0065:
+ * no request changes a key, a lease or a user, every request has a deadline, and expensive requests wait for the read
+ * budget (`budget-keeper.ts`).
  */
 
 import { EMPTY_BYTES, utf8Text } from "../../../base/bytes.ts";
@@ -22,33 +23,45 @@ import { type SnapshotParts, snapshotChunks } from "./source-snapshot.ts";
 import { type EventGroup, isWatchProxied, SourceWatch } from "./source-watch.ts";
 
 const LIST_TIMEOUT_MS = 60_000;
-/** A hash gets the time of a list, and this much more. */
+/**
+ * The assumed hashing speed. A hash's timeout is `LIST_TIMEOUT_MS` plus the time to hash the database at this speed.
+ */
 const HASH_BYTES_PER_MS = 5000;
 const WAIT_STEP_MS = 2000;
-/** The database grows before its snapshot begins, and the log while it arrives. */
+/**
+ * The safety factor on the disk space for a snapshot. The database may grow before the transfer, and the WAL during it.
+ */
 const SPACE_MARGIN = 1.1;
 const STATUS_ATTEMPTS_MAX = 8;
 const LOWEST_KEY = Uint8Array.of(0);
 
-/** What `Source` needs to know of the copy. */
+/** The facts about the standby's copy that `Source` needs. */
 export interface CopyView {
   readonly revision: number;
   readonly usedBytes: number;
-  /** A key that its last revision has changed, without `kv` if it was deleted. Undefined if that is compacted. */
+  /**
+   * Returns one key that the copy's latest revision changed; `kv` is undefined for a deletion. Returns undefined if
+   * that revision is compacted.
+   */
   lastChange(): { readonly revision: number; readonly key: Uint8Array; readonly kv: KeyValue | undefined } | undefined;
-  /** The free space of its disk. If that is less than `wantedBytes`, it first removes what it can spare. */
+  /**
+   * Returns the free space on the standby's disk. If it is less than `wantedBytes`, unneeded files are removed first.
+   */
   freeBytes(wantedBytes: number): Promise<number>;
 }
 
 export interface SourceParts extends CallParts, SnapshotParts {
   readonly copy: CopyView;
-  /** Why needed work waits, again and again; and an empty string when it goes on. */
+  /** Called repeatedly with the reason while required work waits, and with an empty string when the work proceeds. */
   onWait(reason: string): void;
 }
 
 export type Seen = Sighting & { readonly status: rpc.StatusResponse };
 
-/** Its methods reject with GrpcError, ProtoError, FileError, SourceRefusal or SourceChanged. */
+/**
+ * A connection to one source member. Its methods reject with GrpcError, ProtoError, FileError, SourceRefusal or
+ * SourceChanged.
+ */
 export class Source {
   readonly endpoint: string;
   readonly #parts: SourceParts;
@@ -73,7 +86,7 @@ export class Source {
     return this.#calls.logIn();
   }
 
-  // Small requests. Reads are linearizable, so that no cache and no lagging member serves them.
+  // Small requests. Reads are linearizable, so that neither a cache nor a lagging member can serve stale data.
 
   async header(): Promise<rpc.ResponseHeader> {
     const before = this.#calls.revision;
@@ -83,13 +96,17 @@ export class Source {
     return header;
   }
 
-  /** Rejects unless the source's Raft log continues that of the last sighting. */
+  /**
+   * Reads the source's revision, term and status. Rejects if its Raft log cannot be a continuation of the one that the
+   * previous call saw.
+   */
   async sighting(): Promise<Seen> {
     const last = this.#seen;
     const before = await this.#status();
     const { clusterId, memberId, revision, raftTerm: term } = await this.header();
     let status = await this.#status();
-    // A load balancer may ask another member, whose index lags.
+    // A load balancer may route the status call to another member, whose Raft index may lag. Retry to reach the same
+    // member.
     for (let i = 1; i < STATUS_ATTEMPTS_MAX && status.header?.memberId !== memberId; i++) status = await this.#status();
     const [surplusMin, surplusMax] = [before.raftIndex - revision, status.raftIndex - revision];
     const seen = { clusterId, revision, term, surplusMin, surplusMax, status };
@@ -100,8 +117,8 @@ export class Source {
   }
 
   /**
-   * A load balancer may lead each call elsewhere. This shows that the connection still leads to the history that was
-   * compared: call it after reading from the source, and before the copy gets what was read.
+   * Verifies that the connection still leads to the data that the copy was compared with, since a load balancer may
+   * route each call elsewhere. Call it after reading from the source, and before writing the result to the copy.
    */
   async confirm(): Promise<Seen> {
     const seen = await this.sighting();
@@ -115,13 +132,13 @@ export class Source {
     return seen;
   }
 
-  /** False if the revision is compacted. */
+  /** False if the source has compacted the revision. */
   async hasRevision(revision: number): Promise<boolean> {
     const request = { key: LOWEST_KEY, countOnly: true, revision };
     return (await unlessCompacted(this.#calls.unary(rpc.KVService.range, request))) !== undefined;
   }
 
-  /** As granted; 0 if the lease has ended. */
+  /** Returns the lease's granted TTL in seconds, or 0 if the lease no longer exists. */
   async leaseTtl(id: bigint): Promise<number> {
     return (await this.#calls.unary(rpc.LeaseService.leaseTimeToLive, { id })).grantedTTL;
   }
@@ -131,7 +148,7 @@ export class Source {
     return leases.map(({ id }) => id);
   }
 
-  /** As this member knows them, also if it has no leader. */
+  /** Returns the source member's local view of the member list. Works without a leader. */
   async members(): Promise<{ readonly clusterId: bigint; readonly members: Omit<SourceMember, "reachedUrls">[] }> {
     const { header, members } = await this.#calls.unary(rpc.ClusterService.memberList, {}, { needsLeader: false });
     return {
@@ -140,7 +157,7 @@ export class Source {
     };
   }
 
-  /** What responds here, if it is no member of a cluster of its own. */
+  /** Detects whether the endpoint is a standby or a gRPC proxy. Undefined for an ordinary cluster member. */
   async intermediary(): Promise<"standby" | "proxy" | undefined> {
     const response = await this.#calls.unary(FOLLOW_STATUS, {}).catch((error: Error) => {
       if (!(error.cause instanceof GrpcError && error.cause.code === GrpcCode.Unimplemented)) throw error;
@@ -158,41 +175,56 @@ export class Source {
     return this.#calls.unary(rpc.MaintenanceService.status, {});
   }
 
-  // Large requests. Each waits for the budget.
+  // Expensive requests. Each waits for the read budget.
 
-  /** Undefined if the revision is compacted; etcd 3.5 also refuses the revision of the last compaction. */
+  /**
+   * Hashes the source's keys. Undefined if the revision is compacted; etcd 3.5 also rejects the compaction revision
+   * itself.
+   */
   async hashKv(revision: number): Promise<rpc.HashKVResponse | undefined> {
     const timeoutMs = LIST_TIMEOUT_MS + Math.ceil((await this.#draw(HASH)) / HASH_BYTES_PER_MS);
     return await unlessCompacted(this.#calls.unary(rpc.MaintenanceService.hashKV, { revision }, { timeoutMs }));
   }
 
-  /** For reading all keys once, page by page. A page is undefined if its revision is compacted. */
+  /**
+   * Charges one read of all keys to the budget, and returns a function that reads a page. That function resolves to
+   * undefined if the page's revision is compacted.
+   */
   async keyReader(): Promise<(page: Init<rpc.RangeRequest>) => Promise<rpc.RangeResponse | undefined>> {
     await this.#draw(ALL_KEYS);
     return (page) => unlessCompacted(this.#calls.unary(rpc.KVService.range, page, { timeoutMs: LIST_TIMEOUT_MS }));
   }
 
-  /** Resolves to the size of the database once a snapshot may begin, with `otherBytes` more on the disk. */
+  /**
+   * Waits until the budget allows a snapshot, and the disk has space for it plus `otherBytes`. Resolves to the size of
+   * the source's database.
+   */
   untilSnapshotIsAllowed(otherBytes: number): Promise<number> {
     return this.#untilAllowed(SNAPSHOT, otherBytes);
   }
 
-  /** The database. It ends without an error only if it is whole, and of this history. Also throws StreamEnded. */
+  /**
+   * Yields the source's database. Throws unless it is complete and comes from the data that the copy was compared with.
+   * Throws StreamEnded if the transfer is too slow.
+   */
   async *snapshot(): AsyncGenerator<Uint8Array> {
     const totalBytes = await this.#draw(SNAPSHOT);
     yield* snapshotChunks(this.#calls, this.#parts, { totalBytes, isStockEtcd: this.#isStockEtcd });
     await this.confirm();
   }
 
-  /** Whether the history after this revision would cost the source more than a snapshot, as of the last sighting. */
+  /**
+   * True if watching the revisions after `afterRevision` would cost the source more than a snapshot, judged by its last
+   * known status.
+   */
   prefersSnapshot(afterRevision: number): boolean {
     return this.#catchingUp(afterRevision, undefined).prefersSnapshot;
   }
 
   /**
-   * The changes of all keys from a revision on, in groups as they arrive. Never ends without an error, which may be
-   * SnapshotNeeded. Those for the copy are confirmed, and may leave out revisions that a snapshot has brought
-   * meanwhile.
+   * Yields the changes to all keys from `startRevision`, in groups as they arrive. It always finishes by throwing,
+   * possibly SnapshotNeeded. With the purpose "copy", each watch is checked with {@link confirm}, and revisions that a
+   * snapshot has supplied meanwhile may be skipped.
    */
   events(startRevision: number, purpose: "copy" | "comparison", signal?: AbortSignal): AsyncGenerator<EventGroup> {
     const { clock, copy } = this.#parts;
@@ -207,7 +239,7 @@ export class Source {
     }).events();
   }
 
-  /** Why work that can be put off must not begin now; undefined if it may. */
+  /** Returns the reason why optional work must be postponed, or undefined if it may start now. */
   async obstacleToRoutine(work: "hash" | "snapshot"): Promise<string | undefined> {
     return await this.#obstacle(work === "hash" ? HASH : SNAPSHOT, { urgency: "routine", otherBytes: 0 });
   }
@@ -235,7 +267,7 @@ export class Source {
     });
   }
 
-  /** Resolves to the size of the database. */
+  /** Waits until the budget allows the work, and charges it. Resolves to the size of the source's database. */
   async #draw(work: Work): Promise<number> {
     const databaseBytes = await this.#untilAllowed(work, 0);
     await this.#parts.budget.charge(work, databaseBytes);

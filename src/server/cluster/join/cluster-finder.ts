@@ -1,6 +1,7 @@
 /**
- * Finds the running cluster of a member without data, under --initial-cluster-state=auto. It asks the members of
- * --initial-cluster, those that dial this member, and those that it knew before. `cluster-recognition.ts` decides.
+ * Finds the running cluster of a member without data, under --initial-cluster-state=auto. It probes the members of
+ * --initial-cluster, the peers that dial this member, and this member's former peers. `cluster-recognition.ts` decides
+ * which of the responding clusters is this member's.
  */
 import { resolve } from "node:path";
 import { idHex } from "../../../base/bytes.ts";
@@ -16,13 +17,15 @@ import { asidePath } from "../../../storage/set-aside.ts";
 import { probeAll } from "../repair/peer-search.ts";
 import { type JoinEnvironment, otherPeerUrls, voterEndpoints } from "./join-environment.ts";
 
-/** Raft traffic rules out a new cluster for this long, and its sender is asked for as long. */
+/**
+ * For this long after Raft traffic arrives, no new cluster may be founded, and the sender is included in the probes.
+ */
 export const TRAFFIC_VETO_MS = 10_000;
 const DIALERS_MAX = 32;
 
 export type Finding =
   | { readonly kind: "own"; readonly cluster: Candidate }
-  /** No cluster responds. `peers` holds every other initial member, by name. */
+  /** No cluster responds. `peers` holds the state of every other initial member, by name. */
   | { readonly kind: "none"; readonly peers: ReadonlyMap<string, PeerState> }
   | { readonly kind: "wait"; readonly reason: string };
 
@@ -31,7 +34,7 @@ export class ClusterFinder {
   readonly #record: RejoinRecord | undefined;
   /** When each peer URL last dialed this member. */
   readonly #dialers: Map<string, number>;
-  /** The cluster that was last recognized. */
+  /** The cluster that was last recognized as this member's own. */
   #known: Pick<RejoinRecord, "clusterId" | "peerUrls"> | undefined;
 
   constructor(environment: JoinEnvironment, record: RejoinRecord | undefined) {
@@ -48,7 +51,10 @@ export class ClusterFinder {
         this.#dialers.set(url, this.#environment.clock.now());
   }
 
-  /** `plannedId`: of the new cluster that this member has agreed to. */
+  /**
+   * Probes all candidate peers once. `plannedId` is the ID of the new cluster that this member has agreed to found, if
+   * any.
+   */
   async find(plannedId: bigint | undefined): Promise<Finding> {
     const { config } = this.#environment;
     const others = [...config.initialCluster].filter(([name]) => name !== config.name);
@@ -85,12 +91,16 @@ export class ClusterFinder {
     const { clock, config } = this.#environment;
     for (const [url, atMs] of this.#dialers) if (clock.now() - atMs > TRAFFIC_VETO_MS) this.#dialers.delete(url);
     const ownUrls = urlTexts(config.advertisePeerUrls);
-    // Once the cluster is known, URLs that may never respond would only slow each step of the join.
+    // Once the cluster is known, probe only its URLs. Search URLs that never respond would slow down each step of the
+    // join.
     const searched = this.#known?.peerUrls.length ? this.#known.peerUrls : config.initialClusterSearchUrls;
     return [...this.#dialers.keys(), ...searched].filter((url) => !ownUrls.includes(url));
   }
 
-  /** Why no new cluster may start, even if all initial members are empty. */
+  /**
+   * Returns the reason why no new cluster may be founded even if all initial members are empty: this member's former
+   * cluster may still have data. Undefined if there is no such reason.
+   */
   #absence(states: ReadonlyMap<string, PeerState>): string | undefined {
     const { config } = this.#environment;
     if (this.#known === undefined) return undefined;
@@ -111,7 +121,7 @@ export class ClusterFinder {
 
   #candidateText({ clusterId, members, doubt }: Candidate, states: ReadonlyMap<string, PeerState>): string {
     const list = members.map(({ name, peerURLs }) => `${name}=${peerURLs.join("+")}`).join(", ");
-    // A cluster still lists a member whose address has gone to another cluster.
+    // A cluster may still list a member whose address belongs to another cluster by now. Do not suggest that address.
     const isOwnAddress = (url: string): boolean => {
       const state = states.get(url);
       return state?.kind !== "member" || state.clusterId === clusterId;

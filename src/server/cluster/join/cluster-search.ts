@@ -1,4 +1,7 @@
-/** A member without data looks for its cluster until it has joined one, or all initial members agree to start one. */
+/**
+ * The search loop of a member without data. It runs until the member has joined a cluster, or until all initial members
+ * agree to found a new one.
+ */
 import { unreachable } from "../../../base/assert.ts";
 import { idHex } from "../../../base/bytes.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
@@ -27,9 +30,15 @@ import { type EmptyMember, type JoinEnvironment, voterEndpoints } from "./join-e
 
 const SURVEY_RETRY_MS = 200;
 const JOIN_RETRY_MS = 1000;
-/** Members dial a missing peer every 100 ms. Those outside --initial-cluster get this long to show that they exist. */
+/**
+ * How long to listen for Raft traffic before founding a cluster, so that running members that are not in
+ * --initial-cluster can reveal themselves. Members dial a missing peer every 100 ms.
+ */
 const LISTEN_FIRST_MS = 1000;
-/** A member that lists nobody else has no other protection, so it outwaits a dial that hung while its host was down. */
+/**
+ * The same wait if --initial-cluster lists only this member. Listening is then the only safeguard, so it must outlast a
+ * peer's dial that hung while this host was down.
+ */
 const LISTEN_ALONE_MS = 3000;
 
 export type SearchResult =
@@ -37,8 +46,8 @@ export type SearchResult =
   | { readonly kind: "start"; readonly proposal: BootstrapProposal };
 
 /**
- * Has no time limit. `loss`: why this directory must not found a cluster. Rejects with BootstrapError, or when the disk
- * or the archive fails.
+ * Runs the search, without a time limit. `loss`, if set, is the reason why this data directory must not found a
+ * cluster. Rejects with BootstrapError, or if the disk or the backup archive fails.
  */
 export async function searchCluster(
   environment: JoinEnvironment,
@@ -47,7 +56,8 @@ export async function searchCluster(
 ): Promise<SearchResult & { readonly actions: readonly MaintenanceAction[] }> {
   const { config, fileSystem, dirs, logger, peers } = environment;
   requireUsableFlags(config);
-  // Before the cluster is changed: an unwritable directory is no wiped member.
+  // Check the directory before changing the cluster, so that an unwritable directory is not mistaken for a wiped
+  // member.
   await prepareDataDir(fileSystem, dirs, logger);
   const search = new ClusterSearch(environment, markers, loss);
   const stopListening = await peers.listen(search);
@@ -81,9 +91,12 @@ class ClusterSearch implements EmptyMember {
   readonly #instance: string;
   readonly #isInitialMember: boolean;
   readonly #loss: string | undefined;
-  /** Stored in the data directory. */
+  /** The accepted proposal for a new cluster, as stored in the data directory. */
   #accepted: BootstrapProposal | undefined;
-  /** Offered or accepted by this process. A stored proposal is not offered again: the archive may have changed. */
+  /**
+   * The proposal that this process has made or accepted, and reports to peers. A proposal stored by an earlier process
+   * is not offered again, because the backup archive may have changed.
+   */
   #reported: BootstrapProposal | undefined;
   #quietUntilMs: number;
   #isDecided: boolean;
@@ -141,7 +154,7 @@ class ClusterSearch implements EmptyMember {
 
   #join(endpoints: readonly string[], clusterId?: bigint): Promise<EnrollmentResult> {
     const { activity } = this.#environment;
-    // With --join, nothing shows that a cluster exists until it has responded.
+    // With --join, there is no evidence that a cluster exists until it has responded, so do not report "joining" yet.
     if (clusterId !== undefined && activity?.kind !== "joining")
       activity?.begin("joining", "it has no data, and asks for the member list");
     this.#retryMs = JOIN_RETRY_MS;

@@ -1,4 +1,4 @@
-/** Gets a member without data into the member list of a running cluster. `core/membership/join-step.ts` decides. */
+/** Adds a member without data to the member list of a running cluster. The pure `join-step.ts` chooses each step. */
 import { unreachable } from "../../../base/assert.ts";
 import { idHex } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -28,7 +28,7 @@ const STEP_TEXTS: Partial<Record<JoinStep["kind"], string>> = {
 };
 
 export class Enrollment {
-  /** For the counters of the member, which does not exist yet. */
+  /** The actions taken so far. They are added to the member's metrics once the member has been created. */
   readonly actions: MaintenanceAction[];
   readonly #environment: JoinEnvironment;
   readonly #instance: string;
@@ -36,7 +36,7 @@ export class Enrollment {
   #hasRequestedAdd: boolean;
   #failures: number;
 
-  /** `instance`: as in this process's EmptyStatus. */
+  /** `instance` is the random ID that this process reports in its EmptyStatus. */
   constructor(environment: JoinEnvironment, instance: string) {
     this.actions = [];
     this.#environment = environment;
@@ -47,8 +47,8 @@ export class Enrollment {
   }
 
   /**
-   * Takes one step, through another endpoint after each failure. `expectedId`: the cluster that the endpoints must lead
-   * to, unless the operator has named them. Rejects with BootstrapError.
+   * Performs one step of the join, switching to the next endpoint after a failure. `expectedId` is the cluster that the
+   * endpoints must belong to; it is undefined if the operator has named the endpoints. Rejects with BootstrapError.
    */
   async advance(endpoints: readonly string[], expectedId: bigint | undefined): Promise<EnrollmentResult> {
     const endpoint = endpoints[this.#failures % endpoints.length];
@@ -64,7 +64,8 @@ export class Enrollment {
   }
 
   async #advanceThrough(endpoint: string, expectedId: bigint | undefined): Promise<EnrollmentResult> {
-    // In this order: the quorum that serves the list must not include a predecessor that has stopped since.
+    // Probe this member's own URLs before reading the member list. Otherwise the quorum that served the list could
+    // include this member's previous identity, which has stopped since.
     const joiner = await this.#joiner();
     const { clusterId, members } = await this.#environment.admin.list(endpoint);
     if (clusterId !== (expectedId ?? clusterId)) throw new Error(`it leads to another cluster, ${idHex(clusterId)}`);
@@ -116,7 +117,10 @@ export class Enrollment {
     };
   }
 
-  /** Also keeps a member that cannot reach its peers, as with a wrong peer certificate, from changing the cluster. */
+  /**
+   * Rejects unless the peers run a compatible version. This also keeps a member that cannot reach its peers, as with a
+   * wrong peer certificate, from changing the cluster.
+   */
   async #requireCompatible(members: readonly Member[]): Promise<void> {
     const others = members.filter(({ peerURLs }) => !peerURLs.some((url) => this.#peerUrls.includes(url)));
     if (!(await this.#environment.peers.isCompatible(others)))
@@ -131,7 +135,10 @@ export class Enrollment {
     return `, or, if that member is gone for good, run: ${command}`;
   }
 
-  /** After the removal the cluster neither lists nor dials this member, and might not be recognized again. */
+  /**
+   * Saves the cluster's ID and peer URLs before this member's previous identity is removed. Afterwards the cluster
+   * neither lists nor dials this member, which might then fail to recognize the cluster.
+   */
   async #remember({ clusterId, members }: Omit<InitialCluster, "localId">, formerId: bigint): Promise<void> {
     const environment = this.#environment;
     const record = await rejoinRecordOf(environment, clusterId);

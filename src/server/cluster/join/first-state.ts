@@ -1,8 +1,10 @@
 /**
- * What a new cluster starts from: a backup if there is one, or else --initial-cluster-from-snapshot, or else nothing.
+ * Chooses the initial data of a new cluster: a backup if there is one, otherwise --initial-cluster-from-snapshot,
+ * otherwise no data.
  *
- * A snapshot starts one cluster only. `SNAPSHOT.restored` says that it has, and outlives the members' volumes: without
- * it, their loss would silently take the cluster back to the snapshot.
+ * A snapshot file may start only one cluster. The marker file `SNAPSHOT.restored` records that it was used, and
+ * outlives the members' volumes. Without the marker, losing the volumes would silently roll the cluster back to the
+ * snapshot.
  */
 import { resolve } from "node:path";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -15,7 +17,7 @@ import type { JoinArchive, JoinEnvironment } from "./join-environment.ts";
 
 const RESTORE_ADVICE = 'stop all members, and follow "Restoring a backup" in the runbook';
 
-/** A snapshot's point is `sha256:DIGEST`. */
+/** True if a restore point names a snapshot file (`sha256:DIGEST`) rather than a state in the backup archive. */
 function isSnapshotPoint(point: string): boolean {
   return point.startsWith("sha256:");
 }
@@ -30,12 +32,18 @@ export function sourceOf({ archive, snapshot }: JoinEnvironment, point: string):
   );
 }
 
-/** The restore point to offer; empty for an empty cluster. Rejects with BootstrapError. */
+/**
+ * Returns the restore point to propose to the other initial members, or "" for an empty cluster. Rejects with
+ * BootstrapError.
+ */
 export async function firstPoint(environment: JoinEnvironment): Promise<string> {
   return (await hasBackup(environment)) ? environment.archive!.newestPoint() : snapshotPoint(environment);
 }
 
-/** Rejects with BootstrapError unless this member would start from the same source as the offered `point`. */
+/**
+ * Rejects with BootstrapError unless this member would start from the same source (backup, snapshot file or none) as
+ * the proposed `point`.
+ */
 export async function requireSameSource(environment: JoinEnvironment, point: string): Promise<void> {
   const isBackup = point !== "" && !isSnapshotPoint(point);
   if ((await hasBackup(environment)) !== isBackup)
@@ -46,7 +54,7 @@ export async function requireSameSource(environment: JoinEnvironment, point: str
     throw new BootstrapError("all initial members must have the same file at --initial-cluster-from-snapshot");
 }
 
-/** Writes the data directory of an initial member from the source that all have agreed on. */
+/** Writes an initial member's data directory from the restore point that all initial members have agreed on. */
 export async function restoreFirstState(environment: JoinEnvironment, proposal: BootstrapProposal): Promise<void> {
   const point = proposal.restorePoint;
   const source = sourceOf(environment, point);
@@ -57,7 +65,7 @@ export async function restoreFirstState(environment: JoinEnvironment, proposal: 
   await source.restore(point, proposal.token);
 }
 
-/** Call it before the member first runs. Rejects with BootstrapError. */
+/** Writes the marker `SNAPSHOT.restored`. Call it before the member first runs. Rejects with BootstrapError. */
 export async function markSnapshotUsed(environment: JoinEnvironment, proposal: BootstrapProposal): Promise<void> {
   const point = proposal.restorePoint;
   if (!isSnapshotPoint(point) || environment.snapshot === undefined || (await isUsed(environment, point))) return;
@@ -93,7 +101,7 @@ async function snapshotPoint(environment: JoinEnvironment): Promise<string> {
 
 async function isUsed(environment: JoinEnvironment, point: string): Promise<boolean> {
   const mark = await readSmallFile(environment.fileSystem, markPath(environment));
-  // Only an intact mark of another snapshot clears this one.
+  // A damaged marker counts as "used". Only an intact marker that names a different snapshot does not.
   return mark !== undefined && (mark === point || !/^sha256:[0-9a-f]{64}$/.test(mark));
 }
 

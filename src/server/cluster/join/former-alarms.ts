@@ -1,6 +1,7 @@
 /**
- * Ends the NOSPACE alarms of a member's earlier identities, which no other member would clear. A wiped disk no longer
- * shows who raised such an alarm, so it counts as the quota's, unless data that was set aside showed otherwise.
+ * Clears the NOSPACE alarms of a rejoined member's previous IDs, which no other member would clear. A wiped disk no
+ * longer shows whether the quota or an operator raised such an alarm. The quota is assumed, unless the data that was
+ * set aside showed otherwise.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { RequestField } from "../../../core/apply/raft-request.ts";
@@ -15,7 +16,7 @@ import { countedUsage } from "../../member/upkeep/space-usage.ts";
 
 const CHECK_MS = 2000;
 
-/** Also removes the rejoin record, once the member votes and no such alarm is left. */
+/** Creates the job. It also removes the rejoin record, once the member is a voter and no such alarm is left. */
 export function formerAlarmsJob(location: MarkerLocation, member: Member, record: RejoinRecord): Job {
   const isInherited = (id: bigint): boolean =>
     member.config.autoMaintenance &&
@@ -36,7 +37,8 @@ export function formerAlarmsJob(location: MarkerLocation, member: Member, record
     }
     if (member.state.alarms.isRaised(AlarmType.CORRUPT) || member.misplacement !== undefined) return;
     if (hasRoom(countedUsage(member.state))) for (const id of ids) await disarm(member, id);
-    // Only a member's own alarm starts a rescue compaction, without which there might never be room.
+    // Raise the alarm under this member's ID too. Only a member's own alarm triggers the emergency compaction that
+    // frees space.
     else if (!alarmedIds().includes(member.memberId)) await new Promise<void>((done) => raiseNoSpace(member, done));
   });
 }

@@ -1,4 +1,6 @@
-/** Membership requests over gRPC, with the --join-* credentials. They are rare, so each has its own connection. */
+/**
+ * Sends membership requests over gRPC, with the --join-* credentials. They are rare, so each has its own connection.
+ */
 
 import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";
 import type { Passwords } from "../../../base/text/saved-password.ts";
@@ -19,7 +21,7 @@ import type { ClusterAdmin } from "./join-environment.ts";
 import { joinTlsFiles } from "./printed-commands.ts";
 
 const DIAL_TIMEOUT_MS = 3000;
-/** etcd's errors differ only by their messages. */
+/** etcd's errors can be distinguished only by their messages. */
 const CREDENTIAL_ERRORS: readonly string[] = (
   ["AuthFailed", "PermissionDenied", "UserEmpty", "UserNotFound"] as const
 ).map((name) => ETCD_ERRORS[name].message);
@@ -49,7 +51,10 @@ export function grpcClusterAdmin(
   };
 }
 
-/** A connection with the --join-* credentials. Rejects with BootstrapError if they are refused. */
+/**
+ * Calls `use` with a connection that is logged in with the --join-* credentials. Rejects with BootstrapError if the
+ * credentials are rejected.
+ */
 export async function withJoinChannel<T>(
   endpoint: string,
   options: { config: MemberConfig; clock: Clock; secondOpinions?: SecondOpinionPolicy | undefined },
@@ -95,7 +100,7 @@ export function dialWithJoinTls(
   );
 }
 
-/** Throws BootstrapError. */
+/** Reads --join-password-file. Throws BootstrapError. */
 export function readPasswords(path: string): Passwords {
   return readPasswordFile(path, (reason) => new BootstrapError(`--join-password-file: ${reason}`));
 }

@@ -1,6 +1,7 @@
 /**
- * The peer port of a member without data, and the probe of other members' ports. Both use etcd's `GET /members`:
- * a running member returns its member list, an empty one 503 with its EmptyStatus as JSON.
+ * Serves the peer port of a member without data, and probes the peer ports of other members. Both use etcd's `GET
+ * /members`: a running member returns its member list, and a member without data returns 503 with its EmptyStatus as
+ * JSON.
  */
 import { idHex, utf8Text } from "../../../base/bytes.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
@@ -34,7 +35,7 @@ const WAITING = "this member is waiting to join or start a cluster";
 
 export function httpJoinPeers(config: MemberConfig, outside: Outside, tls: ServerTls, ports: ActivityPorts): JoinPeers {
   const { clock, logger } = outside;
-  // A running member probes too, so no connection outlasts its request.
+  // Each request gets its own dialer. A running member also probes, and must not keep idle connections open.
   const dialing = async <T>(use: (dialer: PeerDialer) => Promise<T>): Promise<T> => {
     const dialer = peerDialer(config, { ...outside, logger: SILENT_LOGGER }, tls.dialPeers);
     try {
@@ -75,7 +76,7 @@ function servePeer(exchange: HttpExchange, member: EmptyMember, ports: ActivityP
   else exchange.respond(503, { "content-type": "application/json" }, JSON.stringify(member.status()));
 }
 
-/** A restart would not shorten the wait, so the member is alive, but not ready. */
+/** Reports the waiting member as alive but not ready, because a restart would not shorten the wait. */
 function serveHealth(exchange: HttpExchange): void {
   if (exchange.path === "/livez") exchange.respond(200, { "content-type": "text/plain; charset=utf-8" }, "ok\n");
   else httpError(exchange, 503, WAITING);

@@ -1,6 +1,6 @@
 /**
- * Everything outside its process that a joining member uses. Real: `repair/node-repair.ts`. Simulated:
- * `test/sim/repair`.
+ * The external dependencies of a joining member. `node-repair.ts` has the real implementation, and `test/sim/repair`
+ * the simulated one.
  */
 import { urlTexts } from "../../../base/go/go-url.ts";
 import type { EmptyStatus, PeerState } from "../../../core/membership/bootstrap-step.ts";
@@ -14,20 +14,21 @@ import type { Outside } from "../../member/member-environment.ts";
 
 /** etcd's Cluster service at a client URL. Rejects with BootstrapError when a retry cannot help. */
 export interface ClusterAdmin {
-  /** Linearizable. */
+  /** Reads the member list with a linearizable read. */
   list(endpoint: string): Promise<FetchedCluster>;
   addLearner(endpoint: string, peerUrls: readonly string[]): Promise<unknown>;
   remove(endpoint: string, id: bigint): Promise<unknown>;
   promote(endpoint: string, id: bigint): Promise<unknown>;
-  /** A request that needs the root role, and changes nothing. */
+  /** Tests the credentials with a read-only request that needs the root role. */
   requireRoot(endpoint: string): Promise<unknown>;
 }
 
-/** The member without data, as its peer listener sees it. */
+/** The interface through which the peer listener talks to a member without data. */
 export interface EmptyMember {
   status(): EmptyStatus;
   /**
-   * Raft traffic arrived: a cluster exists that counts this address as a member. `peerUrls`: the sender's, if given.
+   * Called when Raft traffic arrives, which shows that a running cluster lists this address as a member. `peerUrls` are
+   * the sender's URLs, if the request has them.
    */
   onRaftTraffic(peerUrls: readonly string[]): void;
 }
@@ -35,15 +36,18 @@ export interface EmptyMember {
 export interface JoinPeers {
   /** Serves the peer URLs until the returned function is called. */
   listen(member: EmptyMember): Promise<() => Promise<void>>;
-  /** With `sender`, an empty member takes the request for Raft traffic from this member. */
+  /**
+   * Asks a peer URL what runs there. With `sender`, the request carries Raft's sender headers, so that a member without
+   * data treats it as Raft traffic.
+   */
   probe(peerUrl: string, sender?: Owner): Promise<PeerState>;
-  /** Whether this release can run beside these members. */
+  /** True if this release is compatible with the cluster version of these members. */
   isCompatible(members: readonly Member[]): Promise<boolean>;
 }
 
 export interface JoinArchive {
   isEmpty(): Promise<boolean>;
-  /** Names the newest state, for {@link restore}. */
+  /** Returns the restore point of the newest state, as input for {@link restore}. */
   newestPoint(): Promise<string>;
   /** Writes the data directory of a member of the new cluster with this token. */
   restore(point: string, token: string): Promise<void>;
@@ -56,31 +60,36 @@ export interface JoinEnvironment extends Outside {
   readonly dirs: DataDir;
   readonly admin: ClusterAdmin;
   readonly peers: JoinPeers;
-  /** Undefined without --backup-url. */
+  /** The backup archive. Undefined without --backup-url. */
   readonly archive: JoinArchive | undefined;
-  /** Undefined without --initial-cluster-from-snapshot. */
+  /** The snapshot file to start from. Undefined without --initial-cluster-from-snapshot. */
   readonly snapshot?: Omit<JoinArchive, "isEmpty"> | undefined;
-  /** Deletes a directory, if it exists. Without it, all data that was set aside stays. */
+  /**
+   * Deletes a directory tree, if it exists. If this function is not provided, data that was set aside is never deleted.
+   */
   readonly removeTree?: (path: string) => Promise<void>;
 }
 
-/** The client URLs of all voters but the one with this name. Learners refuse membership requests. */
+/** Returns the client URLs of all voters except the one named `ownName`. Learners reject membership requests. */
 export function voterEndpoints(members: readonly Member[], ownName: string): string[] {
   return members.flatMap(({ isLearner, name, clientURLs }) => (isLearner || name === ownName ? [] : clientURLs));
 }
 
-/** The peer URLs of all members but those at this member's. */
+/** Returns the peer URLs of all members, except for members that share a peer URL with this member. */
 export function otherPeerUrls(members: readonly Member[], config: MemberConfig): string[] {
   const own = urlTexts(config.advertisePeerUrls);
   return members.flatMap(({ peerURLs }) => (peerURLs.some((url) => own.includes(url)) ? [] : peerURLs));
 }
 
-/** Whether the flags let this member remove an earlier identity of its own. */
+/** True if the flags allow this member to remove its own previous identity from the cluster. */
 export function mayReplace(config: MemberConfig): boolean {
   return config.joinReplace || config.autoBootstrap === true;
 }
 
-/** `instance`: as in the EmptyStatus that this process serves. */
+/**
+ * Finds out whether this process or another one serves this member's advertised peer URLs. `instance` is the random ID
+ * in this process's EmptyStatus.
+ */
 export async function findUrlOwner({ config, peers }: JoinEnvironment, instance: string): Promise<Joiner["urlOwner"]> {
   const states = await Promise.all(urlTexts(config.advertisePeerUrls).map((url) => peers.probe(url)));
   const responses = states.filter((state) => state.kind !== "silent");

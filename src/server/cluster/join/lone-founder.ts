@@ -1,6 +1,8 @@
 /**
- * A member whose --initial-cluster names only itself, with --initial-cluster-state=new: the first member of a cluster
- * that has grown since. Wiped, it has nobody to ask, but its old cluster still dials it. It then acts as under `auto`.
+ * Keeps a wiped "lone founder" from founding a second cluster. A lone founder is a member with
+ * --initial-cluster-state=new whose --initial-cluster names only itself: the first member of a cluster that may have
+ * grown since. After a wipe it knows no peer to ask, but its old cluster still dials it. It then acts as under
+ * --initial-cluster-state=auto.
  *
  * DIVERGES (ADR 0056): etcd starts a second cluster with the same IDs, and acknowledges writes in it.
  */
@@ -18,7 +20,10 @@ import { rejoinRecordOf } from "./set-aside.ts";
 const LISTEN_MS = 2000;
 const SURVEY_MS = 100;
 
-/** For a lone founder without data: listens for members of its old cluster, which may be restored and waiting. */
+/**
+ * Listens for two seconds for dials from the member's old cluster. Resolves to that cluster, to "restored" if a dialing
+ * peer was restored and is waiting, or to undefined.
+ */
 export function findOldCluster(environment: JoinEnvironment): Promise<FetchedCluster | "restored" | undefined> {
   const { clock } = environment;
   const finder = new ClusterFinder(environment, undefined);

@@ -1,7 +1,10 @@
-/** Commands in a member's log. They carry the endpoint and the credentials, so that they work when pasted. */
+/**
+ * Builds the etcdctl commands that a member suggests in its log messages. They include the endpoint and the
+ * credentials, so that they work when pasted.
+ */
 import type { MemberConfig } from "../../config/member-config.ts";
 
-/** The certificates that this member presents and trusts at the cluster's client URLs. Paths may be empty. */
+/** Returns the paths of the TLS files that this member uses to dial the cluster's client URLs. Paths may be empty. */
 export function joinTlsFiles(config: MemberConfig): { cacert: string; cert: string; key: string } {
   const own = config.clientTls;
   const pairs = [
@@ -13,8 +16,9 @@ export function joinTlsFiles(config: MemberConfig): { cacert: string; cert: stri
 }
 
 /**
- * The first words of an etcdctl command for an administrator on this machine. With a user, it asks for the password.
- * `needsLogin`: authentication is enabled, and the member's certificate is not known to have the root role.
+ * Returns `etcdctl` with the connection flags for an administrator on this machine. Set `needsLogin` if authentication
+ * is enabled and the member's certificate is not known to have the root role. This adds --user, so etcdctl prompts for
+ * the password.
  */
 export function etcdctlWords(
   config: MemberConfig,
@@ -30,7 +34,8 @@ export function etcdctlWords(
 }
 
 /**
- * As {@link etcdctlWords}, for this member itself. The --join-* files are another cluster's if it has a CA of its own.
+ * Like {@link etcdctlWords}, with this member as the endpoint. If --join-cacert differs from the member's own CA file,
+ * the --join-* files are for another cluster and are not used.
  */
 export function ownEtcdctlWords(config: MemberConfig, { needsLogin }: { readonly needsLogin: boolean }): string[] {
   const { trustedCaFile } = config.clientTls;

@@ -1,9 +1,10 @@
 /**
- * --join-incarnation: a removed member stays out while its pod restarts, and joins again in a new pod.
+ * Implements --join-incarnation, a value that identifies a pod: a removed member stays out while the same pod restarts,
+ * and joins again in a new pod.
  *
- * `member/incarnation.json` names the last incarnation in which the data was a member's, and whether the cluster has
- * removed that member. A removal is committed by a quorum that has every acknowledged write, so setting the data aside
- * needs no running cluster. The member is then empty, and cannot hold up a restore.
+ * `member/incarnation.json` records the last incarnation in which the data belonged to a cluster member, and whether
+ * the cluster has removed that member. A removal is committed by a quorum that has every acknowledged write, so the
+ * data can be set aside without a running cluster. The member is then empty, and cannot block a restore.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -21,7 +22,10 @@ import { setDataAside } from "./set-aside.ts";
 /** A running member's identity, and whether it is ready, stopping or removed. */
 type MemberLifecycle = Pick<Member, "clusterId" | "memberId" | "ready" | "isStopping" | "isRemoved">;
 
-/** Keeps the record current. `isNew`: this process has just obtained the member's ID. */
+/**
+ * Creates the job that keeps `incarnation.json` up to date. `isNew` is true if this process has just obtained the
+ * member's ID.
+ */
 export async function incarnationJob(
   environment: JoinEnvironment,
   member: MemberLifecycle,
@@ -39,7 +43,7 @@ export async function incarnationJob(
     },
     async stop() {
       await saving;
-      // The database may never learn of the removal, and its cluster may be gone by the next start.
+      // Record the removal here: the database may never apply it, and the cluster may be gone by the next start.
       if (member.isRemoved) await recordRemoval(environment, member);
     },
   };
@@ -49,7 +53,7 @@ export async function recordRemoval(environment: JoinEnvironment, { clusterId, m
   const { joinIncarnation } = environment.config;
   if (joinIncarnation === "") return;
   const stored = await readMarker(environment, "incarnation").catch(passFileError);
-  // A damaged record must not pass for one of another incarnation.
+  // Treat a damaged record as belonging to the current incarnation, so that damage cannot trigger a rejoin.
   const incarnation = stored?.state === "absent" ? "" : (stored?.value?.incarnation ?? joinIncarnation);
   await save(environment, { incarnation, clusterId, memberId, isRemoved: true });
 }
@@ -67,13 +71,19 @@ export async function readmit(environment: JoinEnvironment, record: Owner): Prom
   });
 }
 
-/** A member that knows no other would found a second cluster. */
+/**
+ * True if the flags let a removed member rejoin in a new incarnation. It must know other members, or it would found a
+ * second cluster.
+ */
 export function mayBeReadmitted(config: MemberConfig): boolean {
   const knowsOthers = config.join.length > 0 || config.initialCluster.size > 1;
   return config.joinIncarnation !== "" && knowsOthers && !config.forceNewCluster;
 }
 
-/** Copies from earlier removals by the same cluster. Repeated scaling would fill the volume with them. */
+/**
+ * Deletes the data that was set aside after earlier removals from the same cluster. Repeated scaling would otherwise
+ * fill the volume.
+ */
 async function deleteSupersededCopies(environment: JoinEnvironment, clusterId: bigint): Promise<void> {
   const { config, fileSystem, logger, removeTree } = environment;
   const folder = asidePath(config.dataDir);
@@ -83,13 +93,16 @@ async function deleteSupersededCopies(environment: JoinEnvironment, clusterId: b
     const record = (await readMarker({ fileSystem, dirs: { root: path } }, "incarnation").catch(passFileError))?.value;
     if (record?.isRemoved !== true || record.clusterId !== clusterId) continue;
     if (config.walDir !== "") await removeTree(asidePath(config.walDir, name));
-    // The record goes last: until then, a crash leads here again.
+    // Delete `incarnation.json` last, so that the next start repeats an interrupted deletion.
     for (const part of ["/member/wal", "/member/snap", ""]) await removeTree(path + part);
     logger.info("deleted data that was set aside", { reason: "a later copy from its cluster replaces it", path });
   }
 }
 
-/** A full disk must not stop a member for this file. */
+/**
+ * Writes `incarnation.json`. A file error, such as a full disk, is only logged: this file is not worth stopping a
+ * member.
+ */
 async function save(environment: JoinEnvironment, record: IncarnationRecord): Promise<void> {
   const { logger } = environment;
   await writeMarker(environment, "incarnation", record).catch((error: unknown) => {

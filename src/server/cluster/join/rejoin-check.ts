@@ -1,6 +1,6 @@
 /**
- * Warns, while the member still has its data, if its flags would not bring it back after losing that data. The result
- * is in the log, and in a metric that `etcdctl doctor` reads.
+ * Warns, while the member still has its data, if its flags would not let it rejoin after losing that data. The result
+ * is logged, and exported in a metric that `etcdctl doctor` reads.
  */
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
@@ -33,13 +33,21 @@ type CheckedMember = Pick<
 >;
 
 const CHECK_MS = 2000;
-/** Certificates and password files change without a sign in the cluster. */
+/**
+ * The check is repeated hourly, because certificates and password files can change without any event in the cluster.
+ */
 const REPEAT_MS = 3_600_000;
 const REPEAT_FAILED_MS = 60_000;
-/** A voter that has just restarted is connected before it serves clients. */
+/**
+ * Report unreachable client URLs only after this many failed checks. A restarted voter connects to its peers before it
+ * serves clients.
+ */
 const UNREACHABLE_ROUNDS = 5;
 
-/** `flags`: as given, not as a join plan has changed them. `admin`: undefined if the member does not join by itself. */
+/**
+ * Creates the job. `flags` are the operator's original flags, before a join has modified them. `admin` is undefined if
+ * the member does not join automatically.
+ */
 export function rejoinCheck(member: CheckedMember, flags: StartFlags, admin: ClusterAdmin | undefined): Job {
   const credentials = admin && new CredentialsCheck(member, admin);
   const failureMessage = "failed to check whether this member could rejoin";
@@ -59,10 +67,13 @@ export function rejoinCheck(member: CheckedMember, flags: StartFlags, admin: Clu
   };
 }
 
-/** Warns again when the members change. Returns the list that the log has advised, if there is a risk. */
+/**
+ * Warns if the flags could start a second cluster, and warns again when the member list changes. Returns the
+ * --initial-cluster value that was suggested, or undefined if there is no risk.
+ */
 function checkList(member: CheckedMember, flags: StartFlags, warnedList: string | undefined): string | undefined {
   const { config, memberId, logger, state } = member;
-  // A discovery service or DNS names the members instead.
+  // With a discovery service or DNS, --initial-cluster is not used.
   if (config.discoverySrv !== "" || config.discovery.endpoints.length > 0) return undefined;
   const members = state.cluster.members();
   const reason = secondClusterRisk(flags, memberId, members);
@@ -84,7 +95,9 @@ function isNewRisk({ metrics }: CheckedMember, risk: RejoinRisk, isPresent: bool
   return isPresent && !wasPresent;
 }
 
-/** Makes the requests of a join that change nothing, after each change of the users or the voters. */
+/**
+ * Tests the join credentials with read-only requests, periodically and after each change to the users or the voters.
+ */
 class CredentialsCheck {
   readonly #member: CheckedMember;
   readonly #admin: ClusterAdmin;
@@ -128,7 +141,10 @@ class CredentialsCheck {
     });
   }
 
-  /** Undefined once an endpoint has accepted the credentials. */
+  /**
+   * Tries the endpoints in turn. Resolves to undefined as soon as one accepts the credentials, and otherwise to the
+   * error.
+   */
   async #failure(endpoints: readonly string[]): Promise<Error | undefined> {
     const { clusterId, state } = this.#member;
     let failure = new Error("no voter advertises a client URL that differs from this member's");

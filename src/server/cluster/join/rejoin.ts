@@ -1,6 +1,7 @@
 /**
- * Whether a member whose data cannot go on may set it aside and rejoin under a new ID: after a successor has taken its
- * place, or after damage. `core/membership/rejoin-safety.ts` decides.
+ * Checks whether a member with unusable data may set that data aside and rejoin under a new ID. The data is unusable
+ * after damage, or after a successor (a new member with the same name and peer URLs) has replaced the member. The pure
+ * `rejoin-safety.ts` makes the decision.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -31,8 +32,9 @@ export function identityOf({ clusterId, memberId, state }: RunningMember): Forme
 }
 
 /**
- * Waits, without a time limit, until a quorum says whether it holds a place for this stopped member. Resolves to its
- * member list if it does. `listed` gives possibly stale lists of the cluster; `instance` is what this process serves.
+ * Waits, without a time limit, until a quorum confirms or denies that the cluster lists a member with this stopped
+ * member's name and peer URLs. Resolves to the cluster if it does and it is safe to rejoin, or to undefined if it does
+ * not. `listed` returns member lists that may be stale. `instance` is the random ID in this process's EmptyStatus.
  * Rejects with BootstrapError.
  */
 export async function awaitPlace(
@@ -75,8 +77,9 @@ export function placeOf(config: MemberConfig): { readonly name: string; readonly
 }
 
 /**
- * Peers tell a member of its removal when it dials them. One that knows no current peer is never told, so a member
- * that does not become ready looks for a successor itself. It ends as removed once a quorum has confirmed one.
+ * Creates a job that detects that this member was replaced. Normally a member learns of its removal when it dials a
+ * peer, which fails if it knows no current peer. So a member that does not become ready looks for a successor with its
+ * name and peer URLs. It stops with MemberRemovedError once a quorum has confirmed the removal.
  */
 export function successorWatch(environment: JoinEnvironment, member: RunningMember): Job {
   const { config, admin } = environment;

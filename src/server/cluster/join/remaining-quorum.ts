@@ -1,10 +1,13 @@
-/** Asks the other voters whether they run, before a voter gives up its data or its ID. */
+/** Checks that the other voters are running and form a quorum, before a voter gives up its data or its ID. */
 import { missingQuorum } from "../../../core/membership/rejoin-safety.ts";
 import type { FetchedCluster } from "../../../net/peer/peer-requests.ts";
 import { probeAll } from "../repair/peer-search.ts";
 import type { JoinEnvironment } from "./join-environment.ts";
 
-/** Why the cluster cannot do without the member `leaving`; undefined if it can. No quorum counts on a learner. */
+/**
+ * Returns the reason why the cluster still needs the member `leaving` for a quorum, or undefined if it does not. A
+ * learner is never needed.
+ */
 export async function reasonToStay(
   environment: JoinEnvironment,
   cluster: FetchedCluster,

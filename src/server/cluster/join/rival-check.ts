@@ -1,4 +1,7 @@
-/** Keeps a pod from serving clients beside another cluster: one Service would send them to both. */
+/**
+ * Keeps a pod from serving clients while another cluster runs at its peers' URLs. One Kubernetes Service would send
+ * clients to both clusters.
+ */
 import { idHex } from "../../../base/bytes.ts";
 import { findRival } from "../../../core/membership/rival-cluster.ts";
 import { BootstrapError } from "../../../storage/bootstrap-error.ts";
@@ -6,7 +9,9 @@ import type { Member } from "../../member/member.ts";
 import { probeAll } from "../repair/peer-search.ts";
 import { type JoinEnvironment, otherPeerUrls } from "./join-environment.ts";
 
-/** Rejects with BootstrapError. Only the operator can tell which of the two clusters is wanted. */
+/**
+ * Rejects with BootstrapError if another cluster runs at the peers' URLs. Only the operator can decide which to keep.
+ */
 export async function requireNoRival(
   environment: JoinEnvironment,
   member: Pick<Member, "clusterId" | "state">,

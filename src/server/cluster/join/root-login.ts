@@ -1,4 +1,7 @@
-/** How a member could get the root role, judged by its cluster's users, so that advice asks for no missing password. */
+/**
+ * Works out from the cluster's users how a member can authenticate with the root role, so that a logged hint never asks
+ * for a password that does not exist.
+ */
 
 import { changing, inlineCommand } from "../../../base/text/printed-command.ts";
 import { commonName } from "../../../codec/subject-name.ts";
@@ -14,21 +17,21 @@ type AuthenticatingMember = Pick<Member, "config" | "state">;
 const ROOT = "root";
 const ROOT_FILES = { joinCert: "ROOT_CERT_FILE", joinKey: "ROOT_KEY_FILE" };
 
-/** Undefined without authentication. */
+/** Returns the way to authenticate as root. Undefined if authentication is disabled. */
 export function rootLogin(member: AuthenticatingMember): RootLogin | undefined {
   const { config, state } = member;
   if (!state.auth.enabled) return undefined;
   if (state.auth.credential(ROOT).ok) return { method: "password", newUser: "" };
-  // A certificate names a user only with --client-cert-auth.
+  // A certificate identifies a user only with --client-cert-auth.
   if (!config.clientTls.clientCertAuth) return { method: "other-user", newUser: "" };
-  // A login takes precedence over the certificate.
+  // A login with --join-user takes precedence over the certificate, so that flag must be removed.
   if (config.joinUser !== "") return { method: "certificate-alone", newUser: "" };
-  // A user that exists may be an application's.
+  // Suggest creating a user only if none has this name. An existing user may belong to an application.
   const name = certificateName(config);
   return { method: "certificate", newUser: state.auth.userRoles(name) === undefined ? name : "" };
 }
 
-/** The settings and the login with which a printed etcdctl command has the root role. */
+/** Returns the TLS settings and the login option that give a suggested etcdctl command the root role. */
 export function asAdministrator(member: AuthenticatingMember): { config: MemberConfig; needsLogin: boolean } {
   const { config, state } = member;
   const method = rootLogin(member)?.method;
@@ -38,7 +41,7 @@ export function asAdministrator(member: AuthenticatingMember): { config: MemberC
   return { config: isRoot ? config : { ...config, ...ROOT_FILES }, needsLogin: false };
 }
 
-/** For a member whose join credentials are refused at `endpoint`. */
+/** Returns the hint to log when `endpoint` rejects this member's join credentials. */
 export function credentialsHint(member: AuthenticatingMember, endpoint: string): string {
   const { method = "password", newUser = "" } = rootLogin(member) ?? {};
   if (method === "password")
@@ -54,7 +57,7 @@ export function credentialsHint(member: AuthenticatingMember, endpoint: string):
   return `${restart}. Or, if only members have certificates for ${JSON.stringify(newUser)}, run ${add} and ${grant}`;
 }
 
-/** Empty if the member presents none. */
+/** Returns the common name of the member's join certificate, or "" if it has no certificate. */
 function certificateName(config: MemberConfig): string {
   const [leaf] = readCertificates(joinTlsFiles(config).cert, readTlsFile);
   return leaf === undefined ? "" : commonName(leaf.raw);

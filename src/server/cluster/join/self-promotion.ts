@@ -1,6 +1,7 @@
 /**
- * A learner requests its own promotion once it has kept up for a while. The request goes through a client URL, so it
- * also works under an etcd leader. etcd's own test, 90% of the leader's log, admits any lag in an old cluster.
+ * Makes a learner request its own promotion once it has kept up with the leader for a while. The request goes through a
+ * client URL, so it also works if the leader is etcd. etcd's own readiness test, 90% of the leader's Raft log, would
+ * allow almost any lag in an old cluster.
  */
 import { idHex } from "../../../base/bytes.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -16,9 +17,12 @@ import { type JoinEnvironment, voterEndpoints } from "./join-environment.ts";
 const CHECK_MS = 500;
 const STABLE_MS = 10_000;
 const LAG_ENTRIES_MAX = 1000;
-/** A voter may lag, be down, or need longer for a hash than a request lasts. Silence is no evidence of damage. */
+/**
+ * After this many incomplete hash comparisons, the promotion proceeds. A voter may lag, be down, or time out while
+ * hashing, and a missing hash is no evidence of damage.
+ */
 const INCOMPLETE_COMPARISONS_MAX = 3;
-/** Each comparison reads every voter's database. */
+/** The delay before hashes are compared again after a mismatch. Each comparison reads every voter's database. */
 const DISPUTE_RETRY_MS = 30_000;
 
 export interface Learner {
@@ -56,13 +60,14 @@ export class SelfPromotion implements Job {
     this.#isStopped = false;
   }
 
-  /** Resolves once the member is published and a voter. */
+  /** Resolves once the member has published its attributes and is a voter. */
   get voting(): Promise<void> {
     return this.#voting.promise;
   }
 
   start(): void {
-    // Only after publishing its name: a voter must never look unstarted, or its wiped successor would adopt its ID.
+    // Wait until the member has published its name. A voter without a name looks unstarted, and after a wipe this
+    // member would reuse that voter's ID.
     void this.#member.ready.then(() => this.#run());
   }
 
@@ -96,7 +101,10 @@ export class SelfPromotion implements Job {
     this.#voting.resolve();
   }
 
-  /** A linearizable read ends when the leader's commit index is applied here, so the entries until then are the lag. */
+  /**
+   * Returns a description of the lag, or undefined if the learner keeps up. A linearizable read completes when the
+   * leader's commit index is applied locally, so the entries applied during the read are the lag.
+   */
   async #lag(): Promise<string | undefined> {
     const { clock, config } = this.#environment;
     const { appliedIndex } = this.#member;
@@ -107,19 +115,23 @@ export class SelfPromotion implements Job {
       return `it cannot catch up with a leader: ${reasonOf(error)}`;
     }
     const entries = this.#member.appliedIndex - appliedIndex;
-    // A busy cluster has more entries than the limit in flight to every follower.
+    // A fast read also counts as keeping up: in a busy cluster, every follower has more than `LAG_ENTRIES_MAX` entries
+    // in flight.
     const isPrompt = clock.now() - startMs <= 2 * config.heartbeatIntervalMs;
     return entries <= LAG_ENTRIES_MAX || isPrompt ? undefined : `it lags by ${entries} entries`;
   }
 
-  /** Its data is a copy of the leader's. With a vote, it could make a majority for that member's damage. */
+  /**
+   * Returns the reason why the learner's data cannot be trusted yet, or undefined. The data is a copy of the leader's.
+   * If the leader's data is corrupt, promoting the learner could give the corrupt version a majority.
+   */
   async #doubt(): Promise<string | undefined> {
     const { clock } = this.#environment;
     if (this.#member.damage.current !== undefined) return "its disk is damaged";
     if (this.#isCleared) return undefined;
     if (this.#disputedMs === undefined || clock.now() - this.#disputedMs >= DISPUTE_RETRY_MS) {
       const standing = await this.#compareHashes().catch((): HashStanding => "unknown");
-      // A voter that has disagreed is not overruled by falling silent.
+      // After a mismatch, only a confirmed match clears the learner, even if the disagreeing voter stops responding.
       if (standing === "confirmed") this.#isCleared = true;
       else if (standing === "disputed" || standing === "outvoted" || this.#disputedMs !== undefined)
         this.#disputedMs = clock.now();

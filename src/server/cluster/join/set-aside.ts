@@ -1,10 +1,12 @@
 /**
- * Moves a stopped member's data out of the way, so that its next start finds an empty directory. Nothing is deleted.
+ * Sets a stopped member's data aside before a rejoin, so that its next start finds an empty directory. Nothing is
+ * deleted. `storage/set-aside.ts` performs the moves.
  *
  *   <data>/member        ->  <data>/set-aside/N/member     set-aside/N is a data directory that etcdutl can read
  *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/N/        only with --wal-dir, which may be another file system
  *
- * The rejoin record announces the move, so a start after a crash completes it and never runs on half of the data.
+ * The rejoin record is written before the move, so a start after a crash completes the move and never runs on half of
+ * the data.
  */
 import { resolve } from "node:path";
 import { changing } from "../../../base/text/printed-command.ts";
@@ -18,14 +20,14 @@ import { type DataDir, makeDurableDirectory, requireUnlocked } from "../../../st
 import { type MarkerLocation, readMarker, removeMarker, writeMarker } from "../../../storage/marker-file.ts";
 import { asideNumbers, asidePath, moveAside } from "../../../storage/set-aside.ts";
 
-/** A fault that repeats must not fill the disk. */
+/** The maximum number of copies in `set-aside`, so that a recurring fault cannot fill the disk. */
 const COPIES_MAX = 3;
 
-/** Whose data the directory holds. */
+/** The member that the data directory belongs to. */
 export interface FormerIdentity {
   readonly clusterId: bigint;
   readonly memberId: bigint;
-  /** As far as the data tells; may be empty. */
+  /** The cluster's members according to the data directory. May be empty. */
   readonly members: readonly Member[];
 }
 
@@ -35,7 +37,10 @@ interface Location {
   readonly config: { readonly dataDir: string; readonly walDir: string };
 }
 
-/** Resolves to the folder. Rejects with BootstrapError if there are too many, or with the errors of the storage. */
+/**
+ * Moves the data into a new `set-aside/N`, and resolves to that path. Rejects with BootstrapError if there are too many
+ * copies, or with a storage error.
+ */
 export async function setDataAside(
   location: Location,
   { clusterId, memberId }: FormerIdentity,
@@ -62,14 +67,14 @@ export async function setDataAside(
   return asidePath(config.dataDir, asideNumber);
 }
 
-/** The stored record if it is of this cluster, or else an empty one. */
+/** Returns the stored rejoin record if it belongs to this cluster, and otherwise an empty record. */
 export async function rejoinRecordOf(location: MarkerLocation, clusterId: bigint): Promise<RejoinRecord> {
   const { value: stored } = await readMarker(location, "rejoin");
   if (stored?.clusterId === clusterId) return stored;
   return { clusterId, peerUrls: [], formerIds: [], unalarmedIds: [], asideNumber: 0, isMoving: false };
 }
 
-/** Also completes a move that a crash interrupted. */
+/** Performs the move that `record` describes. Safe to repeat after a crash. */
 export async function finishSettingAside(location: Location, record: RejoinRecord): Promise<void> {
   const { fileSystem, config } = location;
   const moveEntries = (root: string, matches: (name: string) => boolean): Promise<void> =>
@@ -79,7 +84,7 @@ export async function finishSettingAside(location: Location, record: RejoinRecor
       names: async () => (await fileSystem.list(root)).filter(matches),
     });
   await moveEntries(config.dataDir, (name) => name === "member");
-  // A --wal-dir inside member/ has moved with it.
+  // A --wal-dir inside member/ has already moved along with member/.
   if (config.walDir !== "" && (await fileSystem.stat(config.walDir)) !== undefined)
     await moveEntries(config.walDir, (name) => name.endsWith(".wal"));
   await removeMarker(location, "bootstrap");

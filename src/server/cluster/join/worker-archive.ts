@@ -1,6 +1,6 @@
 /**
- * The archive at --backup-url or a snapshot file, as a first start uses it. Each request has a backup worker of its
- * own.
+ * Gives a new cluster's first start access to the archive at --backup-url, or to a snapshot file. Each request runs in
+ * its own backup worker thread.
  */
 import { rm, rmdir } from "node:fs/promises";
 import type { FirstStartRequest, PointWithWarnings } from "../../../backup/restore/first-start.ts";
@@ -27,7 +27,10 @@ export function workerSnapshot(config: MemberConfig, outside: Outside): Omit<Joi
   return workerSource(config, outside, { method: "snapshotStart", flag: "--initial-cluster-from-snapshot", url });
 }
 
-/** A missing backup directory counts as empty, because a first start creates it. It may also be an unmounted volume. */
+/**
+ * Warns if the backup directory is missing. That counts as an empty archive, because a first start creates the
+ * directory, but the cause may be an unmounted volume.
+ */
 export async function warnOfMissingDirectory(
   { backupUrl }: MemberConfig,
   { fileSystem, logger }: Pick<Outside, "fileSystem" | "logger">,
@@ -57,7 +60,7 @@ function workerSource(
   const discardRestore = async (): Promise<void> => {
     if (walDir !== "" && (await fileSystem.stat(walDir)) !== undefined)
       await removeFilesNamed(fileSystem, walDir, (file) => /\.(wal|tmp)$/.test(file));
-    // The mark goes last: until then, a crash leads here again.
+    // Remove the restore marker last, so that the next start repeats an interrupted cleanup.
     for (const entry of ["member", "restore.db", RESTORE_MARK])
       await rm(`${dataDir}/${entry}`, { recursive: true, force: true });
   };
@@ -74,8 +77,9 @@ function workerSource(
     newestPoint: () => requestPoint({ kind: "newestPoint" }),
     discardRestore,
     async restore(point, initialClusterToken) {
-      // The check for an empty member has created its directories, and a restore wants none. Whatever was put there
-      // during the wait stays, and the restore refuses it by name.
+      // Remove the empty directories that the search for a cluster has created, because a restore requires that they do
+      // not exist. Any files that were put there meanwhile are kept, and the restore fails with an error that names
+      // them.
       for (const entry of ["member/snap", "member"]) await rmdir(`${dataDir}/${entry}`).catch(() => undefined);
       const cluster = { initialCluster: urlsMapText(config.initialCluster), initialClusterToken };
       const member = { name, dataDir, walDir, peerURLs: urlTexts(config.advertisePeerUrls), ...cluster };
@@ -91,7 +95,8 @@ function workerSource(
 type RestoreDirs = Pick<MemberConfig, "dataDir" | "walDir">;
 
 /**
- * A restore needs vacant directories, and these hold data that was set aside. The WAL comes last: it makes a member.
+ * Restores into a staging folder and moves the result into place. A restore needs empty directories, but these contain
+ * `set-aside`. The WAL is moved last, because a directory with a WAL counts as an existing member.
  */
 async function restoreBesideOldData(
   fileSystem: FileSystem,

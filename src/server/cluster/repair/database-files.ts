@@ -1,7 +1,7 @@
 /**
  * The files of a database repair. The damaged database stays in place until its replacement is complete and verified.
  *
- *   <data>/member/repair.db     the replacement, while it is made
+ *   <data>/member/repair.db     the staged replacement, while it is being built
  *   <data>/set-aside/db-N       damaged databases; the newest two are kept
  */
 import { humanBytes } from "../../../base/text/human-bytes.ts";
@@ -16,7 +16,7 @@ type Location = Pick<MemberEnvironment, "fileSystem" | "clock" | "logger" | "dir
 
 const COPY_PREFIX = "db-";
 const COPIES_MAX = 2;
-/** Left free for the WAL's next segment. */
+/** Disk space to leave free for the WAL's next segment. */
 const RESERVE_BYTES = 64 << 20;
 const WRITE_BYTES = 1 << 20;
 const SYNC_BYTES = 32 << 20;
@@ -33,7 +33,8 @@ export async function writeStaged(
   await withClosing(file, async () => {
     const syncs = new IncrementalSync(() => file.datasync(), SYNC_BYTES);
     await withClosing(syncs, async () => {
-      // A socket gives a few kilobytes at a time, and each write is a trip to the thread pool.
+      // Batch the writes: a socket delivers a few kilobytes at a time, and each write costs a round trip to the thread
+      // pool.
       let [at, parts, bytes] = [0, [] as Uint8Array[], 0];
       const flush = async (): Promise<void> => {
         await file.writev(parts, at);
@@ -50,7 +51,10 @@ export async function writeStaged(
   });
 }
 
-/** Deletes earlier damaged databases if a replacement of this size needs their space. Rejects with RepairRefusal. */
+/**
+ * Deletes previously set-aside databases if a replacement of this size needs their space. Rejects with RepairRefusal if
+ * there is still too little space.
+ */
 export async function makeRoom(location: Location, bytes: number): Promise<void> {
   const { fileSystem, dirs } = location;
   const fits = async (): Promise<boolean> =>
@@ -61,8 +65,9 @@ export async function makeRoom(location: Location, bytes: number): Promise<void>
 }
 
 /**
- * A crash in between leaves a member without a database, which the next start repairs. `damagedPath`: see
- * `DatabaseFacts`.
+ * Sets the damaged database aside and moves the staged one into its place. Resolves to the damaged database's new path.
+ * A crash between the two steps leaves no database, which the next start repairs. `damagedPath` is the current path of
+ * the damaged file (see `DatabaseFacts`).
  */
 export async function installStaged(location: Location, damagedPath: string): Promise<string | undefined> {
   const { fileSystem, dirs } = location;
@@ -77,7 +82,7 @@ export async function installStaged(location: Location, damagedPath: string): Pr
   return aside;
 }
 
-/** Resolves to its new path; undefined if there is no database. */
+/** Moves the database to `set-aside/db-N`. Resolves to the new path, or to undefined if there is no database. */
 export async function setDatabaseAside(location: Location): Promise<string | undefined> {
   const { fileSystem, dirs } = location;
   if ((await fileSystem.stat(dirs.db)) === undefined) return undefined;

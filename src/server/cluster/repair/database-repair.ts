@@ -1,7 +1,7 @@
 /**
- * Makes the replacement for a damaged database beside a usable WAL: a base from the first source that fits, and the
- * WAL's committed entries replayed onto it. The replay is that of `etcdutl recover`, so it changes nothing but the
- * file.
+ * Builds the replacement for a damaged database when the WAL is usable. It takes a base database from the first source
+ * that matches the WAL, and replays the WAL's committed entries onto it. The replay is the one that `etcdutl recover`
+ * uses, so it has no effect outside the file.
  */
 
 import { unreachable } from "../../../base/assert.ts";
@@ -24,7 +24,7 @@ import { readOwnLog } from "./own-log.ts";
 import { PEER_PATIENCE_MS, PEER_RETRY_MS, whileListening } from "./peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
-/** A verified database at `stagedPath()`, which fitted the log when it was made. */
+/** A verified database at `stagedPath()`, which matched the WAL when it was built. */
 export interface Replacement {
   readonly source: DatabaseSource;
   readonly facts: DatabaseContents;
@@ -33,15 +33,18 @@ export interface Replacement {
 interface Search {
   readonly owner: Owner;
   readonly peerUrls: Iterable<string>;
-  /** Why each source has failed. */
+  /** The reason why each source that was tried has failed. */
   readonly reasons: Map<DatabaseSource, string>;
-  /** Otherwise the log is still growing, and only the base is made. */
+  /** True to replay the WAL onto the base. False while the member is running and its WAL is still growing. */
   readonly replays: boolean;
-  /** The member is known to have had this entry, so the replacement or the log must have it. */
+  /** The index of an entry that the member is known to have had. The replacement or the WAL must contain it. */
   readonly requiredIndex: number;
 }
 
-/** For a member that goes on running meanwhile. Rejects with a RepairRefusal that gives each source's reason. */
+/**
+ * Stages a base database while the member keeps running. Rejects with a RepairRefusal that lists why each source
+ * failed.
+ */
 export function prepareReplacement(
   environment: RepairEnvironment,
   owner: Owner,
@@ -54,7 +57,10 @@ export function prepareReplacement(
   );
 }
 
-/** For a stopped member. `prepared` is used if it still fits. Rejects with RepairRefusal or FileError. */
+/**
+ * Builds the complete replacement for a stopped member. Reuses `prepared` if it still matches the WAL. Rejects with
+ * RepairRefusal or FileError.
+ */
 export function findReplacement(
   environment: RepairEnvironment,
   { log, database }: Survey,
@@ -69,7 +75,8 @@ export function findReplacement(
     for (const url of otherPeerUrls(database.members, config)) peerUrls.add(url);
     const endMs = clock.now() + (hasPeers ? PEER_PATIENCE_MS : 0);
     const logWait = waitLog(environment, "waiting for a healthy member to repair the database from");
-    // The file of a member that has stopped itself may be outvoted, which its checksums do not show.
+    // If the member stopped itself for this repair, do not reuse its own file. Its hash may differ from the majority's,
+    // which page checksums cannot reveal.
     const isUsable = prepared === undefined;
     const isOutdated = database.state === "intact" && database.index < log.snapshot.index;
     const own = isUsable && isOutdated ? "outdated" : isUsable && isFaulty(database) ? "damaged" : "unusable";
@@ -95,7 +102,7 @@ async function firstFitting(
     try {
       return await replacementFrom(environment, search, source);
     } catch (error) {
-      // The archive names the flag of etcdutl.
+      // The archive's error names etcdutl's flag. Name the server's flag instead.
       search.reasons.set(source, reasonOf(error).replace("(--identity)", "(--backup-identity-file)"));
       await environment.fileSystem.remove(stagedPath(environment.dirs));
     }
@@ -120,7 +127,10 @@ function replacementFrom(environment: RepairEnvironment, search: Search, source:
   }
 }
 
-/** Verifies every page and entry of the staged base, as a start does, and that the log continues it. */
+/**
+ * Verifies every page and entry of the staged base, as a start does, and checks that the WAL continues it. Then replays
+ * the WAL, if requested.
+ */
 async function finish(
   environment: RepairEnvironment,
   source: DatabaseSource,
@@ -132,7 +142,7 @@ async function finish(
   const log = await readOwnLog(environment, facts.index);
   const refusal = facts.unsupported ?? databaseRefusal(log, facts, source);
   if (refusal !== undefined) throw new RepairRefusal(refusal);
-  // It would replace the database that shows the loss, also to etcd and to `etcdutl recover`.
+  // Installing this replacement would hide that entries were lost, from etcd and `etcdutl recover` as well.
   if (Math.max(facts.index, log.outline.lastIndex) < requiredIndex)
     throw new RepairRefusal(`neither it nor the WAL has entry ${requiredIndex}, which this member had applied`);
   const lastIndex = Math.min(log.commit, log.outline.lastIndex);
@@ -149,7 +159,7 @@ async function replay(environment: RepairEnvironment, log: WalOutline, lastIndex
     const range = { afterIndex: database.index, lastIndex };
     for await (const entries of entryBatches(fileSystem, log, range)) await database.apply(entries);
     await backend.commit();
-    // The file has the largest size of its history, which may be far above the quota.
+    // After the replay, the file has the peak size that the database ever had, which may be far above the quota.
     if (backend.sizeInUseBytes < 0.9 * backend.sizeBytes) await backend.defragment();
   });
 }

@@ -1,4 +1,7 @@
-/** Makes a replacement for a damaged database from each kind of source. `database-repair.ts` judges the result. */
+/**
+ * Stages a replacement for a damaged database from each kind of source: an empty database, the member's own file, a
+ * peer, or the backup. `database-repair.ts` verifies the result.
+ */
 
 import { anchorAfter, anchorsDiffer, UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";
 import { loadOrigin } from "../../../backup/lineage/origin.ts";
@@ -25,7 +28,10 @@ export async function stageEmpty(environment: RepairEnvironment): Promise<void> 
   await writeStaged(environment, [emptyDatabase(DEFAULT_PAGE_BYTES, Object.values(Bucket))]);
 }
 
-/** The newest whole transaction of its own file. Only checksums can show that no later commit has overwritten one. */
+/**
+ * Stages the newest intact transaction of the member's own database file. Only page checksums can prove that no later
+ * commit has overwritten that transaction's pages.
+ */
 export async function stageOwnTransaction(
   environment: RepairEnvironment,
   { needsChecksums }: { readonly needsChecksums: boolean },
@@ -45,7 +51,8 @@ async function makeRoomLikeOwn(environment: RepairEnvironment): Promise<void> {
 }
 
 /**
- * From the first other voter that gives its database and is not in doubt. `accept` rejects if the copy does not fit.
+ * Stages the database of the first other voter that sends it and whose hash is undisputed. `accept` verifies the staged
+ * copy; if it rejects, the next voter is tried.
  */
 export async function stageFromPeer<T>(
   environment: RepairEnvironment,
@@ -69,7 +76,10 @@ export async function stageFromPeer<T>(
   throw new RepairRefusal(reasons.join(", ") || "there is no other voter");
 }
 
-/** etcd's database has no checksums, and ours may have been wrong before it got them. */
+/**
+ * Rejects if the source's key hash differs from another voter's. Checksums are not enough: etcd's database has none,
+ * and an etcd-ts database may have been corrupt before it got them.
+ */
 async function requireUndisputed(
   { hashKv, clock }: RepairEnvironment,
   { memberId, clusterId }: Owner,
@@ -80,7 +90,7 @@ async function requireUndisputed(
   if (witnesses.length === 0) return;
   const own = await hashKv(source.peerURLs, clusterId, 0);
   const ask = ({ peerURLs }: Member) => hashKv(peerURLs, clusterId, own.hashRevision).catch(() => undefined);
-  // A witness may not have reached that revision yet.
+  // Retry once, because the other voter may not have reached that revision yet.
   const askTwice = async (witness: Member) =>
     (await ask(witness)) ?? (await sleep(clock, PEER_RETRY_MS).then(() => ask(witness)));
   const hashes = await Promise.all(witnesses.map(askTwice));
@@ -100,7 +110,10 @@ function download(environment: RepairEnvironment, owner: Owner, source: Member):
   });
 }
 
-/** Index and term repeat after a restore or an empty restart. The anchor shows that the archive holds this very log. */
+/**
+ * Stages the newest state in the backup archive. Indexes and terms repeat after a restore or a restart without data, so
+ * the anchor (a hash of the log's last entries) must show that the archive holds this member's own Raft log.
+ */
 export async function stageFromBackup(environment: RepairEnvironment, { clusterId }: Owner): Promise<void> {
   const { backup, fileSystem, dirs } = environment;
   if (backup === undefined) throw new RepairRefusal("--backup-url is not set");
@@ -109,7 +122,7 @@ export async function stageFromBackup(environment: RepairEnvironment, { clusterI
   await makeRoomLikeOwn(environment);
   const built = await backup.build({ clusterId: idHex(clusterId), history }, stagedPath(dirs));
   const { outline } = await readOwnLog(environment, built.index);
-  // An archive that goes beyond the log is refused by its index.
+  // If the archive is ahead of the WAL, the caller rejects the result by its index.
   if (built.index > outline.lastIndex) return;
   let anchor = UNKNOWN_ANCHOR;
   for await (const entries of entryBatches(fileSystem, outline, { lastIndex: built.index }))

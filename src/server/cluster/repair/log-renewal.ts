@@ -1,6 +1,6 @@
 /**
- * A running member whose WAL is damaged has lost nothing: it has its entries and its vote in memory. It begins a new
- * segment and saves a snapshot in it, after which no start reads the damaged one.
+ * Repairs the damaged WAL of a running member. Such a member has lost nothing, because its entries and its vote are in
+ * memory. It starts a new WAL segment and records a snapshot there, after which no start reads the damaged segment.
  */
 import { DamageError } from "../../../base/errors/damage-error.ts";
 import { baseNameOf } from "../../../base/text/parent-path.ts";
@@ -16,10 +16,12 @@ type ScrubbedMember = Pick<Member, "clock" | "state" | "defragmentation" | "dama
 
 const ATTEMPTS_MAX = 20;
 const RETRY_MS = 500;
-/** etcd passes over files with this ending. A later one replaces it. */
+/**
+ * The new name of the damaged segment. etcd ignores files that end in `.broken`. A later repair overwrites this file.
+ */
 const ASIDE_NAME = "damaged.wal.broken";
 
-/** Resolves to where the damaged segment is then. Rejects with RepairRefusal or FileError. */
+/** Retires the damaged segment at `path`, and resolves to its new path. Rejects with RepairRefusal or FileError. */
 export async function renewLog(environment: RepairEnvironment, member: Member, path: string): Promise<string> {
   const { clock, fileSystem, dirs } = environment;
   const { wal } = member.stored;
@@ -27,11 +29,13 @@ export async function renewLog(environment: RepairEnvironment, member: Member, p
     if (attempt === ATTEMPTS_MAX) throw new RepairRefusal("the WAL has not moved on to a new segment");
     if (wal.tailFile.path === path) wal.cutSoon();
     else member.forceSnapshot();
-    // Both happen with the next entry, and this one changes nothing.
+    // The segment cut and the snapshot both wait for the next entry. Publishing the member's attributes again adds a
+    // harmless one.
     if (!(await publish(member))) throw new RepairRefusal("the member stops");
     await sleep(clock, RETRY_MS);
   }
-  // etcd reads all segments, and refuses a damaged or a missing one among them.
+  // Move the damaged segment and all older ones out of the WAL. etcd reads all segments, and fails on a damaged one or
+  // a gap.
   const damaged = baseNameOf(path);
   for (const name of await fileSystem.list(dirs.wal)) {
     if (parseSegmentFileName(name) === undefined || name > damaged) continue;
@@ -44,7 +48,7 @@ export async function renewLog(environment: RepairEnvironment, member: Member, p
   return `${dirs.wal}/${ASIDE_NAME}`;
 }
 
-/** Reads the whole database from the disk. What is wrong with it is in `member.damage` afterwards. */
+/** Verifies the whole database by reading it from disk. Any damage is recorded in `member.damage`. */
 export async function scrubBeforeRenewal(member: ScrubbedMember): Promise<void> {
   if (!member.state.backend.hasChecksums) await member.defragmentation.run();
   const { backend } = member.state;

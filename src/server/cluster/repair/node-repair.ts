@@ -1,4 +1,7 @@
-/** The environment of a start and of a repair, with real sockets and a real archive. */
+/**
+ * The production implementation of RepairEnvironment, which starts and repairs use: real sockets and a real backup
+ * archive.
+ */
 
 import { rm } from "node:fs/promises";
 import type { RepairRequest } from "../../../backup/repair/archived-database.ts";
@@ -21,12 +24,12 @@ import { peerDialer } from "../peers.ts";
 import { untilClosed, withPeerDatabase } from "./peer-database.ts";
 import type { RepairArchive, RepairEnvironment } from "./repair-environment.ts";
 
-/** A hash reads the peer's whole database. */
+/** Long, because the peer reads its whole database to compute a hash. */
 const HASH_TIMEOUT_MS = 60_000;
-/** An unreachable store must not hold up a start. */
+/** The timeout for reading the archive's last index. An unreachable backup store must not block a start. */
 const ARCHIVE_END_TIMEOUT_MS = 10_000;
 
-/** `closed`: aborts the transfers and waits of a repair when the server is closed. */
+/** `closed` fires when the server is closed, and aborts the transfers and waits of a repair. */
 export function nodeRepairEnvironment(
   config: MemberConfig,
   outside: Outside,
@@ -80,7 +83,10 @@ function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSi
   };
 }
 
-/** Real connections to the source, with the --join-* credentials. Files are read for each, so they may be renewed. */
+/**
+ * Dials a standby's source cluster with the --join-* credentials. The files are read on each use, so they can be
+ * rotated.
+ */
 function nodeSourceDialer(config: MemberConfig, { clock, secondOpinions }: Outside): SourceDialer {
   const purpose = { verb: "follow", hop: memberAsClient({ address: "--follow", prefix: "--join-" }) };
   return {

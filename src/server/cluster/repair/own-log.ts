@@ -14,7 +14,7 @@ type Location = Pick<MemberEnvironment, "fileSystem" | "dirs">;
 
 const LOG_START: WalSnapshot = { index: 0, term: 0, confState: undefined };
 
-/** The log from the newest snapshot record that is not after `index`. Rejects with RepairRefusal or FileError. */
+/** Reads the WAL from the newest snapshot record at or before `index`. Rejects with RepairRefusal or FileError. */
 export async function readOwnLog(
   { fileSystem, dirs }: Location,
   index: number,

@@ -1,6 +1,6 @@
 /**
- * Downloads the database of another member. Our members give it on the peer port, without a quorum or a login. etcd and
- * earlier releases have only the Snapshot call on the client port, which needs both.
+ * Downloads the database of another member. etcd-ts serves it on the peer port, which needs neither a quorum nor a
+ * login. etcd and earlier etcd-ts releases offer only the Snapshot RPC on the client port, which needs both.
  */
 
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -33,7 +33,10 @@ interface DownloadParts {
   readonly closed: AbortSignal;
 }
 
-/** See `RepairEnvironment.withPeerDatabase`. A refusal on the peer port is final: it may be one of a damaged member. */
+/**
+ * Implements `RepairEnvironment.withPeerDatabase`. If the peer port rejects the request, the client port is not tried,
+ * because the reason may be that the peer is damaged.
+ */
 export async function withPeerDatabase<T>(
   parts: DownloadParts,
   source: DatabaseSource,
@@ -84,7 +87,7 @@ function withSnapshotCall<T>(
   );
 }
 
-/** Calls `close` after `run`, or earlier to abort it. */
+/** Runs `run` and then calls `close`. If the `closed` signal fires first, `close` is called early to abort `run`. */
 export async function untilClosed<T>(closed: AbortSignal, close: () => void, run: () => Promise<T>): Promise<T> {
   closed.addEventListener("abort", close);
   try {
@@ -117,7 +120,8 @@ async function* snapshotChunks(channel: GrpcChannel, clock: Clock, sizeBytes: nu
   const call = channel.open(MaintenanceService.snapshot.path, listener, { timeoutMs: onlyAttemptTimeoutMs(sizeBytes) });
   call.sendLast(NO_BYTES);
   while (queue.length > 0 || end === undefined) {
-    // Also while this member's disk hangs: the call pins the peer's database.
+    // The stall timer also runs while this member writes a chunk. Its disk may hang, and the open call keeps the peer
+    // from reusing database pages.
     const timer = clock.setTimer(DATABASE_STALL_MS, () => call.cancel("the snapshot has stalled"));
     try {
       if (queue.length === 0) {

@@ -1,4 +1,4 @@
-/** Finds the running members of a cluster for a member whose own list may be unreadable. */
+/** Finds the running members of a cluster, for a member whose own member list may be unreadable. */
 import { idHex } from "../../../base/bytes.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
 import { settlement } from "../../../base/settlement.ts";
@@ -7,12 +7,12 @@ import type { Member } from "../../../core/membership/member.ts";
 import type { FetchedCluster } from "../../../net/peer/peer-requests.ts";
 import { type JoinEnvironment, otherPeerUrls } from "../join/join-environment.ts";
 
-/** How long a stopped member waits for its peers before it exits with advice. */
+/** How long a stopped member waits for its peers before it exits with a hint for the operator. */
 export const PEER_PATIENCE_MS = 30_000;
 export const PEER_RETRY_MS = 500;
 const DIALERS_MAX = 32;
 
-/** What responds at each URL. One that takes longer than `patienceMs` counts as silent. */
+/** Probes each peer URL, and returns its state. A URL that takes longer than `patienceMs` is reported as silent. */
 export async function probeAll(
   { clock, peers }: Pick<JoinEnvironment, "clock" | "peers">,
   urls: Iterable<string>,
@@ -25,7 +25,7 @@ export async function probeAll(
   return new Map(await Promise.all(probes).finally(() => timer?.cancel()));
 }
 
-/** The same for each of these members, by name. */
+/** Probes each of these members, and returns their states by member name. */
 export async function probeMembers(
   environment: JoinEnvironment,
   members: readonly Member[],
@@ -41,7 +41,7 @@ export async function probeMembers(
   return new Map(members.map((member) => [member.name || idHex(member.id), stateOf(member)]));
 }
 
-/** The member lists of all that respond, of any cluster. They may be stale. */
+/** Returns the member lists of all peers that respond, whichever cluster they belong to. The lists may be stale. */
 export async function memberLists(environment: JoinEnvironment, peerUrls: Iterable<string>): Promise<FetchedCluster[]> {
   const { config, admin } = environment;
   const urls = new Set([...peerUrls, ...[...config.initialCluster.values()].flat()]);
@@ -54,11 +54,15 @@ export async function memberLists(environment: JoinEnvironment, peerUrls: Iterab
   return [...sightings, ...lists.filter((list) => list !== undefined)];
 }
 
-/** Holds a stopped member's peer port while `use` runs. `peerUrls` grows by those of the members that dial it. */
+/**
+ * Listens on a stopped member's peer port while `use` runs. The URLs of members that dial the port are added to
+ * `peerUrls`.
+ */
 export async function whileListening<T>(
   { config, peers, random }: JoinEnvironment,
   use: (peerUrls: Set<string>, instance: string) => Promise<T>,
-  // An empty configuration: this member has data, and takes no part in a new cluster.
+  // The default, an empty configuration, tells peers that this member has data and will not help to found a new
+  // cluster.
   offer: Pick<EmptyStatus, "configuration" | "proposal"> = { configuration: "", proposal: undefined },
 ): Promise<T> {
   const peerUrls = new Set<string>();

@@ -1,4 +1,7 @@
-/** Everything outside its process that a repair uses. Real: `node-repair.ts`. Simulated: `test/sim/repair`. */
+/**
+ * The external dependencies of a repair. `node-repair.ts` has the real implementation, and `test/sim/repair` the
+ * simulated one.
+ */
 
 import type { ArchivedDatabase, ArchiveQuery } from "../../../backup/repair/archived-database.ts";
 import type { Member } from "../../../core/membership/member.ts";
@@ -12,16 +15,22 @@ export type DatabaseSource = Pick<Member, "id" | "peerURLs" | "clientURLs">;
 
 export interface PeerDatabase {
   readonly sizeBytes: number;
-  /** The database, with its SHA-256 at its end. A chunk is valid until the next one is requested. */
+  /** Yields the database, followed by its SHA-256. A chunk is valid until the next one is requested. */
   chunks(): AsyncIterable<Uint8Array>;
 }
 
 export interface RepairArchive {
-  /** Writes the newest state of the member's history to `path`, as a bare database file. */
+  /** Writes the newest state of the member's backup history to `path`, as a plain database file. */
   build(query: ArchiveQuery, path: string): Promise<ArchivedDatabase>;
-  /** The last index of this history; undefined unless it is the archive's only line. */
+  /**
+   * Returns the last Raft index of this backup history. Undefined unless the history is the head of the archive's only
+   * lineage.
+   */
   endOf(history: string): Promise<number | undefined>;
-  /** What the stopped member's files hold and this restore point lacks; undefined if nothing. */
+  /**
+   * Describes the writes that the stopped member's files hold and this restore point lacks. Undefined if there are
+   * none.
+   */
   restoreLoss(dirs: DataDir, point: string): Promise<string | undefined>;
 }
 
@@ -30,17 +39,18 @@ export interface RepairEnvironment extends JoinEnvironment {
   readonly closed: Pick<AbortSignal, "throwIfAborted">;
   readonly hashKv: PeerRequests["hashKv"];
   /**
-   * Calls `use` with the database of `source`, which is of the owner's cluster: from its peer port, or from the client
-   * port of etcd or an earlier release. After a failure it may call `use` again, for another URL.
+   * Calls `use` with the database of `source`, a member of the same cluster as `owner`. The database comes from the
+   * peer port or, for etcd and earlier etcd-ts releases, from the client port. After a failure, `use` may be called
+   * again for another URL.
    */
   withPeerDatabase<T>(source: DatabaseSource, owner: Owner, use: (database: PeerDatabase) => Promise<T>): Promise<T>;
-  /** Undefined without --backup-url. */
+  /** The backup archive. Undefined without --backup-url. */
   readonly backup: RepairArchive | undefined;
-  /** For the URLs of --follow. */
+  /** Dials the URLs of --follow. */
   readonly sourceDialer: SourceDialer;
 }
 
-/** The evidence allows no repair, or no repair from this source. */
+/** A repair is unsafe or impossible, either in general or from one particular source. */
 export class RepairRefusal extends Error {
   override readonly name = "RepairRefusal";
 }

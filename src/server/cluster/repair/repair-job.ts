@@ -1,6 +1,7 @@
 /**
- * A running member's part in its repair. It goes on voting until a replacement for its database is ready and the
- * others can spare it. It then ends with a {@link RepairStop}, and `start/member-loop.ts` does the rest.
+ * The part of a repair that happens while the member runs. The member keeps voting until a replacement database is
+ * ready and the other members have a quorum without it. It then stops with a {@link RepairStop}, and `member-loop.ts`
+ * completes the repair.
  */
 import { DamageError } from "../../../base/errors/damage-error.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
@@ -18,12 +19,12 @@ import { renewLog, scrubBeforeRenewal } from "./log-renewal.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
 const CHECK_MS = 500;
-/** Whoever has moved the files by mistake gets this long to move them back. */
+/** How long to wait before repairing moved or deleted files, so that an operator can undo a mistake. */
 const MISPLACED_MS = 15_000;
-/** A read error gets this long to pass by itself. */
+/** How long to wait before repairing after a read error, which may be transient. */
 const FAILED_READ_MS = 15_000;
 const RETRY_MS_MIN = 5000;
-/** An attempt may download a whole database. */
+/** The maximum retry delay is long, because an attempt may download a whole database. */
 const RETRY_MS_MAX = 600_000;
 
 export class RepairStop extends Error {
@@ -43,7 +44,7 @@ export class RepairJob implements Job {
   readonly #member: Member;
   readonly #onRepaired: RepairDone;
   readonly #job: Job;
-  /** The present attempt; never rejects. */
+  /** The current repair attempt. Never rejects. */
   #attempt: Promise<void>;
   #logWait: ((reason: string) => void) | undefined;
   #sinceMs: number | undefined;
@@ -68,12 +69,15 @@ export class RepairJob implements Job {
     this.#prepared = undefined;
   }
 
-  /** Resolves when this job writes no file any more. */
+  /** Resolves when the current attempt has finished, so that the job is not writing any file. */
   get idle(): Promise<void> {
     return this.#attempt;
   }
 
-  /** Until the member serves, the board shows its start. */
+  /**
+   * The activity report, once the member serves. Before that, the report describes the start and must not be
+   * overwritten.
+   */
   get #activity(): RepairEnvironment["activity"] {
     const { activity } = this.#environment;
     return activity?.isServing === true ? activity : undefined;
@@ -97,7 +101,7 @@ export class RepairJob implements Job {
       return;
     }
     this.#sinceMs ??= clock.now();
-    // Under CORRUPT the files are evidence, as in etcd.
+    // As in etcd, leave the files alone during a CORRUPT alarm: they are evidence for the operator.
     if (clock.now() < this.#dueMs || member.state.alarms.isRaised(AlarmType.CORRUPT)) return this.#activity?.finish();
     try {
       const found = await this.#damage(clock.now() - this.#sinceMs);
@@ -120,7 +124,7 @@ export class RepairJob implements Job {
 
   async #damage(waitedMs: number): Promise<DamageError | undefined> {
     const { damage, misplacement, stored, config } = this.#member;
-    // A renewal of the WAL needs no stop, and a database repair needs a whole WAL.
+    // Repair the WAL first: that needs no stop, and a database repair needs an intact WAL.
     if (misplacement === undefined) return damage.wal ?? damage.database;
     if (waitedMs < MISPLACED_MS) return undefined;
     const { dirs } = this.#environment;
@@ -142,21 +146,24 @@ export class RepairJob implements Job {
     }
     await handOverLeadership(member);
     if (member.isStopping || !this.#mayStop(damage)) return;
-    // The files may be back, or a snapshot of the leader may have replaced the database.
+    // Check again: the files may have been moved back, or a snapshot from the leader may have replaced the database.
     if (member.damage.current === undefined && member.misplacement === undefined) return;
     member.logger.warn("stopping this member to repair it", { damage: damage.message });
     member.end(new RepairStop(damage, this.#prepared));
     this.#dueMs = Number.POSITIVE_INFINITY;
   }
 
-  /** A renewal gives up the old entries. The only voter has no other copy of them than its database. */
+  /**
+   * Repairs the WAL, which discards its old entries. A sole voter's database is then the only copy of them, so it is
+   * verified first.
+   */
   async #repairLog(damage: DamageError): Promise<void> {
     const member = this.#member;
     if (this.#isAlone()) {
       if (member.damage.database === undefined) await scrubBeforeRenewal(member);
       const { database } = member.damage;
       if (database !== undefined) {
-        // The next check verifies the new file, and renews the WAL.
+        // The next periodic check verifies the rewritten database, and then repairs the WAL.
         if (await this.#rewriteFromCache(database)) return this.#onRepaired(database, "memory", undefined);
         throw new RepairRefusal("its database is damaged too, so `etcdutl recover` needs the WAL as it is");
       }
@@ -169,11 +176,14 @@ export class RepairJob implements Job {
     return state.cluster.votingMembers().every(({ id }) => id === memberId);
   }
 
-  /** The only voter's clients have nowhere else to go, and a lost write is often still in its cache. */
+  /**
+   * Tries to repair a sole voter's database without a stop, by defragmenting it. Its clients have no other member to
+   * use, and a page that the disk lost is often still in the page cache.
+   */
   async #rewriteFromCache(damage: DamageError): Promise<boolean> {
     const member = this.#member;
     if (!this.#isAlone() || member.misplacement !== undefined || damage !== member.state.backend.damage) return false;
-    // It fails if a damaged page is not cached.
+    // The defragmentation fails if a damaged page is not in the cache.
     await member.defragmentation.run().catch(() => undefined);
     return member.damage.database === undefined;
   }
