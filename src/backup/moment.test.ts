@@ -22,7 +22,7 @@ test("parseMoment() reads words, Unix seconds and short offsets", () => {
     assert.equal(parseMoment(text, NOW_MS), NOW_MS - 1000 * secondsAgo, text);
 });
 
-test("parseMoment() refuses what has several readings", () => {
+test("parseMoment() rejects ambiguous input", () => {
   for (const text of ["20270101", "1798812300000", "90210", "1 month ago", "1M ago", "1 2m ago", "10 minutes"])
     assert.throws(() => parseMoment(text, NOW_MS), /invalid time/, text);
   assert.throws(() => parseMoment("2027-01-01", 0), /ambiguous.*"2027-01-01 00:00".*"2027-01-01 23:59:59.999"/);

@@ -18,14 +18,14 @@ const NOTE = sameLogNote(lineageOf([]), [
   { history: "b", writer: "2" },
 ]);
 
-test("of two histories that hold one log, the longer is the head, whichever has the note", () => {
+test("the longer of two histories with the same log is the head, whichever has the note", () => {
   assert.equal(heads(history("a", 9, "1"), history("b", 7, "2")), "a b");
   assert.equal(heads(history("a", 9, "1"), history("b", 7, "2", NOTE)), "a");
   assert.equal(heads(history("a", 7, "1", NOTE), history("b", 9, "3")), "b");
   assert.equal(heads(history("a", 9, "1", NOTE), history("b", 9, "2", NOTE)), "b");
 });
 
-test("such a history is a rival again once another process writes it, and an operator can choose it", () => {
+test("a superseded duplicate history is a head again once another process writes to it, and an operator can choose it", () => {
   assert.equal(heads(history("a", 8, "old volume"), history("b", 9, "2", NOTE)), "a b");
   const longer = history("b", 9, "2", NOTE);
   assert.equal(heads(history("a", 7, "1", choiceNote(lineageOf([history("a", 7, "1"), longer]), "a")), longer), "a");

@@ -8,7 +8,7 @@ import { revisionKey } from "../../core/mvcc/revision-key.ts";
 import { KeyValue } from "../../proto/generated/kv.ts";
 import { contradicts, takeSamples, withoutContents } from "./samples.ts";
 
-/** Values by revision. */
+/** Creates a database from values keyed by revision. */
 function database(values: Record<number, string>, scheduled = 0, finished = scheduled): MemoryBackend {
   const backend = new MemoryBackend();
   for (const [revision, value] of Object.entries(values))
@@ -21,13 +21,13 @@ function database(values: Record<number, string>, scheduled = 0, finished = sche
 
 const SAMPLES = takeSamples(database({ 3: "a", 5: "b", 6: "c" }, 4), 6);
 
-test("a later state agrees with the samples, whatever has been compacted since", () => {
+test("a later database state matches the samples, whatever has been compacted since", () => {
   assert.equal(contradicts(database({ 3: "a", 5: "b", 6: "c", 7: "d" }, 4), SAMPLES), false);
   assert.equal(contradicts(database({ 5: "b", 9: "e" }, 8), SAMPLES), false);
   assert.equal(contradicts(database({ 2: "not yet removed", 3: "a", 5: "b", 6: "c" }, 4, 0), SAMPLES), false);
 });
 
-test("a changed, missing or returned revision, and an earlier compaction, contradict the samples", () => {
+test("a changed, missing or reappearing revision, or an older compaction revision, contradicts the samples", () => {
   assert.equal(contradicts(database({ 3: "a", 5: "b", 6: "x" }, 4), SAMPLES), true);
   assert.equal(contradicts(database({ 3: "a", 5: "b", 7: "d" }, 4), SAMPLES), true);
   assert.equal(contradicts(database({ 2: "z", 9: "e" }, 8), SAMPLES), true);

@@ -5,7 +5,7 @@ import { ResumingListing } from "./azure-listing.ts";
 
 const keyOf = (index: number): string => `log/${String(index).padStart(6, "0")}`;
 
-/** Azure's marker names the next key, and Azurite's the previous one. */
+/** A fake store. Azure's continuation marker names the next key, and Azurite's names the previous key. */
 function container(quirks: { hasStartFrom: boolean; marksNext: boolean; pageKeysMax?: number }) {
   const state = { keys: [] as string[], requests: 0, keysSent: 0, refusesMarkers: false };
   const listing = new ResumingListing(async ({ keysMax, startFrom, marker }) => {
@@ -27,7 +27,7 @@ function container(quirks: { hasStartFrom: boolean; marksNext: boolean; pageKeys
   return { state, list };
 }
 
-test("a listing has exactly the keys after its start, while keys come and go", async () => {
+test("a listing returns exactly the keys after its start key, while keys are added and removed", async () => {
   const quirks = fc.record({ hasStartFrom: fc.boolean(), marksNext: fc.boolean(), pageKeysMax: fc.constantFrom(1, 3) });
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat(30)), { minLength: 40, maxLength: 120 });
   const property = fc.asyncProperty(quirks, steps, async (quirks, steps) => {
@@ -58,12 +58,12 @@ for (const [hasStartFrom, requestsMax, keysMax] of [
         if (newKeys > 0) state.keys.push(keyOf(state.keys.length));
         state.requests = state.keysSent = 0;
         assert.equal((await list(tip)).length, newKeys);
-        // Without startFrom, the first polls leave the bookmarks.
+        // Without startFrom, the first polls create the bookmarks.
         if (hasStartFrom || poll >= 5) assert.ok(state.requests <= requestsMax && state.keysSent <= keysMax, `${poll}`);
       }
     });
 
-test("a bookmark that the store refuses is dropped", async () => {
+test("a bookmark that the store rejects is dropped", async () => {
   const { state, list } = container({ hasStartFrom: false, marksNext: true, pageKeysMax: 2 });
   state.keys = [1, 2, 3].map(keyOf);
   await list(keyOf(3));

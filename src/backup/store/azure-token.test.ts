@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { TokenCache } from "./azure-token.ts";
 
-test("a token is renewed before it expires, and a failed renewal matters only afterwards", async () => {
+test("a token is renewed before it expires, and a failed renewal is reported only after the expiry", async () => {
   let [nowMs, fetches, isRefusing] = [0, 0, false];
   const cache = new TokenCache(() => nowMs);
   const getAt = async (minutes: number): Promise<string> => {

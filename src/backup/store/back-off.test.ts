@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { retryDelayMs, type Transient, transientResponse } from "./back-off.ts";
 
-/** All delays until the request is given up, if attempts take no time. */
+/** Returns all retry delays until the request is given up, assuming that attempts take no time. */
 function delays(transient: Transient, { patienceMs = 120_000, hasResponded = true, random = 0 } = {}): number[] {
   const all: number[] = [];
   for (let elapsedMs = 0; ; elapsedMs += all.at(-1)!) {
@@ -12,7 +12,7 @@ function delays(transient: Transient, { patienceMs = 120_000, hasResponded = tru
   }
 }
 
-test("delays double up to a limit, have jitter, and end within the patience", () => {
+test("retry delays double up to a limit, have jitter, and add up to at most patienceMs", () => {
   const shortest = delays({ kind: "busy" });
   assert.deepEqual(shortest.slice(0, 9), [100, 200, 400, 800, 1600, 3200, 6400, 7500, 7500]);
   assert.equal(
@@ -22,7 +22,7 @@ test("delays double up to a limit, have jitter, and end within the patience", ()
   assert.deepEqual(delays({ kind: "busy" }, { random: 0.5 }).slice(0, 3), [150, 300, 600]);
 });
 
-test("a store that has never responded is waited for only if it says that it is busy", () => {
+test("a store that has never responded gets long retries only if it reports that it is busy", () => {
   const hasResponded = false;
   assert.deepEqual(delays({ kind: "unreachable" }, { hasResponded }), [100, 200]);
   assert.deepEqual(delays({ kind: "credentials" }, { hasResponded }), []);
@@ -31,7 +31,7 @@ test("a store that has never responded is waited for only if it says that it is 
     assert.deepEqual(delays({ kind }), delays({ kind: "busy" }));
 });
 
-test("no attempt comes before Retry-After, and none is waited for beyond the patience", () => {
+test("a retry never comes before Retry-After, and is given up if it would come after patienceMs", () => {
   assert.deepEqual(delays({ kind: "busy", retryAfterMs: 50_000 }), [50_000, 50_000]);
   assert.deepEqual(delays({ kind: "busy", retryAfterMs: 121_000 }), []);
   assert.deepEqual(delays({ kind: "busy", retryAfterMs: 2000 }, { patienceMs: 0 }), []);

@@ -7,7 +7,9 @@ import { DirectoryStore } from "./directory-store.ts";
 
 const skip = process.geteuid?.() !== 0 && "needs root";
 
-test("what root adds to a member's history goes to the member's user, and nothing else does", { skip }, async (t) => {
+test("root gives new files in a member's backup history to that history's owner, and no other files", {
+  skip,
+}, async (t) => {
   const root = mkdtempSync(join(tmpdir(), "archive-"));
   t.after(() => rmSync(root, { recursive: true }));
   for (const folder of ["format-1/old", "outside"]) mkdirSync(join(root, folder), { recursive: true });

@@ -8,7 +8,7 @@ import { ActivityBoard } from "../member/activity-board.ts";
 import type { Outside } from "../member/member-environment.ts";
 import { ActivityPages } from "./activity-pages.ts";
 
-/** The page of a member that does not run yet, and so has no peers to dial. */
+/** Returns the activity page of a member that is not running yet, and so has no peers to dial. */
 function pageWith(obstacle: string, port: "forClients" | "forPeers"): Promise<string> {
   const board = new ActivityBoard({ now: () => 0 });
   board.block(obstacle);

@@ -6,7 +6,7 @@ import { NodeClock } from "../../io/node/clock.ts";
 import { memberAsClient } from "../../net/transport/client/connection-advice.ts";
 import { type ClusterTls, dialCluster } from "./cluster-channel.ts";
 
-test("a member that cannot dial a cluster is told of its own flags, and may still try again", async () => {
+test("dialCluster() rejects with a retryable error that names the member's own flags", async () => {
   const options = { clock: new NodeClock(), address: { host: "127.0.0.1", port: await freePort() } };
   const flags = { cert: "", key: "", cacert: "", insecureSkipVerify: false };
   const tls: ClusterTls = { use: "never", isPreferred: false, flags, secondOpinions: undefined, refusal: String };

@@ -1,4 +1,4 @@
-/** Addresses that cannot be opened are told, by etcd's texts, before anything else happens. */
+/** Tests that an address that cannot be bound is reported early, with etcd's error messages. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -34,7 +34,7 @@ test("on a reserved peer port a Raft stream waits, and other requests fail at on
   assert.equal(await (await stream).text(), "/raft/stream/message/1");
 });
 
-test("a reserved port closes connections beyond its limit, and the others when it is closed", async () => {
+test("a reserved port closes connections beyond its limit at once, and waiting connections when it is closed", async () => {
   const port = await freePort();
   const ports = await reserve([], [hostUrl("http", `127.0.0.1:${port}`)], 1);
   const first = connect(port, "127.0.0.1");
@@ -45,19 +45,19 @@ test("a reserved port closes connections beyond its limit, and the others when i
   await once(first, "close");
 });
 
-test("reservePorts() refuses an address that two groups share, and lets URLs of one group share it", async () => {
+test("reservePorts() rejects an address that two groups share, and lets URLs of one group share an address", async () => {
   const url = hostUrl("http", `127.0.0.1:${await freePort()}`);
   closePorts(await reserve([url, url]));
   await assert.rejects(reserve([url], [url]), new ListenError(`listen tcp ${url.host}: bind: address already in use`));
   closePorts(await reserve([url]));
 });
 
-test("reservePorts() names a port that cannot be", async () => {
+test("reservePorts() names an invalid port number in its error", async () => {
   const refusal = { message: "listen tcp: address 99999: invalid port" };
   await assert.rejects(reserve([hostUrl("http", "127.0.0.1:99999")]), refusal);
 });
 
-test("a socket whose path is too long, or in no folder, is refused by that name", async (t) => {
+test("a Unix socket path that is too long, or in a missing directory, is rejected with an error that names it", async (t) => {
   const transport = new Transport({ clock: new NodeClock(), logger: SILENT });
   t.after(() => transport.close(0));
   const refusal = (path: string): Promise<string> => {
@@ -74,7 +74,7 @@ test("a socket whose path is too long, or in no folder, is refused by that name"
   assert.equal(await refusal(lost), `listen unix ${lost}: bind: no such file or directory`);
 });
 
-test("a URL that ends in its colon gets a port that is free", async (t) => {
+test("a URL with an empty port listens on a free port", async (t) => {
   const transport = new Transport({ clock: new NodeClock(), logger: SILENT });
   t.after(() => transport.close(0));
   const [bound] = await listenAll(transport, [hostUrl("http", "127.0.0.1:")], undefined, { reusePort: false });
@@ -83,7 +83,7 @@ test("a URL that ends in its colon gets a port that is free", async (t) => {
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"));
 
-test("0.0.0.0 listens for IPv6 too, and tells addresses of IPv4 as such", {
+test("0.0.0.0 also listens for IPv6, and IPv4 addresses are reported in IPv4 form", {
   skip: !hasIpv6 && "needs IPv6",
 }, async (t) => {
   const transport = new Transport({

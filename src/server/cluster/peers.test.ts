@@ -12,15 +12,15 @@ import { type MemberConfig, memberConfig } from "../config/member-config.ts";
 import type { MemberHost } from "../member/member-host.ts";
 import { createPeers } from "./peers.ts";
 
-test("a member joins also while the name of another one, which is down, cannot be resolved", async () => {
+test("a member can join while the host name of a stopped member cannot be resolved", async () => {
   const node = await startPeerNode(1n);
   after(() => node.close());
-  // No name at all, so that nobody is asked for it.
+  // The second host name is invalid (too long), so that no DNS query is sent for it.
   const urls = [node.url, `http://${"x".repeat(64)}:2380`, "http://127.0.0.1:7"];
   node.server.clusterMembers = urls.map((url, i) =>
     createMember({ id: BigInt(i + 1), name: `m${i}`, peerURLs: [url] }),
   );
-  // Whether a downgrade is under way.
+  // The peer fails the request that asks whether a downgrade is in progress.
   node.server.refusal = etcdError("Timeout");
   const config = {
     name: "m2",
@@ -41,7 +41,7 @@ test("a member joins also while the name of another one, which is down, cannot b
   assert.deepEqual([joined.clusterId, joined.localId], [CLUSTER_ID, 3n]);
 });
 
-test("a stream may be silent for --raft-read-timeout, a third of which etcd lets pass between its link heartbeats", async () => {
+test("a silent Raft stream is closed only after --raft-read-timeout, which is three times etcd's link heartbeat interval", async () => {
   const clock = new SimulatedClock();
   const endsMs: number[] = [];
   const silent: DialResponse = {

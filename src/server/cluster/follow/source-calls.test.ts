@@ -1,4 +1,6 @@
-/** How a standby reads the errors of its source, in the words of each release. */
+/**
+ * Tests how a standby handles its source cluster's errors, in the wording of each etcd release, and slow connections.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +18,9 @@ import {
 import { SourceCalls } from "./source-calls.ts";
 import type { SourceLink } from "./source-link.ts";
 
-/** Refuses calls with `details` until it has given out a token, for the first word of the password file. */
+/**
+ * A fake source that rejects calls with `details` until it has issued a token for the first word of the password file.
+ */
 function sourceThatSays(details: string): SourceCalls {
   const link: SourceLink = {
     async unary(path, request, { metadata }) {
@@ -36,7 +40,7 @@ function sourceThatSays(details: string): SourceCalls {
   return new SourceCalls("http://source:2379", link, { clock: new NodeClock(), dialer, user: "standby" });
 }
 
-test("an outdated token leads to a new login, also in the words of etcd 3.5", async () => {
+test("a standby logs in again after an outdated token, also with etcd 3.5's error messages", async () => {
   for (const details of [
     "etcdserver: invalid auth token",
     "auth: invalid auth token",
@@ -45,7 +49,7 @@ test("an outdated token leads to a new login, also in the words of etcd 3.5", as
     assert.equal((await sourceThatSays(details).unary(MaintenanceService.hashKV, {})).hash, 7, details);
 });
 
-test("a missing role or user is a refusal with advice, also in the words of etcd 3.5", async () => {
+test("a missing role or user causes a SourceRefusal with a hint, also with etcd 3.5's error messages", async () => {
   for (const details of ["etcdserver: permission denied", "auth: permission denied", "auth: user not found"])
     await assert.rejects(sourceThatSays(details).unary(MaintenanceService.hashKV, {}), {
       name: "SourceRefusal",
@@ -53,7 +57,7 @@ test("a missing role or user is a refusal with advice, also in the words of etcd
     });
 });
 
-/** A response takes `delayMs`, while other streams bring `bytesPerMs`. */
+/** A fake connection on which a response takes `delayMs`, while other streams deliver `bytesPerMs`. */
 function sourceBehindQueue(delayMs: number, bytesPerMs: number): { calls: SourceCalls; timeouts: number[] } {
   const timeouts: number[] = [];
   const link = {
@@ -72,14 +76,14 @@ function sourceBehindQueue(delayMs: number, bytesPerMs: number): { calls: Source
   return { calls: new SourceCalls("http://source:2379", link, { clock: new NodeClock(), dialer, user: "" }), timeouts };
 }
 
-test("a response that queues behind a stream on a slow link is no failure", async () => {
+test("a call succeeds if its response is queued behind a stream on a slow connection", async () => {
   for (const bytesPerMs of [4, 250]) {
     const { calls } = sourceBehindQueue(17_000, bytesPerMs);
     assert.equal((await calls.unary(MaintenanceService.hashKV, {})).hash, 7);
   }
 });
 
-test("a call fails after 5 s on a quiet link, and is repeated only twice on a busy one", async () => {
+test("a call times out after 5 s on an idle connection, and is retried only twice on a busy one", async () => {
   for (const [bytesPerMs, options, expected] of [
     [0, {}, [5000]],
     [2, {}, [5000]],

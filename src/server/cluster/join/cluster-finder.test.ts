@@ -14,7 +14,7 @@ function cluster(clusterId: bigint, names: string[]) {
   return { kind: "member", clusterId, members };
 }
 
-test("the printed --join leaves out an address that has gone to another cluster", async () => {
+test("the suggested --join flag omits an address that another cluster has taken over", async () => {
   const states = { [peerUrl("a")]: cluster(1n, ["a"]), [peerUrl("b")]: cluster(2n, ["a", "b", "c"]) };
   const config = {
     name: "c",
