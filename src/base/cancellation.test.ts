@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeCall } from "../../test/support/fake-call.ts";
 import { earlyIfCancelled, whenCancelled } from "./cancellation.ts";
 
-test("listeners are told in order, behind the callback that was set, unless they were removed", () => {
+test("cancellation listeners run in order after the existing callback, unless they were removed", () => {
   const call = new FakeCall();
   const told: string[] = [];
   call.onCancel = () => told.push("own");
@@ -23,7 +23,7 @@ test("a stream that waits a hundred thousand times does not pile up callbacks", 
   assert.equal(told, 0);
 });
 
-test("a queued step is done once, by whichever comes first of its turn and the cancellation", () => {
+test("earlyIfCancelled() runs its step once, at its turn or on cancellation, whichever is first", () => {
   for (const isCancelledFirst of [true, false]) {
     const call = new FakeCall();
     let done = 0;

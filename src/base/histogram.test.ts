@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exponentialBounds, Histogram } from "./histogram.ts";
 
-test("a value on a bound counts into the bucket of that bound", () => {
+test("a value equal to a bound is counted in that bound's bucket", () => {
   const h = new Histogram([1, 2, 4]);
   for (const value of [0, 1, 1.5, 2, 3, 4, 5, 100]) h.observe(value);
   assert.deepEqual([...h.counts], [2, 2, 2, 2]);

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { utf8 } from "./bytes.ts";
 import { sha1, sha1Id } from "./sha1.ts";
 
-test("sha1 equals node:crypto's for every length around the block borders", () => {
+test("sha1() matches node:crypto for every length around the block boundaries", () => {
   for (let length = 0; length < 200; length++) {
     const message = Uint8Array.from({ length }, (_, i) => (i * 31 + length) & 255);
     assert.deepEqual(Buffer.from(sha1(message)), createHash("sha1").update(message).digest(), `length ${length}`);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FairQueue } from "./fair-queue.ts";
 
-test("fairQueue: parties take turns, each with its oldest item that was not deleted", () => {
+test("FairQueue serves parties in turn, each with its oldest item that was not deleted", () => {
   const queue = new FairQueue<string>();
   for (const item of ["a1", "a2", "a3", "b1", "c1", "c2"]) queue.add(item[0]!, item);
   assert.equal(queue.shift(), "a1");
@@ -18,8 +18,8 @@ test("fairQueue: parties take turns, each with its oldest item that was not dele
 });
 
 /**
- * The sizes of all Maps and Sets, whenever `run` begins to iterate over one. A new iterator steps over all that was
- * deleted before the first entry.
+ * Returns the sum of the sizes of all Maps and Sets over which `run` starts an iteration. This approximates its cost,
+ * because a new iterator must skip all deleted entries before the first live one.
  */
 function sizesIterated(run: () => void): number {
   let sum = 0;
@@ -42,7 +42,7 @@ function sizesIterated(run: () => void): number {
 }
 
 for (const parties of [1, 10_000]) {
-  test(`fairQueue: a long queue of ${parties} parties is not searched from its front for each item`, () => {
+  test(`FairQueue does not rescan a long queue of ${parties} parties for each item`, () => {
     const queue = new FairQueue<number>();
     for (let item = 0; item < 10_000; item++) queue.add(String(item % parties), item);
     const searched = sizesIterated(() => {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { Fifo } from "./fifo.ts";
 
-test("items come out in the order in which they went in, however pushes and takes are mixed", () => {
+test("Fifo returns items in insertion order for any mix of pushes and shifts", () => {
   fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 200 }), (pushes) => {
       const fifo = new Fifo<number>();

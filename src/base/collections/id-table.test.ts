@@ -4,14 +4,14 @@ import { Prng } from "../../../test/support/prng.ts";
 import { freshSeed } from "../../../test/support/seed.ts";
 import { IdTable } from "./id-table.ts";
 
-test("IdTable answers as a Map does, with items that stay while others come and go", (t) => {
+test("IdTable behaves like a Map, with a mix of long-lived and short-lived items", (t) => {
   const prng = new Prng(freshSeed());
   t.diagnostic(`SEED=${prng.seed}`);
   const table = new IdTable<{ readonly id: number }>();
   const twin = new Map<number, { readonly id: number }>();
   let next = 1;
   for (let step = 0; step < 50_000; step++) {
-    // Now many items, now hardly any.
+    // Alternate between phases in which the table grows and shrinks.
     const isGrowing = Math.floor(step / 5000) % 2 === 0;
     if (twin.size === 0 || prng.chance(isGrowing ? 0.52 : 0.48)) {
       const item = { id: next };
@@ -37,7 +37,7 @@ test("IdTable answers as a Map does, with items that stay while others come and 
   assert.deepEqual([table.size, table.all(), table.get(1)], [0, [], undefined]);
 });
 
-/** Items that count how often they are looked at. */
+/** Creates items that count how often their id is read. */
 function countedItems(ids: readonly number[]): { readonly items: { readonly id: number }[]; looks: number } {
   const counted = {
     looks: 0,
@@ -62,7 +62,7 @@ test("IdTable deletes items with consecutive ids without looking at all the othe
   assert.ok(counted.looks < 10 * count, `${counted.looks} looks for ${count} items`);
 });
 
-test("IdTable finds items quickly whose ids a stranger chose to collide", () => {
+test("IdTable finds items quickly even if an attacker chose colliding ids", () => {
   const count = 5000;
   const ids = Array.from({ length: count }, (_, i) => 1 + i * 65_536);
   const counted = countedItems(ids);

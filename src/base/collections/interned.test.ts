@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Interned } from "./interned.ts";
 
-test("interned: equal keys have one item, and there are never more than 1024", () => {
+test("Interned returns one item for equal keys, and holds at most 1024 items", () => {
   const interned = new Interned<{ key: string }>();
   let made = 0;
   const get = (key: string): { key: string } =>

@@ -3,7 +3,7 @@ import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { SlicedSort } from "./sliced-sort.ts";
 
-test("a sort in slices equals a stable sort at once", () => {
+test("SlicedSort produces the same order as a stable sort", () => {
   const numbers = fc.array(fc.nat({ max: 50 }), { maxLength: 6000 });
   fc.assert(
     fc.property(numbers, fc.integer({ min: 1, max: 3000 }), (values, moves) => {
@@ -16,7 +16,7 @@ test("a sort in slices equals a stable sort at once", () => {
   );
 });
 
-test("no slice of a sort compares much more often than it may", () => {
+test("a step of SlicedSort does not greatly exceed its budget of comparisons", () => {
   const values = Array.from({ length: 20_000 }, (_, i) => (i * 7919) % 20_000);
   let comparisons = 0;
   const sort = new SlicedSort(values.length, (a, b) => {

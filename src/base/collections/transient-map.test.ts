@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TransientMap } from "./transient-map.ts";
 
-/** With the keys from 0 on, of which the first was shifted. */
+/** Creates a map with the keys 0 to count - 1, and shifts the first one. */
 function shiftedMap(count: number): TransientMap<number, string> {
   const map = new TransientMap<number, string>();
   for (let key = 0; key < count; key++) map.set(key, "old");
@@ -10,14 +10,14 @@ function shiftedMap(count: number): TransientMap<number, string> {
   return map;
 }
 
-test("TransientMap.shift() gives nothing that was taken, however much came and went since the last shift", () => {
+test("TransientMap.shift() never returns a deleted entry, after any number of changes since the last shift", () => {
   const map = shiftedMap(1000);
   map.set(1000, "new");
   for (let key = 1; key < 1000; key++) map.take(key);
   assert.deepEqual([map.shift(), map.shift()], [[1000, "new"], undefined]);
 });
 
-test("TransientMap.shift() gives nothing from before clear()", () => {
+test("TransientMap.shift() never returns an entry from before clear()", () => {
   const map = shiftedMap(3);
   map.clear();
   map.set(3, "new");

@@ -6,7 +6,7 @@ import { TransientSet } from "./transient-set.ts";
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
-test("TransientSet keeps what stays, in order, while thousands of others come and go", () => {
+test("TransientSet keeps long-lived items in order while thousands of others are added and deleted", () => {
   const set = new TransientSet<number>();
   for (const item of upTo(10_000)) {
     set.add(item);
@@ -19,7 +19,7 @@ test("TransientSet keeps what stays, in order, while thousands of others come an
   assert.deepEqual([set.size, [...set]], [0, []]);
 });
 
-test("a loop over a TransientSet meets every item that stays, and none that it has deleted", () => {
+test("iterating a TransientSet visits every remaining item and no deleted item", () => {
   const set = new TransientSet<number>();
   for (const item of upTo(5000)) set.add(item);
   const met: number[] = [];
@@ -34,7 +34,7 @@ test("a loop over a TransientSet meets every item that stays, and none that it h
   );
 });
 
-test("what has left a TransientSet does not reach V8's old generation", async () => {
+test("items deleted from a TransientSet are not promoted to V8's old generation", async () => {
   const set = new TransientSet<object>();
   const held: object[] = [];
   const bytes = await promotedBytes(() => {

@@ -11,16 +11,16 @@ interface Case {
   readonly sorted: readonly number[];
 }
 
-// Compiled tests run from build/; the file stays where the sources are.
+// Compiled tests run from build/, but the data file is only in the source tree.
 function repositoryRoot(from: string): string {
   return existsSync(join(from, "tsconfig.core.json")) ? from : repositoryRoot(dirname(from));
 }
 
 const root = repositoryRoot(dirname(fileURLToPath(import.meta.url)));
-// Written by Go itself: test/real/record-go-sort.go.
+// The expected orders were recorded with Go itself, by test/real/record-go-sort.go.
 const cases = JSON.parse(readFileSync(join(root, "test", "golden", "go-sort.golden.json"), "utf8")) as Case[];
 
-test("goSort leaves ties as Go's sort.Sort does", () => {
+test("goSort() orders equal elements as Go's sort.Sort does", () => {
   assert.ok(cases.length > 200);
   for (const { name, keys, sorted } of cases) {
     const items = keys.map((key, from) => ({ key, from }));
@@ -30,7 +30,7 @@ test("goSort leaves ties as Go's sort.Sort does", () => {
   }
 });
 
-test("the recorded cases are such that a stable sort fails many of them", () => {
+test("many recorded cases differ from the result of a stable sort", () => {
   let unstable = 0;
   for (const { keys, sorted } of cases) {
     const stable = keys.map((key, from) => ({ key, from })).sort((a, b) => a.key - b.key);

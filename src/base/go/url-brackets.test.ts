@@ -8,7 +8,7 @@ function refusal(text: string): string {
   return parsed.ok ? "" : parsed.reason;
 }
 
-test("a URL with wrong brackets is refused with one that is accepted", () => {
+test("the error for a URL with wrong brackets suggests a valid URL", () => {
   for (const [wrong, right] of [
     ["http://[127.0.0.1]:2379", "http://127.0.0.1:2379"],
     ["https://[etcd-0.example]:2379", "https://etcd-0.example:2379"],

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 
-test("growing bytes are what was appended and not dropped; earlier views and the neighbours of a piece stay as they were", () => {
+test("GrowingBytes holds the appended bytes minus the dropped ones, and changes neither earlier views nor a chunk's buffer", () => {
   fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.uint8Array(), fc.nat(12)), { size: "medium" }),
@@ -29,7 +29,7 @@ test("growing bytes are what was appended and not dropped; earlier views and the
   );
 });
 
-test("bytes that come one by one are moved only when they have doubled", () => {
+test("GrowingBytes copies single-byte appends only when the length has doubled", () => {
   const growing = new GrowingBytes();
   const buffers = new Set<ArrayBufferLike>();
   for (let i = 0; i < 2 ** 12; i++) {
@@ -39,7 +39,7 @@ test("bytes that come one by one are moved only when they have doubled", () => {
   assert.equal(buffers.size, 13);
 });
 
-test("announced bytes end in memory of their length, of which no more is taken than eight times what has come", () => {
+test("GrowingBytes grows to exactly the announced length, but never beyond eight times the received bytes", () => {
   const growing = new GrowingBytes();
   const held = new Set<number>();
   for (let i = 0; i < 100; i++) {
@@ -49,7 +49,7 @@ test("announced bytes end in memory of their length, of which no more is taken t
   assert.deepEqual([...held], [1000, 16_000, 100_000]);
 });
 
-test("what was dropped counts as held until the rest is moved or dropped too", () => {
+test("dropped bytes count as held until the remaining bytes are copied or dropped too", () => {
   const growing = new GrowingBytes();
   const heldAfter = (change: () => void): number => {
     change();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SpareMemory } from "./spare-memory.ts";
 
-test("SpareMemory hands out what was given back once, and only if it is long enough", () => {
+test("SpareMemory reuses a returned buffer once, and only if it is long enough", () => {
   const memory = new SpareMemory();
   const short = memory.take(100);
   const long = memory.take(200);
@@ -14,7 +14,7 @@ test("SpareMemory hands out what was given back once, and only if it is long eno
   assert.ok(fresh !== short && fresh !== long);
 });
 
-test("SpareMemory drops what is too short when it has to make more", () => {
+test("SpareMemory discards a buffer that is too short when it allocates a new one", () => {
   const memory = new SpareMemory();
   const short = memory.take(100);
   memory.giveBack(short);

@@ -9,7 +9,7 @@ function parsed(text: string): unknown {
   return plain(result.value);
 }
 
-/** Parsed objects have no prototype; deepEqual against literals wants one. */
+/** Parsed objects have no prototype, but deepEqual needs one to compare them with literals. */
 function plain(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(plain);
   if (typeof value !== "object" || value === null) return value;
@@ -29,7 +29,7 @@ test("integers beyond 2^53 are read as bigint and written as plain numbers", () 
   assert.equal(stringifyBigJson(value as JsonValue), text);
 });
 
-test("jsonUint64 takes exactly the integers from 0 to 2^64 - 1", () => {
+test("jsonUint64() accepts exactly the integers from 0 to 2^64 - 1", () => {
   assert.equal(jsonUint64(7), 7n);
   assert.equal(jsonUint64(2n ** 64n - 1n), 2n ** 64n - 1n);
   for (const bad of [-1, 1.5, 2n ** 64n, -(2n ** 60n), "7", null, undefined]) assert.equal(jsonUint64(bad), undefined);
@@ -61,7 +61,7 @@ test("undefined fields are left out, and __proto__ is a plain key", () => {
   assert.equal(stringifyBigJson(result.value), '{"__proto__":{"polluted":true}}');
 });
 
-test("whatever JSON.parse takes is read to the same value", () => {
+test("any text that JSON.parse accepts is parsed to the same value", () => {
   fc.assert(
     fc.property(fc.json({ maxDepth: 4 }), (text) => {
       assert.deepEqual(JSON.parse(stringifyBigJson(parsed(text) as JsonValue)), JSON.parse(text));
@@ -70,7 +70,7 @@ test("whatever JSON.parse takes is read to the same value", () => {
   );
 });
 
-test("malformed text is refused wherever JSON.parse refuses it", () => {
+test("any text that JSON.parse rejects is rejected", () => {
   const bad = [
     "",
     " ",
@@ -116,7 +116,7 @@ test("malformed text is refused wherever JSON.parse refuses it", () => {
         let ok = true;
         try {
           JSON.parse(broken, (_key, value: unknown) => {
-            // Numbers beyond a double are refused, as Go does.
+            // Numbers beyond the range of a double are rejected, as in Go.
             if (value === Number.POSITIVE_INFINITY || value === Number.NEGATIVE_INFINITY) ok = false;
             return value;
           });

@@ -7,13 +7,13 @@ import { shellCommand } from "./shell-quote.ts";
 import { terminalLines, terminalText } from "./terminal-text.ts";
 import { cleanUrlList } from "./url-list.ts";
 
-test("parseSize() takes binary and decimal units", () => {
+test("parseSize() accepts binary and decimal units", () => {
   const sizes = { "8GiB": 2 ** 33, "8Gi": 2 ** 33, "8GB": 8e9, "8g": 8e9, " 1.5 KiB\r": 1536, "12B": 12, 0: 0 };
   for (const [text, bytes] of Object.entries(sizes)) assert.deepEqual(parseSize(text), { ok: true, bytes });
   for (const text of ["", "GiB", "-1GB", "1.5", "1,5GB", "8iB", "8PiB"]) assert.equal(parseSize(text).ok, false, text);
 });
 
-test("parseLongDuration() takes days before Go's units", () => {
+test("parseLongDuration() accepts days before Go's units", () => {
   for (const [text, minutes] of Object.entries({ "7d": 10080n, "1d12h": 2160n, "0.1d": 144n, "90m": 90n, 0: 0n }))
     assert.deepEqual(parseLongDuration(text), { ok: true, ns: minutes * 60_000_000_000n });
   for (const text of ["", "7", "d", "-1h", "1h2d", "999999999d"]) assert.equal(parseLongDuration(text).ok, false, text);

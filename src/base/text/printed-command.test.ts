@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changing, inlineCommand, reading } from "./printed-command.ts";
 
-test("an inserted string stays one word, and an array gives a word for each element", () => {
+test("an interpolated string stays one word, and an array adds one word per element", () => {
   const command = changing`${["etcdctl", "--user=a b"]} put ${"a; b"} ${""} ${[]}
     --lease=${7}${"f "}`;
   assert.deepEqual(command, ["etcdctl", "--user=a b", "put", "a; b", "", "--lease=7f "]);

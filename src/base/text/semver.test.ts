@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compareVersions, minorVersion, parseVersion, versionLessThan, versionText } from "./semver.ts";
 
-test("versions print as they were read", () => {
+test("a parsed version is formatted as its original text", () => {
   for (const text of ["0.0.0", "3.7.1", "3.7.0-alpha.1", "3.6.0-rc.0+git", "10.20.30+build.5"]) {
     assert.equal(versionText(parseVersion(text)!), text);
   }
   assert.equal(versionText(minorVersion(parseVersion("3.7.1-rc.1+x")!)), "3.7.0");
 });
 
-test("what is not three numbers is refused", () => {
+test("a version that is not three numbers is rejected", () => {
   for (const text of [
     "",
     "3",
@@ -23,7 +23,7 @@ test("what is not three numbers is refused", () => {
     "3.7.0-a..b",
     "3.7.0+ä",
   ]) {
-    // An empty pre-release after a dash is taken, as go-semver does.
+    // An empty pre-release after a dash is accepted, as in go-semver.
     if (text === "3.7.0-") assert.ok(parseVersion(text));
     else assert.equal(parseVersion(text), undefined, text);
   }

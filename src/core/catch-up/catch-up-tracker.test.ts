@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { catchUpText } from "../../base/catch-up.ts";
 import { type CatchUpSample, CatchUpTracker } from "./catch-up-tracker.ts";
 
-/** The cluster commits 500 entries a second. */
+/** Returns the commit index at a given second. The cluster commits 500 entries per second. */
 const commitAt = (second: number): number => 100_000 + 500 * second;
 
-/** The events of so many seconds, each after its second. */
+/** Runs a tracker for `seconds` seconds. Returns its events as text, each prefixed with its second. */
 function eventsOf(seconds: number, sampleAt: (second: number) => Partial<CatchUpSample>): string[] {
   const tracker = new CatchUpTracker();
   return Array.from({ length: seconds }).flatMap((_, second) => {
@@ -18,7 +18,7 @@ function eventsOf(seconds: number, sampleAt: (second: number) => Partial<CatchUp
   });
 }
 
-/** 800 MB at 20 MB/s. */
+/** Simulates a transfer of 800 MB at 20 MB/s. */
 function transferOf(startSecond: number, second: number): CatchUpSample["transfer"] {
   const bytes = Math.min(800e6, 20e6 * (second - startSecond));
   return { startMs: startSecond * 1000, bytes, totalBytes: 800e6, isComplete: bytes === 800e6 };
@@ -30,7 +30,7 @@ test("a follower that stays up to 5 s behind is not reported, and one that is fu
   assert.deepEqual(lagging(2501), ["5: 2501 entries behind"]);
 });
 
-test("a member that is silent, or whose position is unknown, is not reported", () => {
+test("a member that is disconnected, or whose position is unknown, is not reported", () => {
   assert.deepEqual(
     eventsOf(100, () => ({ index: 1, isConnected: false })),
     [],
@@ -41,7 +41,7 @@ test("a member that is silent, or whose position is unknown, is not reported", (
   );
 });
 
-test("the time left allows for the entries that are committed meanwhile", () => {
+test("the estimated time left accounts for entries that are committed in the meantime", () => {
   const events = eventsOf(100, (second) => ({
     isConnected: second >= 20,
     index: Math.min(commitAt(second), commitAt(0) + 1000 * Math.max(0, second - 20)),
@@ -53,7 +53,7 @@ test("the time left allows for the entries that are committed meanwhile", () => 
   ]);
 });
 
-test("a member that does not gain gets a warning each minute, which says whether it moves", () => {
+test("a member whose lag does not shrink is reported every minute as slow or stalled", () => {
   const taking = (rate: number): string[] => eventsOf(100, (second) => ({ index: 50_000 + rate * second })).slice(3);
   assert.deepEqual(taking(400), [
     "35: slow: 53500 entries behind, 400 entries/s",
@@ -63,7 +63,7 @@ test("a member that does not gain gets a warning each minute, which says whether
   assert.doesNotMatch(taking(510).join(), /slow|stalled/);
 });
 
-test("a snapshot is received, installed and followed by entries, and a long installation is no stall", () => {
+test("a snapshot is received, installed and followed by entries, and a long installation is not a stall", () => {
   const events = eventsOf(200, (second) =>
     second < 45
       ? { transfer: transferOf(0, second) }
@@ -82,7 +82,7 @@ test("a snapshot is received, installed and followed by entries, and a long inst
   ]);
 });
 
-test("a transfer that stands still is a stall, and a database of unknown size has no time left", () => {
+test("a transfer without progress is a stall, and a database of unknown size has no time estimate", () => {
   const events = eventsOf(45, (second) => ({
     transfer: { startMs: 0, bytes: 1e6 * Math.min(second, 10), totalBytes: undefined, isComplete: false },
   }));
@@ -90,7 +90,7 @@ test("a transfer that stands still is a stall, and a database of unknown size ha
   assert.equal(events.at(-1), "40: stalled: receiving the database, 10 MB, 0 B/s");
 });
 
-test("the third snapshot is a warning, also across restarts of the member, until entries follow one", () => {
+test("a third snapshot causes a warning, even across member restarts, until entry replication resumes", () => {
   const events = eventsOf(200, (second) =>
     second < 150
       ? { isConnected: second % 50 < 45, transfer: transferOf(second - (second % 50), second) }

@@ -1,4 +1,4 @@
-/** The claims of etcd's corrupt_test.go about whom the checks name. */
+/** Checks which members are reported as corrupt, as etcd's corrupt_test.go does. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KeyValueHash } from "../mvcc/hash.ts";
@@ -19,7 +19,7 @@ function silent(memberId: bigint, kind: Exclude<PeerHashAnswer["kind"], "hash"> 
   return { memberId, answer: { kind } };
 }
 
-test("initially only a different hash behind the same compaction is a mismatch", () => {
+test("the initial check reports a mismatch only for a different hash with the same compact revision", () => {
   assert.equal(judgeInitially(hash(1, 1), peer(2n, 1, 1)), "same hash");
   assert.equal(judgeInitially(hash(1, 1), peer(2n, 1, 2)), "same hash");
   assert.equal(judgeInitially(hash(1, 1), peer(2n, 2, 1)), "different hash");
@@ -34,19 +34,19 @@ function periodically(first: KeyValueHash, second: KeyValueHash, storeRevision: 
   return judgePeriodically({ memberId: 1n, first, second, storeRevision }, peers);
 }
 
-test("a leader whose hash changes without a write is named", () => {
+test("a leader whose hash changes without a write is reported", () => {
   assert.equal(periodically(hash(1, 1, 1), hash(2, 1, 1), 1).corrupt, 1n);
   assert.equal(periodically(hash(1, 0, 1), hash(2, 0, 2), 2).corrupt, undefined);
   assert.equal(periodically(hash(1, 1, 1), hash(2, 2, 1), 1).corrupt, undefined);
   assert.equal(periodically(hash(1, 1, 1), hash(1, 1, 1), 1).corrupt, undefined);
 });
 
-test("a follower ahead of the leader in revision or compaction is named", () => {
+test("a follower ahead of the leader in revision or compaction is reported", () => {
   assert.equal(periodically(hash(0), hash(0), 0, peer(42n, 0, 0, 1)).corrupt, 42n);
   assert.equal(periodically(hash(0), hash(0), 10, peer(88n, 0, 2, 10)).corrupt, 88n);
 });
 
-test("a follower is compared with the leader's first hash if they stand behind the same compaction", () => {
+test("a follower is compared with the leader's first hash if both have the same compact revision", () => {
   const first = hash(1, 1, 1);
   const second = hash(2, 2, 2);
   assert.equal(periodically(first, second, 2, peer(2n, 1, 1, 1)).corrupt, undefined);
@@ -54,7 +54,7 @@ test("a follower is compared with the leader's first hash if they stand behind t
   assert.equal(periodically(first, second, 2, peer(666n, 9, 2, 1)).corrupt, undefined);
 });
 
-test("the hash of a follower behind another compaction is no vote for the leader or against it", () => {
+test("the hash of a follower with another compact revision counts neither for nor against the leader", () => {
   const own = hash(1, 1, 1);
   const differing = peer(2n, 2, 1, 1);
   assert.equal(periodically(own, own, 1, differing, peer(3n, 2, 1, 1)).corrupt, 1n);
@@ -71,13 +71,13 @@ test("several corrupt followers raise one alarm, for the first of them", () => {
   );
 });
 
-test("members that do not answer are not counted and not named", () => {
+test("members that do not respond are neither counted nor reported", () => {
   const verdict = periodically(hash(0), hash(0), 0, silent(2n), silent(3n, "cluster ID mismatch"), peer(4n, 0));
   assert.equal(verdict.checkedCount, 1);
   assert.equal(verdict.corrupt, undefined);
 });
 
-test("a leader against whom a majority of all members agrees is named itself", () => {
+test("the leader itself is reported if a majority of all members agrees on another hash", () => {
   const own = hash(1, 1, 5);
   assert.equal(periodically(own, own, 5, peer(2n, 7, 1, 5), peer(3n, 7, 1, 5)).corrupt, 1n);
   assert.equal(periodically(own, own, 5, peer(2n, 7, 1, 5), peer(3n, 8, 1, 5)).corrupt, 2n);
@@ -90,7 +90,7 @@ function corruptBy(own: KeyValueHash, ...peers: PeerHash[]): readonly bigint[] {
   return verdict.kind === "mismatch" ? verdict.corrupt : [];
 }
 
-test("compaction hashes name the minority", () => {
+test("the compaction hash check reports the minority", () => {
   assert.deepEqual(corruptBy(hash(2, 1), peer(42n, 2, 1), peer(43n, 3, 1)), [43n]);
   assert.deepEqual(corruptBy(hash(2, 1), peer(42n, 2, 1), peer(43n, 2, 1), peer(44n, 7, 1), peer(45n, 7, 1)), [
     44n,
@@ -100,17 +100,17 @@ test("compaction hashes name the minority", () => {
   assert.deepEqual(corruptBy(hash(2, 1), peer(42n, 2, 1), silent(43n), peer(44n, 3, 1), peer(45n, 2, 1)), [44n]);
 });
 
-test("compaction hashes name the leader when the others agree against it", () => {
+test("the compaction hash check reports the leader if the other members agree on another hash", () => {
   assert.deepEqual(corruptBy(hash(2, 1), peer(42n, 3, 1), peer(43n, 3, 1)), [1n]);
 });
 
-test("compaction hashes without a majority name the whole cluster", () => {
+test("the compaction hash check reports the whole cluster if there is no majority", () => {
   assert.deepEqual(corruptBy(hash(2, 1), silent(42n), peer(43n, 3, 1)), [0n]);
   const seven = [42n, 43n, 44n, 45n, 46n, 47n].map((id, i) => peer(id, [2, 3, 3, 3, 4, 2][i]!, 1));
   assert.deepEqual(corruptBy(hash(2, 1), ...seven), [0n]);
 });
 
-test("half of the members are no majority, in either check", () => {
+test("half of the members are not a majority, in either check", () => {
   const own = hash(1, 1, 5);
   const twoAgainstTwo = [peer(2n, 1, 1, 5), peer(3n, 7, 1, 5), peer(4n, 7, 1, 5)];
   assert.deepEqual(corruptBy(own, ...twoAgainstTwo), [WHOLE_CLUSTER]);
@@ -118,7 +118,7 @@ test("half of the members are no majority, in either check", () => {
   assert.equal(periodically(own, own, 5, peer(2n, 7, 1, 5), peer(3n, 7, 1, 5), silent(4n)).corrupt, WHOLE_CLUSTER);
 });
 
-test("a hash that is one of several right ones accuses nobody, but still confirms who has the same", () => {
+test("an ambiguous hash marks no member as corrupt, but still confirms members with the same hash", () => {
   const own = { ...hash(1, 1, 5), isAmbiguous: true };
   const [same, other] = [peer(2n, 1, 1, 5), peer(3n, 7, 1, 5)];
   assert.equal(judgeInitially(own, other), "ambiguous hash");
@@ -126,7 +126,7 @@ test("a hash that is one of several right ones accuses nobody, but still confirm
   assert.deepEqual(judgeCompactHash(1n, own, [same, other]).verdict, { kind: "incomplete", checkedCount: 1 });
 });
 
-test("a member that does not answer, or stands behind another compaction, leaves a comparison incomplete", () => {
+test("a member that does not respond, or has another compact revision, makes a comparison incomplete", () => {
   const { skipped, verdict } = judgeCompactHash(1n, hash(2, 1), [peer(42n, 2, 1), silent(43n), peer(44n, 9, 3)]);
   assert.deepEqual(verdict, { kind: "incomplete", checkedCount: 1 });
   assert.deepEqual(skipped, [
@@ -139,7 +139,7 @@ test("a member that does not answer, or stands behind another compaction, leaves
   });
 });
 
-test("hashes are compared from the newest to the last that was found equal", () => {
+test("hashes are compared from the newest back to the last one that all members agreed on", () => {
   const hashes = [1, 2, 3, 4].map((revision) => hash(0, 0, revision));
   assert.deepEqual(
     uncheckedHashes(hashes, 2).map((each) => each.revision),

@@ -13,7 +13,7 @@ const CANDIDATE = {
   stopReason: undefined,
 };
 
-test("promotionStep() keeps the revision only for an equal source, and needs force for one that may take writes", () => {
+test("promotionStep() keeps the revision only if the source is equal, and needs force if the source may take writes", () => {
   const cases: [SourceFinding, plain: string, forced: string][] = [
     [{ kind: "equal" }, "keep", "keep"],
     [{ kind: "unreachable", reason: "r", silentUrls: [] }, "bump", "bump"],
@@ -29,20 +29,20 @@ test("promotionStep() keeps the revision only for an equal source, and needs for
     );
 });
 
-test("promotionStep() bumps above a source that was bumped itself, and names the loss", () => {
+test("promotionStep() bumps the revision above a source that was itself bumped, and describes the lost writes", () => {
   const step = promotionStep({ kind: "conflict", reason: "restored", revision: 1_001_000_007 }, CANDIDATE);
   assert.ok(step.kind === "bump");
   assert.equal(step.revision, 11_002_000_000);
   assert.match(step.loss, /has revision 10, and was current 4 s ago.* seen at revision 12/);
 });
 
-test("promotionStep() needs force if a record without members shows that --follow lacks a quorum", () => {
+test("promotionStep() needs force if the source's members are unknown and --follow omits a quorum of them", () => {
   const step = promotionStep({ kind: "unreachable", reason: "r", silentUrls: [] }, { ...CANDIDATE, source: ["a"] });
   assert.ok(step.kind === "refuse");
   assert.match(step.reason, /lacks 2 of its 3 members/);
 });
 
-test("promotionStep() counts the silence of a member only where it has responded before", () => {
+test("promotionStep() counts a member as down only at URLs where it has responded before", () => {
   const member = (name: string, reachedUrls: string[]) => ({
     id: 1n,
     isLearner: false,

@@ -15,20 +15,20 @@ import {
 
 const BYTES = 2e9;
 
-test("routine work waits before needed work does, and time repays both", () => {
+test("routine work is throttled before needed work, and both debts decrease over time", () => {
   const budget = { ...UNUSED_BUDGET, reads: 2.5 };
   assert.deepEqual([waitMs(budget, HASH, BYTES, "needed"), waitMs(budget, HASH, BYTES, "routine")], [0, 500_000]);
   assert.equal(waitMs(repaid(budget, { nowMs: 500_000, databaseBytes: BYTES }), HASH, BYTES, "routine"), 0);
 });
 
-test("a snapshot counts until its deadline unless it is known to have ended sooner, and holds up no hash", () => {
+test("a snapshot is charged up to its deadline unless it closes earlier, and does not delay a hash", () => {
   const open = charged(UNUSED_BUDGET, SNAPSHOT, BYTES);
   const wait = (closedMs: number, work = SNAPSHOT): number =>
     waitMs(withSnapshotClosed(open, closedMs), work, BYTES, "needed");
   assert.deepEqual([wait(10_000), wait(205_000), wait(1e9), wait(1e9, HASH)], [0, 955_000, 955_000, 0]);
 });
 
-test("a slow link earns a longer deadline step by step, a stall earns none, and a fast snapshot takes it back", () => {
+test("a slow link extends the deadline step by step, a stall does not, and a fast snapshot shortens it again", () => {
   const slow = { totalBytes: BYTES, receivedBytes: 5e6, elapsedMs: 5000, linkMs: 4900, pauseMsMax: 10, freezeMsMax: 0 };
   const after = (changes: Partial<typeof slow>, end: "complete" | "late" | "failed", slowness = 1): number =>
     afterTransfer({ ...UNUSED_BUDGET, slowness }, { ...slow, ...changes }, end, new LateAttempts()).slowness;

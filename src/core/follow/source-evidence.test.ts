@@ -7,7 +7,7 @@ import { keyDifference } from "./source-evidence.ts";
 const kv = (createRevision: number, modRevision: number, version: number, value = "v"): KeyValue =>
   KeyValue.create({ key: utf8("k"), createRevision, modRevision, version, value: utf8(value) });
 
-test("keyDifference() counts what a source says about the time up to the copy's revision", () => {
+test("keyDifference() compares only what the source's keys imply up to the copy's revision", () => {
   const own = [kv(2, 5, 2)];
   const cases: [
     what: string,

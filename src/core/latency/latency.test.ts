@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { BackgroundPace } from "./background-pace.ts";
 import { RecentWaits } from "./recent-waits.ts";
 
-test("diagnose() names what explains half of the time, a wait for a core first, and forgets earlier seconds", () => {
+test("diagnose() names the cause that explains half of the time, prefers CPU wait, and ignores earlier samples", () => {
   const waits = new RecentWaits();
   waits.sample(0, 0);
   waits.synced(900);
@@ -18,7 +18,7 @@ test("diagnose() names what explains half of the time, a wait for a core first, 
   assert.equal(cause(1200, undefined, 400), "disk");
 });
 
-test("cpuWaitRatio covers the last minute, and is unknown before its end", () => {
+test("cpuWaitRatio covers the last minute, and is undefined during the first minute", () => {
   const waits = new RecentWaits();
   for (let second = 0; second < 60; second++) waits.sample(second * 1000, second * 500);
   assert.equal(waits.cpuWaitRatio, undefined);
@@ -28,7 +28,7 @@ test("cpuWaitRatio covers the last minute, and is unknown before its end", () =>
   assert.equal(waits.cpuWaitRatio, 0);
 });
 
-test("background work rests only beside writers, and longer while it slows the WAL down", () => {
+test("background work pauses only while clients write, and longer while it slows WAL fsyncs", () => {
   const pace = new BackgroundPace();
   let nowMs = 0;
   const step = (syncMs: number): number => {
@@ -36,7 +36,7 @@ test("background work rests only beside writers, and longer while it slows the W
     pace.synced(syncMs, nowMs);
     return pace.restRatio(nowMs);
   };
-  // A disk that is always slow is not slowed down.
+  // A disk that is always slow does not count as slowed by background work.
   assert.deepEqual([20, 20, 40].map(step), [1, 1, 1]);
   assert.deepEqual([50, 50, 50, 50].map(step), [2, 4, 7, 7]);
   assert.equal(Array.from({ length: 20 }, () => step(20)).at(-1), 1);

@@ -7,7 +7,10 @@ import { secondClusterRisk } from "./rejoin-safety.ts";
 
 const DEFAULT = "etcd-cluster";
 
-/** `a` is the member a at host a; `a@x` is at host x; `@a` has not started. */
+/**
+ * Parses a member list. `a` is member a at host a, `a@x` is member a at host x, and `@a` is an unstarted member at host
+ * a.
+ */
 function entries(text: string): [string, string[]][] {
   return text.split(" ").map((word) => {
     const [name, host = name] = word.split("@");
@@ -19,12 +22,15 @@ const membersOf = (text: string, token = "random") =>
   entries(text).map(([name, peerURLs]) => createMember({ id: memberId(peerURLs, token, undefined), name, peerURLs }));
 
 interface Case {
-  /** Of the member a. */
+  /** The --initial-cluster of member a, which is looking for its cluster. `token` is its --initial-cluster-token. */
   list?: string;
   token?: string;
-  /** The token in the cluster's IDs. */
+  /** The token from which the cluster's member IDs were derived. */
   founded?: string;
-  /** The responder's flags. Without either, it is stock etcd. */
+  /**
+   * The responder's token: `auto` with --initial-cluster-state=auto, `plain` without it. If neither is set, the
+   * responder is stock etcd.
+   */
   auto?: string;
   plain?: string;
 }
@@ -66,7 +72,7 @@ for (const [what, members, { list = "a b c", token = DEFAULT, founded, auto, pla
   });
 }
 
-test("the cluster ID that the list and the token yield is proof, whatever the members are now", () => {
+test("a cluster whose ID derives from --initial-cluster and the token is recognized, whatever its current members", () => {
   const initialCluster = new Map(entries("a b c"));
   const planned = staticMembers(initialCluster, "t");
   assert.ok(planned.ok);
@@ -74,7 +80,7 @@ test("the cluster ID that the list and the token yield is proof, whatever the me
   assert.equal(recognize(seeker, [{ clusterId: planned.clusterId, members: membersOf("x y") }])[0]!.doubt, undefined);
 });
 
-test("a list protects a member unless it names nobody else, or lacks a quorum", () => {
+test("secondClusterRisk() reports an --initial-cluster that lists no other member or omits a quorum", () => {
   const isRisky = (list: string, cluster: string, flags = {}): boolean => {
     const members = membersOf(cluster);
     const usual = { name: "a", initialCluster: new Map(entries(list)), initialClusterState: "new", join: [] } as const;

@@ -1,4 +1,4 @@
-/** The claims of etcd's membership/cluster_test.go. */
+/** Checks the same behaviour as etcd's membership/cluster_test.go. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -46,21 +46,21 @@ test("changes are validated against the members and the removed IDs", () => {
   assert.equal(membershipError("IDRemoved").message, "etcdserver: member not found");
 });
 
-test("learners are taken up to their limit, and do not stand in for the last voter", () => {
+test("learners are accepted up to the limit, and the last voter cannot be removed even if a learner remains", () => {
   const { cluster } = newCluster([voter(1n), learner(2n)], 2);
   assert.equal(cluster.refuse(addChange(learner(3n))), undefined);
   assert.equal(cluster.refuse(removeChange(2n)), undefined);
   assert.equal(cluster.refuse(removeChange(1n)), "LastVoter");
 });
 
-test("validation looks at the backend, not at members that are only seeded", () => {
+test("validation uses the backend and ignores members that are only seeded", () => {
   const { cluster } = newCluster([]);
   cluster.seed([voter(1n)]);
   assert.equal(cluster.refuse(addChange(voter(1n))), undefined);
   assert.deepEqual(cluster.member(1n), voter(1n));
 });
 
-test("members live through adding, promoting, updating and removing", () => {
+test("a member can be added, promoted, updated and removed", () => {
   const { cluster } = newCluster([voter(1n), learner(2n)]);
   assert.deepEqual(
     cluster.votingMembers().map((m) => m.id),
@@ -80,12 +80,12 @@ test("members live through adding, promoting, updating and removing", () => {
   assert.equal(cluster.member(2n), undefined);
 });
 
-test("attributes for a member that never existed are a broken log", () => {
+test("attributes for a member that never existed fail an assertion", () => {
   const { cluster } = newCluster([voter(1n)]);
   assert.throws(() => cluster.updateAttributes(7n, { name: "x", clientURLs: [] }), /never existed/);
 });
 
-test("a promotion keeps name and URLs, an update keeps the rest", () => {
+test("a promotion keeps the name and URLs, and an update changes only the peer URLs", () => {
   const { cluster } = newCluster([learner(2n)]);
   cluster.updateAttributes(2n, { name: "two", clientURLs: ["http://c:1"] });
   cluster.apply(promoteChange(2n));
@@ -94,7 +94,7 @@ test("a promotion keeps name and URLs, an update keeps the rest", () => {
   assert.deepEqual(cluster.member(2n), expected);
 });
 
-test("recover restores everything from the backend", () => {
+test("recover() restores all state from the backend", () => {
   const { cluster, backend } = newCluster([voter(1n), voter(2n)]);
   cluster.apply(removeChange(2n));
   cluster.setVersion(parseVersion("3.7.0")!);
@@ -109,7 +109,7 @@ test("recover restores everything from the backend", () => {
   assert.deepEqual(other.downgradeInfo, { targetVersion: "3.6.0", enabled: true });
 });
 
-test("a cluster version above this server's stops it, when it is set and when it is recovered", () => {
+test("setVersion() and recover() throw for a cluster version above this server's", () => {
   const { cluster, backend } = newCluster([voter(1n)]);
   assert.throws(() => cluster.setVersion(parseVersion("3.8.0")!), ServerTooOldError);
   cluster.setVersion(parseVersion("3.7.0")!);
@@ -117,14 +117,14 @@ test("a cluster version above this server's stops it, when it is set and when it
   assert.throws(() => older.recover(), /server version is lower than determined cluster version/);
 });
 
-test("setVersion tells a downgrade, after which a snapshot is due", () => {
+test("setVersion() reports a downgrade, which requires a snapshot", () => {
   const { cluster } = newCluster([voter(1n)]);
   assert.equal(cluster.setVersion(parseVersion("3.0.0")!), false);
   assert.equal(cluster.setVersion(parseVersion("3.7.0")!), false);
   assert.equal(cluster.setVersion(parseVersion("3.6.0")!), true);
 });
 
-test("snapshot data follows every change and is kept in between", () => {
+test("snapshotData() reflects every change and is cached between changes", () => {
   const { cluster } = newCluster([voter(1n)]);
   const data = () => {
     assert.equal(cluster.snapshotData(), cluster.snapshotData(), "kept");

@@ -15,8 +15,8 @@ import { parseUrls, parseUrlsMap, urlsMapText } from "./member-urls.ts";
 
 const december1984 = Date.parse("1984-12-23T15:04:05Z") / 1000;
 
-test("member IDs are those of etcd", () => {
-  // The vectors of etcd's own member test.
+test("member IDs equal those that etcd computes", () => {
+  // The test vectors from etcd's own member test.
   const cases: [string[], string, number | undefined, bigint][] = [
     [["http://10.0.0.8:2379"], "", undefined, 14544069596553697298n],
     [["http://10.0.0.8:2379"], "", december1984, 2448790162483548276n],
@@ -34,7 +34,7 @@ test("a cluster ID depends on the set of members, not on their order", () => {
 });
 
 test("a static cluster gets the IDs that etcd gives it", () => {
-  // What etcd prints for `--name default` with its defaults.
+  // The IDs that etcd prints for `--name default` with default flags.
   const urls = parseUrlsMap("default=http://localhost:2380");
   assert.ok(urls.ok);
   const made = staticMembers(urls.members, "etcd-cluster");
@@ -43,7 +43,7 @@ test("a static cluster gets the IDs that etcd gives it", () => {
   assert.equal(made.clusterId.toString(16), "cdf818194e3a8c32");
 });
 
-test("two names with the same URLs are refused", () => {
+test("two members with the same peer URLs are rejected", () => {
   const urls = parseUrlsMap("a=http://h:1,b=http://h:1");
   assert.ok(urls.ok);
   assert.deepEqual(staticMembers(urls.members, "t"), {
@@ -52,7 +52,7 @@ test("two names with the same URLs are refused", () => {
   });
 });
 
-test("members print as Go prints them and are read back", () => {
+test("members are serialized as in Go and parse back unchanged", () => {
   const id = 2n ** 64n - 1n;
   const full = createMember({ id, peerURLs: ["http://a:1"], isLearner: true, name: "n", clientURLs: ["http://a:2"] });
   assert.equal(
@@ -64,7 +64,7 @@ test("members print as Go prints them and are read back", () => {
   assert.deepEqual(parseMembers(membersText([full, createMember({ id: 1n })])), [full, createMember({ id: 1n })]);
 });
 
-test("what is not a member is refused", () => {
+test("malformed member JSON is rejected", () => {
   for (const text of [
     "",
     "[]",
@@ -100,7 +100,7 @@ test("URL lists are checked and sorted", () => {
   }
 });
 
-test("a name that stands several times gathers its URLs, and the map prints sorted", () => {
+test("a repeated name in --initial-cluster collects its URLs, and the map is printed sorted", () => {
   const parsed = parseUrlsMap("b=http://b:1,a=http://a:2,a=http://a:1,");
   assert.ok(parsed.ok);
   assert.deepEqual(parsed.members.get("a"), ["http://a:1", "http://a:2"]);
@@ -120,7 +120,7 @@ test("assignIds gives local members the IDs of the running cluster by their URLs
   assert.equal(assignIds([local[0]!, member(2n, "http://x:1")], existing, same).ok, false);
 });
 
-test("a member whose URL is another name for an address gets that ID, but an equal text goes first", () => {
+test("assignIds matches URLs that resolve to the same address, but prefers an exact text match", () => {
   const member = (id: bigint, name: string, host: string) => createMember({ id, name, peerURLs: [`http://${host}:1`] });
   const idsOf = (local: readonly Member[], existing: readonly Member[]): string[] => {
     const assigned = assignIds(local, existing, () => true);
@@ -131,7 +131,7 @@ test("a member whose URL is another name for an address gets that ID, but an equ
   assert.deepEqual(idsOf(local, [member(7n, "", "b"), member(8n, "", "a")]), ["b=7", "a=8"]);
 });
 
-test("a cluster may have as many learners as the limit says, and no more", () => {
+test("learnersRefusal() accepts at most --max-learners learners", () => {
   const learners = [1n, 2n].map((id) => createMember({ id, isLearner: true }));
   assert.equal(learnersRefusal(learners, 2), undefined);
   assert.match(learnersRefusal(learners, 1)!, /it has 2, and --max-learners is 1/);

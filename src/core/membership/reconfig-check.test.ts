@@ -1,4 +1,4 @@
-/** The claims of etcd's membership/cluster_test.go (IsReadyTo...) and of server.go's checks. */
+/** Checks the same behaviour as etcd's membership/cluster_test.go (IsReadyTo...) and the checks in server.go. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createMember, type Member } from "./member.ts";
@@ -12,7 +12,7 @@ import {
   refuseRemove,
 } from "./reconfig-check.ts";
 
-/** "110": voters 1 and 2 started, 3 not. */
+/** Creates voters from a pattern. "110" means that voters 1 and 2 have started, and voter 3 has not. */
 function voters(started: string): Member[] {
   return started.split("").map((s, i) => createMember({ id: BigInt(i + 1), name: s === "1" ? `m${i + 1}` : "" }));
 }
@@ -33,7 +33,7 @@ test("a voter may be added when the started voters stay a quorum", () => {
   for (const [members, ready] of cases) assert.equal(isReadyToAddVoter(voters(members)), ready, members);
 });
 
-test("a voter may be removed when the started voters of the rest are a quorum of it", () => {
+test("a voter may be removed if the remaining started voters are a quorum of the remaining voters", () => {
   const cases: [string, bigint, boolean][] = [
     ["1", 1n, false],
     ["000", 1n, false],
@@ -47,7 +47,7 @@ test("a voter may be removed when the started voters of the rest are a quorum of
   for (const [members, id, ready] of cases) assert.equal(isReadyToRemoveVoter(voters(members), id), ready, members);
 });
 
-test("a learner may be promoted when the started voters and it are a quorum of the new cluster", () => {
+test("a learner may be promoted if it and the started voters are a quorum of the new cluster", () => {
   const cases: [string, boolean][] = [
     ["1", true],
     ["0", false],
@@ -60,12 +60,12 @@ test("a learner may be promoted when the started voters and it are a quorum of t
   for (const [members, ready] of cases) assert.equal(isReadyToPromote(voters(members)), ready, members);
 });
 
-/** Links of member 1: times since which the others are connected. */
+/** Creates the connectivity of member 1. `since` maps each connected peer's ID to the time when it connected. */
 function links(since: Readonly<Record<string, number>>): Connectivity {
   return { localId: 1n, activeSinceMs: (id) => since[String(id)] };
 }
 
-test("adding needs a quorum of the grown cluster connected for the health interval", () => {
+test("adding a member requires a quorum of the enlarged cluster to be connected for the health interval", () => {
   const now = 100_000;
   assert.equal(refuseAdd(false, voters("1"), links({}), now), undefined, "the second member may always come");
   assert.equal(refuseAdd(false, voters("110"), links({ 2: 0, 3: 0 }), now), "MemberNotEnoughStarted");
@@ -80,7 +80,7 @@ test("adding needs a quorum of the grown cluster connected for the health interv
   assert.equal(refuseAdd(true, voters("111"), links({ 2: 0 }), now), "Unhealthy");
 });
 
-test("removing protects the active quorum, but members that are down may go", () => {
+test("a removal must not break the active quorum, but a member that is down may be removed", () => {
   const now = 100_000;
   const three = voters("111");
   assert.equal(refuseRemove(3n, three[2], three, links({ 2: 0, 3: 0 }), now), undefined);
@@ -94,7 +94,7 @@ test("removing protects the active quorum, but members that are down may go", ()
   assert.equal(refuseRemove(9n, learner, voters("100"), links({}), now), undefined, "learners may always go");
 });
 
-test("a learner must hold nine tenths of the leader's log", () => {
+test("a learner needs 90% of the leader's log to be promoted", () => {
   assert.equal(refusePromotion(undefined, 100), "MemberNotFound");
   assert.equal(refusePromotion(89, 100), "LearnerNotReady");
   assert.equal(refusePromotion(90, 100), undefined);

@@ -4,7 +4,7 @@ import type { PeerState } from "./bootstrap-step.ts";
 import { createMember } from "./member.ts";
 import { restoredStatus, restoredStep } from "./restored-step.ts";
 
-/** Voters 1 to 3, and learner 4. */
+/** Creates voters 1 to 3, and learner 4. */
 const members = (started: bigint[] = []) =>
   [1n, 2n, 3n, 4n].map((id) =>
     createMember({ id, peerURLs: [`${id}`], isLearner: id === 4n, clientURLs: started.includes(id) ? ["c"] : [] }),
@@ -20,14 +20,16 @@ const waiting = (clusterId: bigint, list = members()): PeerState => ({
   status: { name: "", instance: "", ...restoredStatus({ clusterId, memberId: 0n, members: list }) },
 });
 
-/** Of a member with the cluster ID 5: the ID that it takes, or its step. */
+/**
+ * Runs restoredStep() for a member with cluster ID 5. Returns the cluster ID that it adopts, or else the kind of step.
+ */
 function step(memberId: bigint, ...peers: PeerState[]): bigint | string {
   const own = { clusterId: 5n, memberId, members: members() };
   const next = restoredStep(own, new Map(peers.map((state, at) => [`peer${at}`, state])));
   return next.kind === "adopt" ? next.clusterId : next.kind;
 }
 
-test("a restored voter follows a majority, and otherwise the highest ID among those that wait", () => {
+test("a restored voter adopts the majority's cluster ID, or else the highest ID among the waiting members", () => {
   assert.equal(step(1n, silent, silent), "wait");
   assert.equal(step(1n, waiting(3n), silent), "wait");
   assert.equal(step(1n, waiting(3n), waiting(9n)), 9n);
@@ -36,7 +38,7 @@ test("a restored voter follows a majority, and otherwise the highest ID among th
   assert.equal(step(1n, running(5n), silent), "start");
 });
 
-test("it follows no running minority, no other state, and no cluster that has run with it", () => {
+test("a restored voter does not join a running minority, a different restored state, or a cluster it has run in", () => {
   assert.equal(step(1n, running(9n, [2n, 3n]), silent), "wait");
   assert.equal(step(1n, waiting(9n, members().slice(1)), silent), "wait");
   assert.equal(step(1n, running(9n, [1n]), running(9n, [1n])), "wait");

@@ -4,7 +4,7 @@ import type { PeerState } from "./bootstrap-step.ts";
 import { createMember } from "./member.ts";
 import { findRival, foundersOf } from "./rival-cluster.ts";
 
-/** Each letter is a member's URL, and a capital one a learner's. */
+/** Each letter in `listed` and `responding` is a member's peer URL. A capital letter is a learner. */
 function rivalOf(clusterId: bigint, listed: string, responding: string) {
   const members = listed
     .split("")
@@ -23,7 +23,7 @@ test("another cluster is a rival only if a majority of its voters responds", () 
   assert.equal(rivalOf(1n, "abc", "ab"), undefined);
 });
 
-test("foundersOf() tells a cluster that has run, with or without this member, from a rival and from a stray member", () => {
+test("foundersOf() distinguishes a cluster that has run, with or without this member, from a rival and a stray member", () => {
   const running = (clusterId: bigint, ids: bigint[], started: bigint[]): PeerState => ({
     kind: "member",
     clusterId,

@@ -7,7 +7,9 @@ import { type SurveyedMember, shrinkStep } from "./shrink-step.ts";
 const url = (at: number): string => `http://m${at}:2380`;
 const URLS = [0, 1, 2, 3, 4].map(url);
 
-/** A letter for each member: Leader, voter, down, learner, or "-" for none. */
+/**
+ * Creates one member per letter: L is the leader, v a voter, d a voter that is down, l a learner, and "-" no member.
+ */
 function cluster(letters: string): SurveyedMember[] {
   const members = letters.split("").map((letter, at) => ({
     ...createMember({ id: BigInt(at + 1), name: `m${at}`, peerURLs: [url(at)], isLearner: letter === "l" }),
@@ -32,7 +34,7 @@ test("shrinkStep() checks the members that stay before it changes the voters", (
   }
 });
 
-test("no removal from a cluster of up to five costs the quorum, the leader or a member that stays", () => {
+test("shrinking a cluster of up to five never removes the quorum, the current leader or a member that should stay", () => {
   const hasQuorum = (members: readonly SurveyedMember[]): boolean => {
     const voters = members.filter(({ isLearner }) => !isLearner);
     return voters.filter(({ problem }) => problem === undefined).length >= quorumOf(voters.length);

@@ -28,13 +28,13 @@ const entry = (data: Uint8Array, at: number): Entry => ({ type: EntryType.EntryN
 const log = (...requests: Partial<V2Request>[]): Entry[] =>
   requests.map((request, at) => entry(V2Request.encode({ id: 7n, ...request }), at));
 
-test("a snapshot's keys and users count, but not members, folders or the switch for authentication", () => {
+test("a snapshot's v2 keys and users are counted, but not members, directories or the auth flag", () => {
   assert.equal(countV2Keys(SNAPSHOT, []), 4);
   const own = encodeV2Membership({ members: [], removedIds: [5n], version: version(3, 5) });
   for (const data of [own, undefined, utf8(""), utf8("null")]) assert.equal(countV2Keys(data, []), 0);
 });
 
-test("the log adds and deletes keys, and a deletion that may have failed does not count", () => {
+test("log entries add and delete v2 keys, and a conditional deletion is ignored", () => {
   const cases: [Partial<V2Request>[], number][] = [
     [[{ method: "PUT", path: "/1/new" }], 5],
     [[{ method: "PUT", path: "/1/net/a" }], 4],

@@ -5,7 +5,7 @@ import { type Message, MessageType, newMessage } from "./types.ts";
 
 const ELECTION_TICKS = 10;
 
-/** Node 1, whose log ends with entry 10 of term 2. */
+/** Creates the Doubt of node 1, whose log ends with entry 10 of term 2. */
 function doubtOf(options: Partial<DoubtOptions> = {}, ids = [1n, 2n, 3n]) {
   const sent: Message[] = [];
   const node = {
@@ -26,7 +26,7 @@ function doubtOf(options: Partial<DoubtOptions> = {}, ids = [1n, 2n, 3n]) {
   return { doubt, sent, hear, tick };
 }
 
-test("a node in doubt allows no candidate until it has heard every voter, and then only the most up to date", () => {
+test("a node in doubt votes only after it knows every voter's log position, and only for the most up-to-date log", () => {
   const { doubt, hear } = doubtOf();
   hear(2n, 20, 2);
   assert.equal(doubt.allows({ index: 20, term: 2 }), false);
@@ -34,7 +34,7 @@ test("a node in doubt allows no candidate until it has heard every voter, and th
   assert.deepEqual([doubt.allows({ index: 20, term: 2 }), doubt.allows({ index: 15, term: 3 })], [false, true]);
 });
 
-test("what a node has applied beyond its log counts for its own vote, and for those of the others", () => {
+test("an applied position beyond the end of the log restricts the node's vote and is announced to the other voters", () => {
   const { doubt, sent, hear } = doubtOf({ applied: { index: 30, term: 2 } });
   for (const id of [2n, 3n]) hear(id, 20, 2);
   assert.deepEqual([doubt.allows({ index: 29, term: 2 }), doubt.allows({ index: 30, term: 2 })], [false, true]);
@@ -45,7 +45,7 @@ test("what a node has applied beyond its log counts for its own vote, and for th
   );
 });
 
-test("its patience ends on time, unless a leader has shown that entries are missing", () => {
+test("a node in doubt votes normally after patienceTimeouts, unless a leader has shown that entries are missing", () => {
   for (const isShown of [false, true]) {
     const { doubt, tick } = doubtOf({ patienceTimeouts: 5 });
     if (isShown) doubt.replaceLeader(2n);
@@ -56,7 +56,7 @@ test("its patience ends on time, unless a leader has shown that entries are miss
   }
 });
 
-test("it asks for a transfer to one other voter after another, with pauses", () => {
+test("Doubt.replaceLeader() requests a transfer to each other voter in turn, with pauses", () => {
   const { doubt, sent, tick } = doubtOf({}, [1n, 2n, 3n, 4n, 5n]);
   for (let timeouts = 0; timeouts < 7; timeouts++) {
     assert.equal(doubt.replaceLeader(2n), true);

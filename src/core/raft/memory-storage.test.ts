@@ -11,7 +11,7 @@ const snapshotAt = (index: number, term: number, confState?: ConfState): Snapsho
   metadata: { confState, index, term },
 });
 
-/** Compacted at (3, 3), entries (4, 4) and (5, 5). */
+/** Creates a storage compacted at (index 3, term 3), with the entries (4, 4) and (5, 5). */
 function filled(): MemoryStorage {
   const storage = new MemoryStorage();
   storage.applySnapshot(snapshotAt(3, 3));
@@ -24,14 +24,14 @@ const shown = (storage: MemoryStorage): [number, number][] => {
   return Array.isArray(entries) ? entries.map((e) => [e.index, e.term]) : [];
 };
 
-test("MemoryStorage.term() answers from the compacted position to the last entry", () => {
+test("MemoryStorage.term() returns terms from the compacted index to the last entry", () => {
   assert.deepEqual(
     [2, 3, 4, 5, 6].map((index) => filled().term(index)),
     [COMPACTED, 3, 4, 5, UNAVAILABLE],
   );
 });
 
-test("MemoryStorage.entries() grants at least one entry and keeps to the size otherwise", () => {
+test("MemoryStorage.entries() respects the size limit but returns at least one entry", () => {
   const storage = filled();
   storage.append([at(6, 6)]);
   const size = entrySize(at(4, 4));
@@ -49,7 +49,7 @@ test("MemoryStorage.entries() grants at least one entry and keeps to the size ot
   assert.equal(new MemoryStorage().entries(1, 1, NO_LIMIT), UNAVAILABLE);
 });
 
-test("MemoryStorage.append() replaces from the first new index and skips what is compacted", () => {
+test("MemoryStorage.append() overwrites from the first new index and skips compacted entries", () => {
   for (const [entries, expected] of [
     [
       [at(1, 1), at(2, 2)],
@@ -92,7 +92,7 @@ test("MemoryStorage.append() replaces from the first new index and skips what is
   assert.throws(() => filled().append([at(7, 5)]));
 });
 
-test("MemoryStorage.compact() keeps the term of its position", () => {
+test("MemoryStorage.compact() keeps the term of the compacted index", () => {
   for (const [index, refused, first, term] of [
     [2, COMPACTED, 4, 3],
     [3, COMPACTED, 4, 3],
@@ -106,7 +106,7 @@ test("MemoryStorage.compact() keeps the term of its position", () => {
   }
 });
 
-test("MemoryStorage.createSnapshot() takes term and membership along, and only moves forward", () => {
+test("MemoryStorage.createSnapshot() records the term and ConfState, and rejects an older index", () => {
   const storage = filled();
   const confState: ConfState = {
     voters: [1n],
@@ -126,7 +126,7 @@ test("MemoryStorage.createSnapshot() takes term and membership along, and only m
   assert.throws(() => storage.createSnapshot(6, undefined, new Uint8Array(0)));
 });
 
-test("MemoryStorage.applySnapshot() refuses what is not newer, and drops the log", () => {
+test("MemoryStorage.applySnapshot() rejects a snapshot that is not newer, and otherwise discards the log", () => {
   const storage = filled();
   assert.equal(storage.applySnapshot(snapshotAt(3, 3)), SNAPSHOT_OUT_OF_DATE);
   assert.equal(storage.applySnapshot(snapshotAt(9, 7)), undefined);

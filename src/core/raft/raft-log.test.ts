@@ -10,7 +10,7 @@ import { UNKNOWN } from "./unstable-log.ts";
 
 const at = (index: number, term: number, bytes = 0): Entry => ({ ...newEntry(new Uint8Array(bytes)), index, term });
 
-/** A log with entries of these terms from index 1 on, the first `stable` of them in storage. */
+/** Creates a log with entries of the given terms, starting at index 1. The first `stable` entries are in storage. */
 function logOf(terms: readonly number[], stable = 0, maxApplyingSize = NO_LIMIT): RaftLog {
   const storage = new MemoryStorage();
   storage.append(terms.slice(0, stable).map((term, i) => at(i + 1, term)));
@@ -25,7 +25,7 @@ const termsOf = (log: RaftLog): number[] => {
   return entries.map((e) => e.term);
 };
 
-test("RaftLog.findConflict() names the first entry that is missing or has another term", () => {
+test("RaftLog.findConflict() returns the first entry that is missing or has another term", () => {
   const log = logOf([1, 2, 3]);
   for (const [entries, conflict] of [
     [[], 0],
@@ -67,7 +67,7 @@ test("RaftLog.isUpToDate() compares last terms first, then last indexes (Raft pa
     assert.equal(log.isUpToDate(index, term), upToDate);
 });
 
-test("RaftLog.append() replaces from its first index on, unstable or stable", () => {
+test("RaftLog.append() overwrites stable and unstable entries from its first index on", () => {
   for (const [stable, entries, terms, offset] of [
     [2, [], [1, 2], 3],
     [2, [at(3, 2)], [1, 2, 2], 3],
@@ -81,7 +81,7 @@ test("RaftLog.append() replaces from its first index on, unstable or stable", ()
   }
 });
 
-test("RaftLog.maybeAppend() needs a matching position, appends what is new, commits as far as it goes (Raft paper, 5.3)", () => {
+test("RaftLog.maybeAppend() requires a matching position, appends new entries and advances the commit index (Raft paper, 5.3)", () => {
   for (const [prevIndex, prevTerm, committed, entries, last, commit, terms] of [
     [3, 2, 3, [at(4, 4)], UNKNOWN, 1, [1, 2, 3]],
     [4, 4, 3, [at(5, 4)], UNKNOWN, 1, [1, 2, 3]],
@@ -105,7 +105,7 @@ test("RaftLog.maybeAppend() needs a matching position, appends what is new, comm
   }
 });
 
-test("RaftLog refuses to change what is committed", () => {
+test("RaftLog refuses to overwrite committed entries", () => {
   const log = logOf([1, 2, 3]);
   log.committed = 2;
   assert.throws(() => log.maybeAppend(0, 0, [at(1, 9)], 0), /conflict with committed entry/);
@@ -130,7 +130,7 @@ test("RaftLog.maybeCommit() commits only an entry of the given term (Raft paper,
   }
 });
 
-test("RaftLog.term() knows terms from one before the first entry to the last one", () => {
+test("RaftLog.term() returns terms from the index before the first entry to the last entry", () => {
   const storage = new MemoryStorage();
   storage.applySnapshot({ data: new Uint8Array(0), metadata: { confState: undefined, index: 100, term: 7 } });
   const log = new RaftLog(storage, SILENT_RAFT_LOGGER);
@@ -140,7 +140,7 @@ test("RaftLog.term() knows terms from one before the first entry to the last one
     [TERM_COMPACTED, 7, 8, TERM_UNAVAILABLE],
   );
   log.restore({ data: new Uint8Array(0), metadata: { confState: undefined, index: 105, term: 9 } });
-  // With a snapshot that is not stored yet, what storage still has does not count.
+  // While a snapshot is unstable, the older entries in storage are ignored.
   assert.deepEqual(
     [100, 104, 105, 106].map((index) => log.term(index)),
     [TERM_COMPACTED, TERM_COMPACTED, 9, TERM_UNAVAILABLE],
@@ -148,7 +148,7 @@ test("RaftLog.term() knows terms from one before the first entry to the last one
   assert.deepEqual([log.firstIndex(), log.lastIndex(), log.committed], [106, 105, 105]);
 });
 
-test("RaftLog.slice() joins storage and the unstable part and cuts at the size limit, granting one entry", () => {
+test("RaftLog.slice() joins stable and unstable entries, and respects the size limit but returns at least one entry", () => {
   const log = logOf([1, 1, 1, 1, 1, 1], 3);
   const size = entrySize(at(1, 1));
   const indexes = (lo: number, hi: number, maxSize: number): number[] => {
@@ -178,7 +178,7 @@ test("RaftLog.slice() leaves no gap where a stored entry is too large and an uns
   assert.deepEqual(log.slice(1, 4, 100), [at(1, 1)]);
 });
 
-test("RaftLog reads past a compaction are refused, the rest goes on", () => {
+test("RaftLog rejects reads of compacted entries and still serves later ones", () => {
   const log = logOf([1, 2, 3, 4], 4);
   (log.storage as MemoryStorage).compact(2);
   assert.equal(log.slice(2, 4, NO_LIMIT), COMPACTED);
@@ -188,7 +188,7 @@ test("RaftLog reads past a compaction are refused, the rest goes on", () => {
   assert.deepEqual(termsOf(log), [3, 4]);
 });
 
-test("committed entries are handed out once, only stable ones unless allowed, within the size in flight (etcd-io/raft, applying)", () => {
+test("committed entries are returned once, within the size limit, and only if stable unless allowUnstable is set (etcd-io/raft, applying)", () => {
   const size = entrySize(at(1, 1));
   const log = logOf([1, 1, 1, 1], 2, 2 * size);
   log.commitTo(4);

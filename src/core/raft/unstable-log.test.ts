@@ -11,13 +11,13 @@ const snapshotAt = (index: number, term: number): Snapshot => ({
   metadata: { confState: undefined, index, term },
 });
 
-/** The same by a map from index to term, and two watermarks. */
+/** A reference model of the unstable log: a map from index to term, and two watermarks. */
 class NaiveUnstable {
   terms = new Map<number, number>();
   snapshot: { index: number; term: number; taken: boolean } | undefined;
-  /** Everything below is stable. */
+  /** Entries below this index are stable. */
   offset: number;
-  /** Everything below is handed out. */
+  /** Entries below this index have been passed to the application for writing. */
   taken: number;
 
   constructor(offset: number) {
@@ -65,7 +65,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ kind: fc.constant("snapshotStable" as const) }),
 );
 
-test("the unstable log does what a map from index to term does", () => {
+test("UnstableLog behaves like a map from index to term", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const log = new UnstableLog(5, SILENT_RAFT_LOGGER);
@@ -126,7 +126,7 @@ test("the unstable log does what a map from index to term does", () => {
   );
 });
 
-test("arrays from the unstable log are copies, their entries are not", () => {
+test("UnstableLog returns copied arrays with shared entries", () => {
   const log = new UnstableLog(1, SILENT_RAFT_LOGGER);
   const given = [entryAt(1, 1)];
   log.truncateAndAppend(given);

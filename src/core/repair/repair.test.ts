@@ -11,7 +11,7 @@ import { type DatabaseSource, repeatRefusal, type StopRequest, stopRefusal } fro
 const added = (nodeId: bigint) =>
   ConfChange.encode(ConfChange.create({ type: ConfChangeType.ConfChangeAddNode, nodeId }));
 
-/** Entry 1 adds member 1; entries 2 to 6 have term 2, and the last is not committed. */
+/** In this log, entry 1 adds member 1. Entries 2 to 6 have term 2, and entry 6 is not committed. */
 const LOG: OwnLog = {
   memberId: 1n,
   clusterId: 9n,
@@ -29,7 +29,7 @@ function refusal(source: DatabaseSource, [index, term]: [number, number], log: P
   return databaseRefusal({ ...LOG, ...log }, { index, term, members, removedIds: new Set() }, source) ?? "fits";
 }
 
-test("a database fits if it is a state of the log, from which the log leads on", () => {
+test("a replacement database is accepted if it matches a prefix of the WAL and the WAL continues from there", () => {
   assert.equal(refusal("log", [0, 0], {}, []), "fits");
   assert.equal(refusal("outdated", [3, 2]), "fits");
   assert.equal(refusal("backup", [6, 2]), "fits");
@@ -38,7 +38,7 @@ test("a database fits if it is a state of the log, from which the log leads on",
   assert.match(refusal("backup", [5, 2], {}, [1n, 2n]), /members have changed/);
 });
 
-test("a log does not lead across a restore, or across a snapshot from the leader", () => {
+test("the WAL cannot be replayed across a restore, or across a snapshot from the leader", () => {
   assert.match(refusal("log", [0, 0], { snapshots: [{ index: 1, term: 1 }] }), /was restored/);
   assert.match(refusal("log", [0, 0], { snapshots: [{ index: 9, term: 2 }] }), /lacks entries/);
   assert.match(refusal("log", [0, 0], { snapshots: [{ index: 6, term: 3 }] }), /lacks entries/);
@@ -58,7 +58,7 @@ test("a fourth repair within a day is refused", () => {
   assert.equal(repeatRefusal(repairs, 24 * 3_600_000), undefined);
 });
 
-test("a member stops for its repair only when the others can spare it", () => {
+test("a member stops for its repair only if the other voters keep a quorum", () => {
   const stop = (connected: boolean[], request: Partial<StopRequest> = {}) => {
     const others = connected.map((is, i) => ({
       id: BigInt(i + 2),
@@ -80,7 +80,7 @@ test("a member stops for its repair only when the others can spare it", () => {
   assert.equal(stop([], { others }), "stops");
 });
 
-test("only a majority of the voters decides about a hash", () => {
+test("only a majority of the voters can confirm or outvote a hash", () => {
   const of = (hash: number | undefined) => (hash === undefined ? undefined : { hash, compactRevision: 1 });
   const standing = (isVoter: boolean, ...others: (number | undefined)[]) =>
     hashStanding(of(1)!, isVoter, others.map(of));

@@ -25,7 +25,7 @@ const MARKED = '{"deletionTimestamp":"2027"}';
 const x = (length: number, start = ""): string => start.padEnd(length, "x");
 const putOf = (key: string, value: string) => PutRequest.create({ key: latin1Bytes(key), value: latin1Bytes(value) });
 
-/** A member whose file has the size that the test sets. */
+/** Creates a member whose database file size is set by the test. */
 function member({ enforcesPrefixQuotas = true } = {}) {
   const file = { sizeBytes: 0, freeBytes: 0 };
   const size = { get: () => file.sizeBytes };
@@ -42,7 +42,7 @@ function member({ enforcesPrefixQuotas = true } = {}) {
     admission.concerns(field, request.length)
       ? admission.refusal({ field, request, isPermitted: () => isPermitted }, 0)
       : undefined;
-  /** Applies what is admitted. */
+  /** Applies the put if it is admitted. Returns "ok" or the error message. */
   const put = (key: string, value: string): string => {
     const refusal = ask(RequestField.Put, PutRequest.encode(putOf(key, value)));
     if (refusal === undefined) putKey(store, key, value);
@@ -59,7 +59,7 @@ function member({ enforcesPrefixQuotas = true } = {}) {
   return { file, store, trend, guard, prefixQuota, admission, inflate, ask, put, fill, culprits };
 }
 
-test("a restriction begins where the alarm would be raised, and ends below the quota", () => {
+test("a restriction starts where etcd would raise NOSPACE, and is lifted below the quota", () => {
   const { file, guard, put, fill } = member();
   fill(WIDGETS, 95);
   const costBytes = 256 + `${WIDGETS}a`.length + 100;
@@ -78,7 +78,7 @@ test("a restriction begins where the alarm would be raised, and ends below the q
   }
 });
 
-test("what grew lately is blamed, not what is large; after a slow leak or a restart, size decides", () => {
+test("the culprit is chosen by recent growth, or by size after a slow leak or a restart", () => {
   const recent = member();
   recent.fill("/registry/pods/", 70);
   for (let hour = 0; hour < 6; hour++) recent.trend.sample(hour * 3_600_000);
@@ -93,7 +93,7 @@ test("what grew lately is blamed, not what is large; after a slow leak or a rest
   assert.deepEqual(slow.culprits(), [WIDGETS]);
 });
 
-test("a write that fits below the quota is admitted at once, also from a culprit or as an event", () => {
+test("a write that fits below the quota is admitted immediately, even for a culprit or an event", () => {
   const { file, guard, put, fill, culprits } = member();
   fill(WIDGETS, 95);
   culprits();
@@ -116,7 +116,7 @@ test("a restriction lasts while writes do not fit into a file that is just below
   assert.equal(guard.isRestricting, false);
 });
 
-test("blame by size says so", () => {
+test("the error message says when a resource is blamed only for its size", () => {
   const { trend, put, fill, culprits } = member();
   fill("/registry/secrets/", 93);
   fill("/registry/events/", 2);
@@ -126,7 +126,7 @@ test("blame by size says so", () => {
   assert.match(put("/registry/secrets/new", "v"), /blamed for its size alone/);
 });
 
-test("a saved blame is resumed, unless it is damaged, the file has room, or the quota was raised", () => {
+test("a saved blame is resumed, unless it is malformed, the file has free space, or the quota was raised", () => {
   const before = member();
   before.fill(WIDGETS, 95);
   before.culprits();
@@ -147,7 +147,7 @@ test("a saved blame is resumed, unless it is damaged, the file has room, or the 
     assert.equal(parseBlame(damaged), undefined);
 });
 
-test("leases weigh half but are not exempt, and nobody is blamed for free pages", () => {
+test("leases count half but can be culprits, and free pages are not blamed on any resource", () => {
   for (const [leases, widgets, expected] of [
     [35, 60, [WIDGETS]],
     [95, 0, ["/registry/leases/"]],
@@ -160,7 +160,7 @@ test("leases weigh half but are not exempt, and nobody is blamed for free pages"
   }
 });
 
-test("a refused resource may mark its objects and shrink them, but a writer of one key cannot go on with that", () => {
+test("a restricted resource may mark objects for deletion and shrink them, but only a few times per key", () => {
   const { store, put, fill, culprits } = member();
   fill(WIDGETS, 98);
   culprits();
@@ -176,7 +176,7 @@ test("a refused resource may mark its objects and shrink them, but a writer of o
   assert.equal(put(key, x(9000)), "ok");
 });
 
-test("a compressed object of a refused resource can be marked, and only such a single update is inflated", () => {
+test("a compressed object of a restricted resource can be marked for deletion, and only single puts are decompressed", () => {
   const { store, inflate, ask, put, fill, culprits } = member();
   const key = `${WIDGETS}a`;
   const packed = (start: string): string => latin1(compressed(x(50_000, start)));
@@ -193,7 +193,7 @@ test("a compressed object of a refused resource can be marked, and only such a s
   assert.notEqual(put(key, packed('{"spec":"grown"}')), "ok");
   assert.equal(inflate.mock.callCount(), 1);
   assert.equal(put(key, packed(MARKED)), "ok");
-  // As if it were encrypted.
+  // A frame that cannot be decompressed is treated like an encrypted value.
   assert.equal(put(key, latin1(frame(7, new Uint8Array(200)))), "ok");
   assert.notEqual(put(key, latin1(frame(7, new Uint8Array(600)))), "ok");
 });
@@ -212,7 +212,7 @@ test("a deletion timestamp is found in protobuf, and an encrypted object may gro
   assert.equal(put("/registry/pods/b", x(116, "k8s:enc:")), "ok");
 });
 
-test("marking all objects stops at half the reserve, and goes on after a compaction", () => {
+test("marking objects for deletion stops at half the reserve, and resumes after a compaction", () => {
   const { store, put, fill, culprits } = member();
   fill(WIDGETS, 100);
   culprits();
@@ -223,7 +223,7 @@ test("marking all objects stops at half the reserve, and goes on after a compact
   assert.equal(put(`${WIDGETS}${marked}`, x(9990, MARKED)), "ok");
 });
 
-test("puts count in any branch and at any depth, deletions pass, and a caller without permission learns nothing", () => {
+test("puts count in any branch at any depth, deletions are admitted, and an unauthorized caller sees no sizes", () => {
   const { ask, fill, culprits } = member();
   fill(WIDGETS, 98);
   culprits();
@@ -235,7 +235,7 @@ test("puts count in any branch and at any depth, deletions pass, and a caller wi
   assert.equal(ask(RequestField.Txn, deletion), undefined);
 });
 
-test("a culprit's write that exceeds the whole reserve is refused without the alarm", () => {
+test("a culprit's write that exceeds the whole reserve is rejected without raising the alarm", () => {
   const { file, admission, fill } = member();
   fill(WIDGETS, 95);
   file.sizeBytes = 0.96 * QUOTA;
@@ -256,7 +256,7 @@ test("free pages use up neither the quota nor the reserve, until the file is thr
   assert.deepEqual(judge(0.5, 3.75), [true, false]);
 });
 
-test("a prefix quota refuses growth, sums a transaction, and lets Kubernetes renew and delete", () => {
+test("a prefix quota rejects growth, sums a transaction's puts, and lets Kubernetes renew leases and delete objects", () => {
   const { put, ask } = member();
   assert.equal(put("/a/lease", x(100, "k8s\0")), "ok");
   const success = ["/a/1", "/a/2"].map((key) => ({ requestPut: putOf(key, x(6000)) }));
@@ -276,7 +276,7 @@ test("in report mode a write beyond a prefix quota is counted and admitted", () 
   assert.equal(prefixQuota.exceededWrites, 1);
 });
 
-test("malformed and contradictory prefix quotas are refused with their cause", () => {
+test("malformed and contradictory prefix quotas are rejected with a reason", () => {
   for (const [items, cause] of [
     ["/a/", /must be PREFIX=SIZE/],
     ["=1MB", /must be PREFIX=SIZE/],
@@ -305,7 +305,7 @@ test("malformed and contradictory prefix quotas are refused with their cause", (
   ]);
 });
 
-test("the forecast names the fastest resource, and is silent on steady churn and on a short burst", () => {
+test("the forecast names the fastest-growing resource, and ignores steady churn and short bursts", () => {
   const { store, trend } = member();
   const forecast = (nowMs: number) =>
     trend.forecast({ sizeBytes: 0, inUseBytes: store.usage.storedBytes, quotaBytes: QUOTA }, nowMs);
@@ -325,7 +325,7 @@ test("the forecast names the fastest resource, and is silent on steady churn and
   assert.equal(Math.round(seconds / 3600), 2);
 });
 
-test("under any prefix and without compact_rev_key, only the culprit and events are refused", () => {
+test("under any API server prefix, even without compact_rev_key, only the culprit and events are rejected", () => {
   for (const root of ["/registry/prod/", "/default_tenant/", "/b/c/d/"]) {
     const { store, put, fill, culprits } = member();
     store.deleteKeys(["compact_rev_key"]);
@@ -339,7 +339,7 @@ test("under any prefix and without compact_rev_key, only the culprit and events 
   }
 });
 
-test("a blame of a whole API server, from before its root was known or from an older release, is laid anew", () => {
+test("a blame that lists a whole API server is recomputed once its root is known, also if an older release saved it", () => {
   const { store, guard, put, fill, culprits } = member();
   fill("/registry/prod/secrets/ns/", 95);
   assert.deepEqual(culprits(), ["/registry/prod/"]);

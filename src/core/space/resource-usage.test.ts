@@ -55,7 +55,7 @@ test("a key belongs to its Kubernetes resource, or to its leading path segments"
     assert.equal(resourcePrefixLength(marked.replace("|", "")), marked.indexOf("|"), marked);
 });
 
-test("names escape controls and bytes that are not UTF-8, and stay distinct", () => {
+test("resource names escape control characters and invalid UTF-8, and stay distinct", () => {
   assert.deepEqual(["/\x1b\xff/", "/\\xff/", "/\xc3\xa9/"].map(prefixText), ["/\\x1b\\xff/", "/\\\\xff/", "/é/"]);
 });
 
@@ -85,7 +85,7 @@ test("the counts equal a scan after any puts, deletions, staged writes, compacti
   fc.assert(property, { seed: 1, numRuns: 100 });
 });
 
-test("beyond the bound resources count as (other), and are never counted in two places", () => {
+test("resources beyond the limit are counted as (other), and never in two places", () => {
   const store = newStore();
   putKey(store, "last", "v");
   const keys = Array.from({ length: RESOURCES_MAX + 49 }, (_, i) => `/junk/${i}/key`);
@@ -105,7 +105,7 @@ test("beyond the bound resources count as (other), and are never counted in two 
   );
 });
 
-test("a million prefixes leave the table at its bound, and Kubernetes its own resources", () => {
+test("a million prefixes neither grow the table beyond its limit nor displace Kubernetes resources", () => {
   const usage = new ResourceUsage();
   for (let i = 0; i < 1_000_000; i++) usage.put(`/junk/${i}/key`, 10, NOT_LIVE);
   usage.put("/registry/leases/ns/a", 10, NOT_LIVE);
@@ -125,7 +125,7 @@ function resourceNames(store: Store): string[] {
     .sort();
 }
 
-test("each API server has its own resources, also if its keys came before its landmark, and after a restart", () => {
+test("each API server gets its own resources, even if its keys precede its kube-system key, and after a restart", () => {
   const roots = [
     "/registry/",
     "/registry/prod/",
@@ -145,13 +145,13 @@ test("each API server has its own resources, also if its keys came before its la
   assert.deepEqual(heartbeats.map(({ name }) => name).sort(), roots.map((root) => `${root}leases/`).sort());
 });
 
-test("an object that looks like a landmark does not split its resource", () => {
+test("an object whose key ends in namespaces/kube-system does not split its resource", () => {
   const store = newStore();
   for (const key of [LANDMARK, `configmaps/${LANDMARK}`, "configmaps/leases/a"]) putKey(store, `/registry/${key}`, "v");
   assert.deepEqual(resourceNames(store), ["/registry/configmaps/", "/registry/namespaces/"]);
 });
 
-test("a hundred API servers with thirty resources each leave none to (other)", () => {
+test("a hundred API servers with thirty resources each are all tracked individually", () => {
   const usage = new ResourceUsage();
   for (let tenant = 0; tenant < 100; tenant++) {
     usage.put(`/tenant-${tenant}/${LANDMARK}`, 10, NOT_LIVE);
@@ -160,7 +160,7 @@ test("a hundred API servers with thirty resources each leave none to (other)", (
   assert.equal(usage.other.liveKeys, 0);
 });
 
-test("the counts equal a scan while keys move to a root, beside writes, compactions and restarts", () => {
+test("the counts equal a scan while keys move to a new root during writes, compactions and restarts", () => {
   const root = fc.constantFrom("/registry/", "/registry/prod/", "/registry/prod/eu/");
   const key = fc.tuple(root, fc.constantFrom(LANDMARK, "leases/n/a", "a.io/w/n/a", "pods/n/a")).map((p) => p.join(""));
   const kind = fc.constantFrom("put", "put", "put", "delete", "step", "step", "staged", "compact", "restart");
@@ -168,7 +168,7 @@ test("the counts equal a scan while keys move to a root, beside writes, compacti
   let pausedMoves = 0;
   const property = fc.property(steps, (all) => {
     let store = newStore();
-    // So much history ends a step.
+    // This many revisions use up one step of the move.
     for (let i = 0; i < 1000; i++) putKey(store, "/registry/prod/b/1", "v");
     putKey(store, `/registry/prod/${LANDMARK}`, "v");
     for (const step of all) {

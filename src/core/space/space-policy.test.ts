@@ -4,7 +4,10 @@ import { type DefragmentationContext, defragmentationNeed, threatensReserve } fr
 
 const MIB = 2 ** 20;
 
-/** File size and size in use, in MiB of a quota of 1000; the context; the expected stagger. */
+/**
+ * Each case has the file size and the size in use (in MiB, with a quota of 1000), the context, and the expected
+ * stagger.
+ */
 const CASES: readonly [number, number, Partial<DefragmentationContext>, number | undefined][] = [
   [99, 1, {}, undefined],
   [100, 55, {}, 36_000],
@@ -31,7 +34,7 @@ test("defragmentation is due at the documented thresholds", () => {
   }
 });
 
-test("a file threatens the reserve in its last quarter, once it has grown by a quarter of it", () => {
+test("threatensReserve() is true in the last quarter of the reserve, once the file has grown by a quarter of the reserve", () => {
   const threatens = (sizeBytes: number, smallestBytes: number, reserveBytes = 200): boolean =>
     threatensReserve({ sizeBytes, smallestBytes }, { quotaBytes: 1000, reserveBytes });
   assert.deepEqual([threatens(1149, 0), threatens(1150, 0)], [false, true]);

@@ -1,4 +1,4 @@
-/** The claims of etcd's etcdserver/version tests and storage/schema tests. */
+/** Checks the same behaviour as etcd's etcdserver/version and storage/schema tests. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
@@ -37,7 +37,7 @@ const opt = (text: string): Version | undefined => (text === "" ? undefined : v(
 const server = (text: string): MemberVersions | undefined => (text === "" ? undefined : { server: text, cluster: "" });
 const downgrade = (target: string) => ({ targetVersion: target, enabled: true });
 
-test("the lowest server version is unknown as soon as one member is", () => {
+test("the lowest server version is unknown if any member's version is unknown", () => {
   const cases: [string[], string | undefined][] = [
     [["2.0.0"], "2.0.0"],
     [[""], undefined],
@@ -82,7 +82,7 @@ test("a downgrade is complete when all servers run the target's minor version", 
   assert.equal(isDowngradeComplete({ ...downgrade("3.6.0"), enabled: false }, ["3.6.1"].map(server)), false);
 });
 
-test("downgrade requests are judged by the cluster version and the running job", () => {
+test("downgrade requests are validated against the cluster version and the running downgrade", () => {
   assert.deepEqual(parseDowngradeTarget("3.6"), v("3.6.0"));
   assert.deepEqual(parseDowngradeTarget("3.6.4"), v("3.6.0"));
   for (const bad of ["", "3", "v3.6", "3.6.x"]) assert.equal(parseDowngradeTarget(bad), undefined, bad);
@@ -116,7 +116,7 @@ test("a server refuses a cluster version above its own minor version", () => {
   assert.equal(isServerTooOld(v("3.7.1"), v("3.8.0")), true);
 });
 
-test("a joiner is compatible when the others' cluster versions lie in its window", () => {
+test("a joining server is compatible if the other members' cluster versions are in its supported range", () => {
   const cluster = (text: string): MemberVersions | undefined =>
     text === "" ? undefined : { server: "", cluster: text };
   const joins = (others: string[], enabled = false) =>
@@ -160,7 +160,7 @@ test("a file without a storage version is 3.5 when it has a term, else unknown",
   assert.deepEqual(detectStorageVersion(backend), v("3.5.0"));
 });
 
-test("migration goes up to 3.7, down to 3.5 and no further", () => {
+test("storage migration goes up to 3.7 and down to 3.5, but no further", () => {
   const backend = new MemoryBackend();
   backend.put(Bucket.Meta, term, Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 2));
   assert.deepEqual(migrateStorage(backend, v("3.7.0"), undefined), { ok: true });
@@ -184,7 +184,7 @@ test("migration goes up to 3.7, down to 3.5 and no further", () => {
   });
 });
 
-test("entries of a newer version in the WAL hold a downgrade back", () => {
+test("WAL entries of a newer version block a downgrade", () => {
   const backend = new MemoryBackend();
   saveStorageVersion(backend, v("3.7.1"));
   assert.deepEqual(loadStorageVersion(backend), v("3.7.0"));
@@ -196,7 +196,7 @@ test("entries of a newer version in the WAL hold a downgrade back", () => {
   assert.deepEqual(loadStorageVersion(backend), v("3.7.0"));
 });
 
-test("entries of a newer version in the WAL hold no upgrade back", () => {
+test("WAL entries of a newer version do not block an upgrade", () => {
   const backend = new MemoryBackend();
   saveStorageVersion(backend, v("3.6.0"));
   assert.deepEqual(migrateStorage(backend, v("3.7.0"), v("3.8.0")), { ok: true });
@@ -208,7 +208,7 @@ test("a file of a version that this server does not know is refused at start", (
   assert.deepEqual(validateStorageVersion(backend), { ok: false, reason: 'version "3.8.0" is not supported' });
 });
 
-test("only the test request of 3.6 needs more than 3.5 to be read", () => {
+test("only DowngradeVersionTest entries need a version above 3.5", () => {
   const normal = (request: Parameters<typeof InternalRaftRequest.encode>[0]) => ({
     type: EntryType.EntryNormal,
     data: InternalRaftRequest.encode(request),

@@ -88,7 +88,7 @@ test("restore() builds the configuration that a ConfState describes", () => {
   );
 });
 
-test("configurations that would be unsafe are refused (Raft thesis, 4.1 and 4.3)", () => {
+test("unsafe configuration changes are rejected (Raft thesis, 4.1 and 4.3)", () => {
   const add = (...ids: bigint[]): ConfChangeSingle[] => ids.map((nodeId) => ({ type: 0, nodeId }));
   const refusal = (result: ConfChangeResult): string => (result.ok ? "accepted" : result.error);
   assert.match(refusal(simple(EMPTY, add(1n, 2n))), /more than one voter changed/);
@@ -99,7 +99,7 @@ test("configurations that would be unsafe are refused (Raft thesis, 4.1 and 4.3)
   assert.match(refusal(leaveJoint(one)), /non-joint/);
 });
 
-test("equivalentConfStates() ignores order and nothing else", () => {
+test("equivalentConfStates() ignores only the order of IDs", () => {
   const state = (voters: bigint[], autoLeave = false): ConfState => ({
     voters,
     learners: [],

@@ -12,7 +12,7 @@ const acked = fc.dictionary(
 );
 const votesCast = fc.dictionary(fc.integer({ min: 1, max: 12 }).map(String), fc.boolean());
 
-/** By definition: the highest index that more than half have. */
+/** Reference implementation: the highest index that more than half of the voters have. */
 function naiveIndex(voters: readonly bigint[], acks: ReadonlyMap<bigint, number>): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
   const candidates = [0, ...acks.values()].filter(
@@ -21,7 +21,7 @@ function naiveIndex(voters: readonly bigint[], acks: ReadonlyMap<bigint, number>
   return Math.max(...candidates);
 }
 
-/** By definition: try every outcome of the votes that are missing. */
+/** Reference implementation: tries every outcome of the missing votes. */
 function naiveVote(voters: readonly bigint[], votes: ReadonlyMap<bigint, boolean>): VoteResult {
   if (voters.length === 0) return VoteResult.VoteWon;
   const missing = voters.filter((id) => !votes.has(id)).length;
@@ -34,7 +34,7 @@ function naiveVote(voters: readonly bigint[], votes: ReadonlyMap<bigint, boolean
 const mapOf = <T>(record: Record<string, T>): Map<bigint, T> =>
   new Map(Object.entries(record).map(([id, value]) => [BigInt(id), value]));
 
-test("the committed index of a majority and of a joint configuration is what the definition says", () => {
+test("the committed index of majority and joint configurations matches a reference implementation", () => {
   fc.assert(
     fc.property(ids, ids, acked, (incoming, outgoing, record) => {
       const acks = mapOf(record);
@@ -62,13 +62,13 @@ test("a vote is decided exactly when the missing votes cannot change it", () => 
   );
 });
 
-test("majorityIndex() looks at the first n numbers only", () => {
+test("majorityIndex() uses only the first n numbers", () => {
   assert.equal(majorityIndex([7, 2, 5, 1000, 1000], 3), 5);
   assert.equal(majorityIndex([7, 2], 2), 2);
   assert.equal(majorityIndex([], 0), Number.POSITIVE_INFINITY);
 });
 
-test("an ID set is sorted and without repetition", () => {
+test("IdSet is sorted and has no duplicates", () => {
   fc.assert(
     fc.property(fc.array(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })), fc.nat(), (list, pick) => {
       const set = new MajorityConfig(list);

@@ -11,7 +11,7 @@ function progressIn(state: ProgressState, match: number, next: number): Progress
   return progress;
 }
 
-test("inflights behave like a queue of (index, bytes)", () => {
+test("Inflights behaves like a queue of (index, bytes)", () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 9 }),
@@ -50,7 +50,7 @@ test("inflights behave like a queue of (index, bytes)", () => {
   );
 });
 
-test("inflights that never run empty go round in the memory that they have", () => {
+test("Inflights reuses its ring buffer even if it never becomes empty", () => {
   const inflights = new Inflights(4, 0);
   collectGarbage();
   const before = process.memoryUsage().heapUsed;
@@ -77,7 +77,7 @@ test("Progress.maybeUpdate() moves match forward only and keeps next above it", 
   }
 });
 
-test("Progress.maybeDecreaseTo() follows the hint while probing, falls back to match while replicating, and ignores old rejections", () => {
+test("Progress.maybeDecreaseTo() follows the hint while probing, falls back to match while replicating, and ignores stale rejections", () => {
   for (const [state, match, next, rejected, hint, decreased, expected] of [
     [ProgressState.StateReplicate, 5, 10, 5, 5, false, 10],
     [ProgressState.StateReplicate, 5, 10, 4, 4, false, 10],
@@ -95,7 +95,7 @@ test("Progress.maybeDecreaseTo() follows the hint while probing, falls back to m
   }
 });
 
-test("Progress probes from behind the snapshot that was sent", () => {
+test("Progress resumes probing after the index of the sent snapshot", () => {
   for (const [pending, next] of [
     [10, 11],
     [0, 2],
@@ -109,7 +109,7 @@ test("Progress probes from behind the snapshot that was sent", () => {
   }
 });
 
-test("Progress.sentEntries() pauses a probed member at once and a replicating one when its window is full", () => {
+test("Progress.sentEntries() pauses immediately in StateProbe, and in StateReplicate when the window is full", () => {
   const probed = progressIn(ProgressState.StateProbe, 0, 1);
   probed.sentEntries(0, 0);
   assert.equal(probed.isPaused(), false);
@@ -125,7 +125,7 @@ test("Progress.sentEntries() pauses a probed member at once and a replicating on
   assert.throws(() => replicating.sentEntries(1, 1));
 });
 
-test("Progress prints as in etcd raft's log lines", () => {
+test("Progress.toString() matches the log messages of etcd-io/raft", () => {
   const progress = new Progress(1n, 1, 2, new Inflights(1, 0), true, false);
   progress.inflights.add(123, 1);
   progress.becomeSnapshot(123);
@@ -136,7 +136,7 @@ test("Progress prints as in etcd raft's log lines", () => {
   );
 });
 
-test("a progress map is sorted by ID", () => {
+test("ProgressMap is sorted by ID", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.bigInt({ min: 1n, max: 8n }), fc.boolean()), { maxLength: 40 }), (steps) => {
       const map = new ProgressMap();
