@@ -107,8 +107,10 @@ export class AutoCompaction {
   }
 }
 
+type CompactionHost = Pick<MemberHost, "clock" | "config" | "isLeader" | "logger" | "proposer" | "state" | "tracer">;
+
 /** Returns the member's compaction job, or undefined if automatic compaction is not configured. */
-export function autoCompactionOf(member: MemberHost): AutoCompaction | undefined {
+export function autoCompactionOf(member: CompactionHost): AutoCompaction | undefined {
   const { clock, config, logger, proposer, tracer } = member;
   if (config.autoCompaction === undefined) return undefined;
   return new AutoCompaction({

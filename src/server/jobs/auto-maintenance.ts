@@ -19,6 +19,8 @@ import { SpaceAdvice } from "./space/space-advice.ts";
 const SPACE_CHECK_MS = 2000;
 const ADVICE_CHECK_MS = 10_000;
 
+type EvidenceHost = Pick<Member, "damage" | "misplacement" | "state">;
+
 export function maintenanceJobs(
   member: Member,
   parts: Pick<MemberEnvironment, "fileSystem" | "dirs"> & {
@@ -81,10 +83,10 @@ export function maintenanceJobs(
  * Returns true if the files must be preserved for diagnosis: the CORRUPT alarm is raised, the disk is damaged, or the
  * files were moved or deleted.
  */
-function holdsEvidence({ misplacement, state, damage }: Member): boolean {
+function holdsEvidence({ misplacement, state, damage }: EvidenceHost): boolean {
   return damage.current !== undefined || misplacement !== undefined || state.alarms.isRaised(AlarmType.CORRUPT);
 }
 
-function mayMaintain(member: Member): boolean {
+function mayMaintain(member: EvidenceHost & Pick<Member, "isPublished" | "leader">): boolean {
   return member.isPublished && member.leader !== NONE && !holdsEvidence(member);
 }

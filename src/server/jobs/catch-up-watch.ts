@@ -24,7 +24,22 @@ interface Watched {
   heardMs: number;
 }
 
-export function catchUpWatch(member: MemberHost): Job {
+type CatchUpHost = Pick<
+  MemberHost,
+  | "appliedIndex"
+  | "clock"
+  | "config"
+  | "isLeader"
+  | "leader"
+  | "logger"
+  | "memberId"
+  | "metrics"
+  | "node"
+  | "peers"
+  | "snapshotFiles"
+>;
+
+export function catchUpWatch(member: CatchUpHost): Job {
   const { clock, config, metrics } = member;
   const silenceMs = SILENT_BEATS * Math.max(SAMPLE_MS, config.heartbeatIntervalMs);
   const watched = new Map<bigint, Watched>();
@@ -46,7 +61,7 @@ export function catchUpWatch(member: MemberHost): Job {
   });
 }
 
-function followerSamples({ clock, memberId, metrics, node, peers }: MemberHost): Map<bigint, CatchUpSample> {
+function followerSamples({ clock, memberId, metrics, node, peers }: CatchUpHost): Map<bigint, CatchUpSample> {
   const [atMs, commitIndex] = [clock.now(), node.basicStatus().hardState.commit];
   const samples = new Map<bigint, CatchUpSample>();
   node.withProgress(({ id, match }) => {
@@ -58,7 +73,7 @@ function followerSamples({ clock, memberId, metrics, node, peers }: MemberHost):
   return samples;
 }
 
-function ownSample({ appliedIndex, clock, leader, metrics, node, snapshotFiles }: MemberHost): CatchUpSample {
+function ownSample({ appliedIndex, clock, leader, metrics, node, snapshotFiles }: CatchUpHost): CatchUpSample {
   return {
     atMs: clock.now(),
     commitIndex: Math.max(metrics.catchUp.leaderCommitIndex, node.basicStatus().hardState.commit),
@@ -69,7 +84,7 @@ function ownSample({ appliedIndex, clock, leader, metrics, node, snapshotFiles }
   };
 }
 
-function log({ logger, memberId }: MemberHost, id: bigint, event: CatchUpEvent): void {
+function log({ logger, memberId }: CatchUpHost, id: bigint, event: CatchUpEvent): void {
   const subject = id === memberId ? "this member" : "a follower";
   const named = { [id === memberId ? "local-member-id" : "remote-peer-id"]: idHex(id) };
   if (event.kind === "level") {

@@ -7,9 +7,9 @@ import { type Job, periodicJob } from "../member/upkeep/job.ts";
 
 const RECHECK_MS = 1000;
 
-type Parts = Pick<MemberHost, "clock" | "logger" | "state" | "damage">;
+type FailedReadHost = Pick<MemberHost, "clock" | "logger" | "state" | "damage">;
 
-export function failedReadJob(member: Parts, wal: Pick<Wal, "durableSegments">): Job {
+export function failedReadJob(member: FailedReadHost, wal: Pick<Wal, "durableSegments">): Job {
   const options = { periodMs: RECHECK_MS, failureMessage: "failed to repeat a read that had failed" };
   return periodicJob(member, options, async () => {
     await recheckDatabase(member);
@@ -21,7 +21,7 @@ export function failedReadJob(member: Parts, wal: Pick<Wal, "durableSegments">):
   });
 }
 
-async function recheckDatabase({ state: { backend }, damage }: Parts): Promise<void> {
+async function recheckDatabase({ state: { backend }, damage }: FailedReadHost): Promise<void> {
   const { file, verifier } = backend.file.pager;
   if (verifier.failedRead === undefined) return;
   const reader = backend.pinCommitted();

@@ -38,12 +38,30 @@ interface Round {
   readonly regrants: PendingRegrants;
 }
 
+type LeaseExpiryHost = Pick<
+  MemberHost,
+  | "appliedIndex"
+  | "clock"
+  | "follower"
+  | "isLeader"
+  | "isStopping"
+  | "leadership"
+  | "leaseClock"
+  | "logger"
+  | "memberId"
+  | "metrics"
+  | "node"
+  | "proposer"
+  | "state"
+  | "tracer"
+>;
+
 export class LeaseExpiry {
-  readonly #member: MemberHost;
+  readonly #member: LeaseExpiryHost;
   /** Expired leases whose revocation waits for a pending grant of the same ID, with that grant's term and index. */
   readonly #spared: WeakMap<Lease, { readonly term: number; readonly index: number }>;
 
-  constructor(member: MemberHost) {
+  constructor(member: LeaseExpiryHost) {
     this.#member = member;
     this.#spared = new WeakMap();
   }

@@ -22,14 +22,14 @@ const BYTES_PER_MS = 16 * 1024;
 const PIN_MS_MAX = 5000;
 const CHECK_MS_MAX = 10_000;
 
-type Parts = Pick<
+type ScrubberHost = Pick<
   MemberHost,
   "clock" | "logger" | "config" | "metrics" | "memberId" | "state" | "damage" | "isStopping"
 >;
 type ScrubbedLog = Pick<Wal, "durableSegments">;
 
 /** Returns the scrubber job, or undefined if scrubbing is disabled. */
-export function scrubberJob(member: Parts, wal: ScrubbedLog): Job | undefined {
+export function scrubberJob(member: ScrubberHost, wal: ScrubbedLog): Job | undefined {
   const { scrubIntervalMs } = member.config;
   if (scrubIntervalMs === 0) return undefined;
   const scrubber = new Scrubber(member, wal);
@@ -38,14 +38,14 @@ export function scrubberJob(member: Parts, wal: ScrubbedLog): Job | undefined {
 }
 
 class Scrubber {
-  readonly #member: Parts;
+  readonly #member: ScrubberHost;
   readonly #wal: ScrubbedLog;
   readonly #startedMs: number;
   #lastPassMs: number | undefined;
   /** The read errors that interrupted the last pass. Once one of them clears, a new pass is due. */
   #failedReads: readonly DamageError[];
 
-  constructor(member: Parts, wal: ScrubbedLog) {
+  constructor(member: ScrubberHost, wal: ScrubbedLog) {
     this.#member = member;
     this.#wal = wal;
     this.#startedMs = member.clock.now();

@@ -105,7 +105,7 @@ function featureFamilies(f: MetricFamilies, config: MemberConfig): void {
   f.gauge("etcd_server_feature_enabled", "Whether or not a feature is enabled. 1 is enabled, 0 is not.", () => samples);
 }
 
-function watchFamilies(f: MetricFamilies, { watches }: ServingMember): void {
+function watchFamilies(f: MetricFamilies, { watches }: Pick<ServingMember, "watches">): void {
   const { sendSeconds } = watches;
   f.histogram(
     "etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds",
@@ -173,8 +173,10 @@ function healthFamilies(f: MetricFamilies, health: HealthCounters): void {
   );
 }
 
+type DamageMetricsHost = Pick<MemberHost, "clock" | "damage" | "metrics" | "outOfSpace" | "state">;
+
 /** The metrics of checksums, scrubbing and damage. etcd has none of these families. */
-function damageFamilies(families: MetricFamilies, member: MemberHost): void {
+function damageFamilies(families: MetricFamilies, member: DamageMetricsHost): void {
   const { damage, metrics } = member;
   families.gauge("etcd_ts_disk_damaged", "1 if this member has found damage in its database or its WAL.", () =>
     (["database", "wal"] as const).map((part) => ({ labels: { part }, value: Number(damage[part] !== undefined) })),

@@ -28,7 +28,9 @@ function clientHoldings({ lasting, transitBytes }: ClientMemory): Holding[] {
   ];
 }
 
-export function memberHoldings({ state, hub, stored, clientMemory }: Member): Holding[] {
+type MemoryHost = Pick<Member, "clientMemory" | "hub" | "state" | "stored">;
+
+export function memberHoldings({ state, hub, stored, clientMemory }: MemoryHost): Holding[] {
   const { memory, backend } = state;
   const log = stored.storage.weigh();
   const logHeapBytes = ENTRY_OVERHEAD_BYTES * log.entries;

@@ -135,7 +135,9 @@ function handlingHistogram(method: MethodStats): Histogram {
   return histogram;
 }
 
-export function peerFamilies(f: MetricFamilies, member: Member, metrics: PeerMetrics): void {
+type PeerMetricsHost = Pick<Member, "memberId" | "state">;
+
+export function peerFamilies(f: MetricFamilies, member: PeerMetricsHost, metrics: PeerMetrics): void {
   const local = idHex(member.memberId);
   f.gauge("etcd_network_known_peers", "The current number of known peers.", () => {
     const { cluster } = member.state;

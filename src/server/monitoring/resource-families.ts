@@ -25,16 +25,16 @@ const LARGEST_NAMED = 20;
 const GROWING_NAMED = 5;
 const REFUSED_NAMED = 5;
 
-type Parts = Pick<Member, "clock" | "config" | "state" | "follower"> & { readonly isForRoot?: boolean };
+type ResourceMetricsHost = Pick<Member, "clock" | "config" | "state" | "follower"> & { readonly isForRoot?: boolean };
 
-export function resourceFamilies(f: MetricFamilies, member: Parts): void {
+export function resourceFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
   usageFamilies(f, member);
   guardFamilies(f, member);
   prefixQuotaFamilies(f, member);
 }
 
 /** Returns the RPC through which an administrator reads these metrics with no resource names hidden. */
-export function resourceMetricsMethod(gate: CallGate, member: Parts): [path: string, method: GrpcMethod] {
+export function resourceMetricsMethod(gate: CallGate, member: ResourceMetricsHost): [path: string, method: GrpcMethod] {
   return unaryMethod(gate, { ...RESOURCE_METRICS, learnerMay: true }, (_request, identity) => {
     gate.requireAdmin(identity);
     return SnapshotResponse.create({ blob: utf8(resourceMetricsForRoot(member)) });
@@ -42,13 +42,13 @@ export function resourceMetricsMethod(gate: CallGate, member: Parts): [path: str
 }
 
 /** Renders the resource metrics in Prometheus text format, with no resource names hidden. */
-function resourceMetricsForRoot({ clock, config, state, follower }: Parts): string {
+function resourceMetricsForRoot({ clock, config, state, follower }: ResourceMetricsHost): string {
   const families = new MetricFamilies();
   resourceFamilies(families, { clock, config, state, follower, isForRoot: true });
   return families.text();
 }
 
-function usageFamilies(f: MetricFamilies, member: Parts): void {
+function usageFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
   const sums = (read: (resource: Resource) => number) => (): Sample[] => {
     const named = namedResources(member);
     const rest = member.state.store.usage.resources().filter((resource) => !named.has(resource));
@@ -91,7 +91,7 @@ function usageFamilies(f: MetricFamilies, member: Parts): void {
   );
 }
 
-function guardFamilies(f: MetricFamilies, member: Parts): void {
+function guardFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
   f.gauge(
     "etcd_ts_quota_forecast_seconds",
     "Time until the data in use reaches the quota, by the resource that grows fastest. Absent without growth.",
@@ -142,7 +142,7 @@ function guardFamilies(f: MetricFamilies, member: Parts): void {
   );
 }
 
-function prefixQuotaFamilies(f: MetricFamilies, member: Parts): void {
+function prefixQuotaFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
   const each = (read: (quota: PrefixQuota) => number) => (): Sample[] =>
     (member.state.admission?.prefixQuotas ?? []).map((quota) => ({
       labels: { prefix: quota.name },
@@ -169,7 +169,7 @@ function samplesOf(resources: Iterable<Resource>, read: (resource: Resource) => 
   return Array.from(resources, (resource) => ({ labels: { resource: resource.name }, value: read(resource) }));
 }
 
-function namedResources(member: Parts): Set<Resource> {
+function namedResources(member: ResourceMetricsHost): Set<Resource> {
   const { store, trend } = member.state;
   const all = store.usage.resources().filter((resource) => mayName(member, resource));
   const top = (count: number, read: (resource: Resource) => number): Resource[] =>
@@ -191,11 +191,11 @@ function namedResources(member: Parts): Set<Resource> {
  * Returns the quota guard if it can reject writes. A standby (--follow) copies every resource, and uses its guard only
  * for the extra space above the quota.
  */
-function refusingGuard({ follower, state }: Parts): QuotaGuard | undefined {
+function refusingGuard({ follower, state }: ResourceMetricsHost): QuotaGuard | undefined {
   return follower === undefined ? state.admission?.guard : undefined;
 }
 
-function refusedResources(member: Parts): Resource[] {
+function refusedResources(member: ResourceMetricsHost): Resource[] {
   const culprits = refusingGuard(member)?.culprits ?? [];
   return culprits.filter((resource) => mayName(member, resource)).slice(0, REFUSED_NAMED);
 }
@@ -204,6 +204,6 @@ function refusedResources(member: Parts): Resource[] {
  * Returns true if the resource's name may appear in a label. /metrics is unauthenticated, so with authentication on it
  * shows no key prefixes except those of Kubernetes resources.
  */
-function mayName({ state, isForRoot }: Parts, { prefix }: Pick<Resource, "prefix">): boolean {
+function mayName({ state, isForRoot }: ResourceMetricsHost, { prefix }: Pick<Resource, "prefix">): boolean {
   return prefix !== undefined && (isForRoot === true || !state.auth.enabled || isKubernetesPrefix(prefix));
 }

@@ -1,4 +1,6 @@
 /** The metrics of Raft, requests, replicated state and versions: etcd's `etcd_server_*` and related families. */
+
+import type { CallAdmission } from "../../api/grpc/call-gate.ts";
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import { idHex } from "../../base/bytes.ts";
 import { RELEASE } from "../../base/release.ts";
@@ -6,11 +8,19 @@ import { minorVersionText } from "../../base/text/semver.ts";
 import { SERVER_VERSION_TEXT } from "../../core/version/server-version.ts";
 import { AlarmType } from "../../proto/generated/rpc.ts";
 import { toldAlarms } from "../member/apply/no-space-alarm.ts";
+import type { Member } from "../member/member.ts";
 import { REQUEST_TYPE_NAMES } from "../member/metrics/request-types.ts";
-import type { ServingMember } from "../services/member-services.ts";
+
+interface ServerMetricsSource {
+  readonly member: Pick<
+    Member,
+    "appliedIndex" | "committedIndex" | "memberId" | "metrics" | "outOfSpace" | "proposer" | "reads" | "state"
+  >;
+  readonly gate: { readonly admission: CallAdmission };
+}
 
 /** The metrics of leadership, proposals, read indexes and learner promotions. */
-export function raftFamilies(f: MetricFamilies, { member }: ServingMember): void {
+export function raftFamilies(f: MetricFamilies, { member }: ServerMetricsSource): void {
   const { metrics } = member;
   f.gauge("etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.", () =>
     Number(metrics.hasLeader),
@@ -79,7 +89,7 @@ export function raftFamilies(f: MetricFamilies, { member }: ServingMember): void
 }
 
 /** The metrics of client request counts and latencies. */
-export function requestFamilies(f: MetricFamilies, { member, gate }: ServingMember): void {
+export function requestFamilies(f: MetricFamilies, { member, gate }: ServerMetricsSource): void {
   const { metrics } = member;
   f.counter("etcd_server_client_requests_total", "The total number of client requests per client version.", () =>
     [...gate.admission.clientVersions].map(({ version, type, calls }) => ({
@@ -117,7 +127,7 @@ const ALARM_NAMES: ReadonlyMap<number, string> = new Map(
 );
 
 /** The metrics of the quota, alarms, the auth revision and leases. */
-export function stateFamilies(f: MetricFamilies, { member }: ServingMember): void {
+export function stateFamilies(f: MetricFamilies, { member }: ServerMetricsSource): void {
   const { metrics } = member;
   f.gauge(
     "etcd_server_quota_backend_bytes",
@@ -162,7 +172,7 @@ export function stateFamilies(f: MetricFamilies, { member }: ServingMember): voi
 }
 
 /** The metrics that identify the member and its versions. */
-export function versionFamilies(f: MetricFamilies, { member }: ServingMember): void {
+export function versionFamilies(f: MetricFamilies, { member }: ServerMetricsSource): void {
   f.gauge(
     "etcd_server_id",
     "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.",

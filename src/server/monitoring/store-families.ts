@@ -4,9 +4,13 @@
  */
 import type { MetricFamilies } from "../../api/http/metric-families.ts";
 import type { StoreCounts } from "../../core/mvcc/store-counts.ts";
-import type { ServingMember } from "../services/member-services.ts";
+import type { Member } from "../member/member.ts";
 
-export function storeFamilies(f: MetricFamilies, { member }: ServingMember): void {
+interface StorageMetricsSource {
+  readonly member: Pick<Member, "compactions" | "hub" | "metrics" | "raft" | "state">;
+}
+
+export function storeFamilies(f: MetricFamilies, { member }: StorageMetricsSource): void {
   const { metrics, hub, compactions } = member;
   const counts = (): StoreCounts => member.state.store.counts;
   f.counter("etcd_mvcc_put_total", "Total number of puts seen by this member.", () => counts().puts);
@@ -90,7 +94,7 @@ export function storeFamilies(f: MetricFamilies, { member }: ServingMember): voi
   );
 }
 
-export function diskFamilies(f: MetricFamilies, { member }: ServingMember): void {
+export function diskFamilies(f: MetricFamilies, { member }: StorageMetricsSource): void {
   const { metrics } = member;
   f.histogram(
     "etcd_disk_wal_fsync_duration_seconds",

@@ -9,11 +9,13 @@ import type { ResponseHeader } from "../../proto/generated/rpc.ts";
 import type { Member } from "../member/member.ts";
 import type { Authenticator, LoginServer } from "./auth/authenticator.ts";
 
+type AuthHost = Pick<Member, "proposer" | "state">;
+
 export class MemberAuthServer implements AuthServer {
-  readonly #member: Member;
+  readonly #member: AuthHost;
   readonly #authenticator: Authenticator;
 
-  constructor(member: Member, authenticator: Authenticator) {
+  constructor(member: AuthHost, authenticator: Authenticator) {
     this.#member = member;
     this.#authenticator = authenticator;
   }
@@ -47,7 +49,7 @@ export class MemberAuthServer implements AuthServer {
 }
 
 /** Adapts a member to the `LoginServer` interface that `Authenticator` needs. */
-export function loginServer(member: Member): LoginServer {
+export function loginServer(member: Pick<Member, "linearizableRead" | "proposer">): LoginServer {
   return {
     linearizableRead: (asker) => member.linearizableRead(asker),
     async propose(field, body, span): Promise<AuthOutcome> {

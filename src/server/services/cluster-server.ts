@@ -31,16 +31,34 @@ import type { ResponseHeader } from "../../proto/generated/rpc.ts";
 import { requestTimeoutMs } from "../config/member-config.ts";
 import type { Member } from "../member/member.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
+import type { SuccessorHost } from "../member/raft/leadership-transfer.ts";
 import { successorOf, transferTo } from "../member/raft/leadership-transfer.ts";
 import type { AskingCall } from "../member/raft/pending-requests.ts";
 
 const POLL_MS = 10;
 
+type ClusterHost = SuccessorHost &
+  Pick<
+    Member,
+    | "clock"
+    | "config"
+    | "isLeader"
+    | "isRemoved"
+    | "isStopping"
+    | "leader"
+    | "linearizableRead"
+    | "logger"
+    | "metrics"
+    | "proposer"
+    | "reads"
+    | "transferLeader"
+  >;
+
 export class MemberClusterServer implements ClusterServer {
-  readonly #member: Member;
+  readonly #member: ClusterHost;
   readonly #peerRequests: PeerRequests;
 
-  constructor(member: Member, peerRequests: PeerRequests) {
+  constructor(member: ClusterHost, peerRequests: PeerRequests) {
     this.#member = member;
     this.#peerRequests = peerRequests;
   }

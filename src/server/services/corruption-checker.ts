@@ -39,8 +39,22 @@ import { type AskedPeer, findingLine, initialComplaint, initialFields } from "./
 const MORE_ATTEMPTS = 8;
 const RETRY_MS = 500;
 
+type CorruptionHost = Pick<
+  Member,
+  | "clock"
+  | "clusterId"
+  | "config"
+  | "damage"
+  | "isLeader"
+  | "linearizableRead"
+  | "logger"
+  | "memberId"
+  | "proposer"
+  | "state"
+>;
+
 export class CorruptionChecker {
-  readonly #member: Member;
+  readonly #member: CorruptionHost;
   readonly #requests: PeerRequests;
   /** Computes the local hash at a revision, or at the current one for 0. Rejects with EtcdError. */
   readonly #localHash: (revision: number) => Promise<HashKv>;
@@ -49,7 +63,7 @@ export class CorruptionChecker {
   #checkedRevision: number;
   #isStopped: boolean;
 
-  constructor(member: Member, requests: PeerRequests, localHash: (revision: number) => Promise<HashKv>) {
+  constructor(member: CorruptionHost, requests: PeerRequests, localHash: (revision: number) => Promise<HashKv>) {
     this.#member = member;
     this.#requests = requests;
     this.#localHash = localHash;

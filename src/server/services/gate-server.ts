@@ -8,6 +8,7 @@ import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 import { refuseOnDamage } from "../member/damage/damaged-calls.ts";
 import type { Member } from "../member/member.ts";
 import type { Authenticator } from "./auth/authenticator.ts";
+import type { StandbyHost } from "./standby-calls.ts";
 import { refuseWithoutCopy } from "./standby-calls.ts";
 
 /** After this many election timeouts without a leader, streams that require a leader are failed. */
@@ -15,10 +16,25 @@ const NO_LEADER_TIMEOUTS = 3;
 /** The only write that is not a Raft proposal, so a read-only standby must reject it here. */
 const KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";
 
+type GateHost = StandbyHost &
+  Pick<
+    Member,
+    | "appliedIndex"
+    | "clock"
+    | "config"
+    | "damage"
+    | "isLeader"
+    | "leader"
+    | "node"
+    | "outOfSpace"
+    | "slowRequests"
+    | "voterDisks"
+  >;
+
 export class GateServer implements CallGate {
   readonly admission: CallAdmission;
   readonly timing: UnaryTiming;
-  readonly #member: Member;
+  readonly #member: GateHost;
   readonly #authenticator: Authenticator;
   readonly #timer: Timer;
   #withoutLeader: number;
@@ -30,7 +46,7 @@ export class GateServer implements CallGate {
   /** The applied index at the previous timer tick. */
   #appliedIndex: number;
 
-  constructor(member: Member, authenticator: Authenticator) {
+  constructor(member: GateHost, authenticator: Authenticator) {
     this.#member = member;
     this.#authenticator = authenticator;
     this.admission = new CallAdmission({

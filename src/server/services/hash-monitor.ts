@@ -18,15 +18,15 @@ import type { PeerRequests } from "../member/peer-transport.ts";
  */
 const ATTEMPTS_MAX = 3;
 
-type Parts = Pick<Member, "logger" | "metrics" | "memberId" | "clusterId" | "state" | "config" | "damage">;
+type HashMonitorHost = Pick<Member, "logger" | "metrics" | "memberId" | "clusterId" | "state" | "config" | "damage">;
 
 export class HashMonitor {
-  readonly #member: Parts;
+  readonly #member: HashMonitorHost;
   readonly #requests: Pick<PeerRequests, "hashKv">;
   #checkedRevision: number;
   #attempts: number;
 
-  constructor(member: Parts, requests: Pick<PeerRequests, "hashKv">) {
+  constructor(member: HashMonitorHost, requests: Pick<PeerRequests, "hashKv">) {
     this.#member = member;
     this.#requests = requests;
     this.#checkedRevision = 0;

@@ -7,9 +7,12 @@ import { AlarmType, RangeRequest } from "../../proto/generated/rpc.ts";
 import { requestTimeoutMs } from "../config/member-config.ts";
 import { toldAlarms } from "../member/apply/no-space-alarm.ts";
 import type { Member } from "../member/member.ts";
-import { standbyProblem } from "./standby-calls.ts";
+import { type StandbyHost, standbyProblem } from "./standby-calls.ts";
 
-export function healthSource(member: Member): HealthSource {
+type ProbeHost = StandbyHost & Pick<Member, "clock" | "config" | "metrics" | "misplacement" | "reads" | "tracer">;
+type HealthHost = ProbeHost & Pick<Member, "damage" | "leader" | "memberId" | "outOfSpace">;
+
+export function healthSource(member: HealthHost): HealthSource {
   return {
     hasLeader: () => member.leader !== NONE,
     isLearner: () => member.state.cluster.isLocalMemberLearner,
@@ -27,7 +30,7 @@ const PROBE_ATTRIBUTES = rangeAttributes({ ...PROBE, key: new Uint8Array(0) });
  * Reads one key. Resolves with the error message, or undefined on success. It times out even if the disk hangs, because
  * a health check must get a response.
  */
-export function probeRead(member: Member, serializable: boolean): Promise<string | undefined> {
+export function probeRead(member: ProbeHost, serializable: boolean): Promise<string | undefined> {
   return new Promise((resolve) => {
     const { clock, metrics } = member;
     const startMs = clock.now();

@@ -33,10 +33,13 @@ import {
   RequestOp,
   TxnRequest,
 } from "../../proto/generated/rpc.ts";
+import type { AlarmHost } from "../member/apply/no-space-alarm.ts";
 import { fits, noSpaceRefusal } from "../member/apply/no-space-alarm.ts";
 import type { Member } from "../member/member.ts";
 import type { AskingCall } from "../member/raft/pending-requests.ts";
+import type { ResponseCheckHost } from "./response-check.ts";
 import { ResponseCheck } from "./response-check.ts";
+import type { StandbyHost } from "./standby-calls.ts";
 import { refuseHealthRead } from "./standby-calls.ts";
 import { mayDropRanges, needsPrecheck, precheck } from "./txn-precheck.ts";
 import { WriteAdmission } from "./write-admission.ts";
@@ -63,10 +66,15 @@ const PIECE_MS = 0.5;
  */
 const PINNED_MS_MAX = 20_000;
 
+type KvHost = AlarmHost &
+  StandbyHost &
+  ResponseCheckHost &
+  Pick<Member, "clock" | "compactions" | "header" | "metrics" | "outOfSpace" | "reads" | "slowRequests">;
+
 export class MemberKvServer implements KvServer {
   readonly txnOpsMax: number;
   readonly admission: WriteAdmission;
-  readonly #member: Member;
+  readonly #member: KvHost;
   /** The time budget for reads that are served in one step. They do not queue up with the chunks of streamed reads. */
   readonly #reads: TurnBudget;
   /** A second time budget, with which reads of a few keys skip the queue while `#reads` is used up. */
@@ -76,7 +84,7 @@ export class MemberKvServer implements KvServer {
   readonly #shortReads: LongJobs;
   readonly #responses: ResponseCheck;
 
-  constructor(member: Member) {
+  constructor(member: KvHost) {
     this.#member = member;
     this.admission = new WriteAdmission(member);
     this.#reads = new TurnBudget(member.clock, READS_MS_MIN);

@@ -23,8 +23,16 @@ export interface LeaderRequest<T> {
   readonly ask: (peerUrls: readonly string[], isWanted: () => boolean) => Promise<T | undefined>;
 }
 
+export type LeaderRequestHost = Pick<
+  MemberHost,
+  "clock" | "config" | "isLeader" | "isStopping" | "leader" | "onLeaderChange" | "state"
+>;
+
 /** Returns the leader's response. If the leader does not respond, retries with the same or the next leader. */
-export async function answerOfLeader<T>(member: MemberHost, { here, check, call, ask }: LeaderRequest<T>): Promise<T> {
+export async function answerOfLeader<T>(
+  member: LeaderRequestHost,
+  { here, check, call, ask }: LeaderRequest<T>,
+): Promise<T> {
   const endMs = member.clock.now() + requestTimeoutMs(member.config);
   while (!member.isStopping) {
     let answer: T | undefined;
@@ -46,7 +54,7 @@ export async function answerOfLeader<T>(member: MemberHost, { here, check, call,
   throw etcdError("Stopped");
 }
 
-async function waitForLeader(member: MemberHost, endMs: number): Promise<ClusterMember> {
+async function waitForLeader(member: LeaderRequestHost, endMs: number): Promise<ClusterMember> {
   for (;;) {
     if (member.isStopping) throw etcdError("Stopped");
     const leader = member.state.cluster.member(member.leader);
@@ -62,7 +70,7 @@ async function waitForLeader(member: MemberHost, endMs: number): Promise<Cluster
  * DIVERGES: etcd waits for a hung leader until the request times out, while leases of a few seconds expire. Here the
  * request is retried as soon as there is a new leader.
  */
-async function unlessReplaced<T>({ onLeaderChange }: MemberHost, ask: () => Promise<T>): Promise<T | undefined> {
+async function unlessReplaced<T>({ onLeaderChange }: LeaderRequestHost, ask: () => Promise<T>): Promise<T | undefined> {
   let giveUp = (): void => undefined;
   const isReplaced = new Promise<undefined>((resolve) => {
     giveUp = () => resolve(undefined);

@@ -15,6 +15,7 @@ import { LeaseLeasesResponse, type LeaseTimeToLiveRequest } from "../../proto/ge
 import { committedApplied } from "../member/apply/when-applied.ts";
 import type { Member } from "../member/member.ts";
 import type { ForwardedTimes } from "./forwarded-times.ts";
+import type { LeaderRequestHost } from "./leader-answer.ts";
 import { answerOfLeader } from "./leader-answer.ts";
 
 /** The number of leases that are listed per time slice, which takes a few milliseconds. */
@@ -33,13 +34,20 @@ const KEY_LIST_COPIES = 6;
  */
 const CHECKS_PER_KEY = 10;
 
+export type LeaseReadHost = LeaderRequestHost &
+  Pick<Member, "appliedIndex" | "follower" | "leaseClock" | "linearizableRead" | "node" | "onApplied">;
+
 export class LeaseReads {
-  readonly #member: Member;
+  readonly #member: LeaseReadHost;
   readonly #attachedKeys: AttachedKeys;
   readonly #timesOf: (leaderUrls: readonly string[]) => ForwardedTimes;
   readonly #lists: Semaphore;
 
-  constructor(member: Member, attachedKeys: AttachedKeys, timesOf: (leaderUrls: readonly string[]) => ForwardedTimes) {
+  constructor(
+    member: LeaseReadHost,
+    attachedKeys: AttachedKeys,
+    timesOf: (leaderUrls: readonly string[]) => ForwardedTimes,
+  ) {
     this.#member = member;
     this.#attachedKeys = attachedKeys;
     this.#timesOf = timesOf;

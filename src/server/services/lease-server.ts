@@ -24,6 +24,7 @@ import {
   type LeaseTimeToLiveRequest,
   type ResponseHeader,
 } from "../../proto/generated/rpc.ts";
+import type { AlarmHost } from "../member/apply/no-space-alarm.ts";
 import { fits, noSpaceRefusal } from "../member/apply/no-space-alarm.ts";
 import { committedApplied } from "../member/apply/when-applied.ts";
 import type { Member } from "../member/member.ts";
@@ -33,6 +34,7 @@ import type { AskingCall } from "../member/raft/pending-requests.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
 import { ForwardedTimes } from "./forwarded-times.ts";
 import { answerOfLeader } from "./leader-answer.ts";
+import type { LeaseReadHost } from "./lease-reads.ts";
 import { LeaseReads } from "./lease-reads.ts";
 
 /** The soft limit on pending renewals. Each takes a few kilobytes, and keeps polling while there is no leader. */
@@ -55,8 +57,10 @@ interface Forwarded {
   readonly times: ForwardedTimes;
 }
 
+type LeaseHost = AlarmHost & LeaseReadHost & Pick<Member, "leadership" | "outOfSpace" | "raft">;
+
 export class MemberLeaseServer implements LeaseServer {
-  readonly #member: Member;
+  readonly #member: LeaseHost;
   readonly #peerRequests: PeerRequests;
   readonly #attachedKeys: AttachedKeys;
   readonly #reads: LeaseReads;
@@ -65,7 +69,7 @@ export class MemberLeaseServer implements LeaseServer {
   #forwarded: Forwarded | undefined;
   #waitingRenewals: number;
 
-  constructor(member: Member, peerRequests: PeerRequests) {
+  constructor(member: LeaseHost, peerRequests: PeerRequests) {
     this.#member = member;
     this.#peerRequests = peerRequests;
     this.#attachedKeys = (lease) => member.state.lessor.lookup(lease)?.keys;
@@ -303,19 +307,21 @@ export class MemberLeaseServer implements LeaseServer {
   }
 }
 
+type RevocationHost = Pick<MemberHost, "appliedIndex" | "node">;
+
 /**
  * Finds lease revocations that are committed but not yet applied on this member. Followers can commit, apply and
  * acknowledge an entry that the leader is still writing to its own disk. Each entry is decoded at most once, and only
  * if `has()` is called before it is applied. A revocation that will be rejected counts too.
  */
 export class CommittedRevocations {
-  readonly #member: MemberHost;
+  readonly #member: RevocationHost;
   readonly #reader: RaftRequestReader;
   /** Maps a lease ID to the Raft index of its latest revocation. */
   readonly #indexes: Map<bigint, number>;
   #lastReadIndex: number;
 
-  constructor(member: MemberHost) {
+  constructor(member: RevocationHost) {
     this.#member = member;
     this.#reader = new RaftRequestReader();
     this.#indexes = new Map();

@@ -25,13 +25,15 @@ import type { Member } from "../member/member.ts";
 import type { MemberKvServer } from "./kv-server.ts";
 import type { LeaseCall, MemberLeaseServer } from "./lease-server.ts";
 
+type LocalKvHost = Pick<Member, "linearizableRead" | "proposer" | "state">;
+
 export class MemberLocalKv implements LocalKv {
-  readonly #member: Member;
+  readonly #member: LocalKvHost;
   readonly #kv: MemberKvServer;
   readonly #leases: MemberLeaseServer;
   readonly #watches: WatchService;
 
-  constructor(member: Member, parts: { kv: MemberKvServer; leases: MemberLeaseServer; watches: WatchService }) {
+  constructor(member: LocalKvHost, parts: { kv: MemberKvServer; leases: MemberLeaseServer; watches: WatchService }) {
     this.#member = member;
     this.#kv = parts.kv;
     this.#leases = parts.leases;

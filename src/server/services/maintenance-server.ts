@@ -50,11 +50,36 @@ const BACKUP_PIECE_BYTES = 128 * 1024;
 /** The keys of the meta bucket that Hash skips, because they can differ between members with the same data. */
 const UNHASHED_META: ReadonlySet<string> = new Set(["consistent_index", "term", "storageVersion"]);
 
+type MaintenanceHost = Pick<
+  Member,
+  | "appliedIndex"
+  | "clock"
+  | "committedIndex"
+  | "config"
+  | "damage"
+  | "defragmentation"
+  | "follower"
+  | "header"
+  | "isLeader"
+  | "isPublished"
+  | "isStopping"
+  | "leader"
+  | "linearizableRead"
+  | "logger"
+  | "memberId"
+  | "metrics"
+  | "misplacement"
+  | "outOfSpace"
+  | "proposer"
+  | "state"
+  | "transferLeader"
+>;
+
 export class MemberMaintenanceServer implements MaintenanceServer {
-  readonly #member: Member;
+  readonly #member: MaintenanceHost;
   readonly #health: HealthService;
 
-  constructor(member: Member, health: HealthService) {
+  constructor(member: MaintenanceHost, health: HealthService) {
     this.#member = member;
     this.#health = health;
   }
@@ -248,7 +273,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
 }
 
 /** Runs a hash job over the member's store in time slices, and closes the job. */
-export async function runHash({ clock, state }: Member, job: HashJob): Promise<KeyValueHash> {
+export async function runHash({ clock, state }: Pick<Member, "clock" | "state">, job: HashJob): Promise<KeyValueHash> {
   try {
     const reader = await state.backend.pin();
     try {

@@ -22,11 +22,13 @@ import type { AskingCall } from "../member/raft/pending-requests.ts";
 /** The maximum size of the protobuf tag and length before each KeyValue. */
 const FIELD_BYTES_MAX = 6;
 
+export type ResponseCheckHost = Pick<Member, "config" | "isStopping" | "linearizableRead" | "state">;
+
 export class ResponseCheck {
-  readonly #member: Member;
+  readonly #member: ResponseCheckHost;
   readonly #jobs: LongJobs;
 
-  constructor(member: Member, jobs: LongJobs) {
+  constructor(member: ResponseCheckHost, jobs: LongJobs) {
     this.#member = member;
     this.#jobs = jobs;
   }

@@ -24,11 +24,13 @@ export function lacksCopy({ follower, isPublished }: Pick<Member, "follower" | "
   return follower !== undefined && !isPublished;
 }
 
+export type StandbyHost = Pick<Member, "follower" | "isPublished" | "state">;
+
 /**
  * Rejects calls until the initial copy is complete, so that no client mistakes the empty store for the source cluster's
  * data, or promotes it.
  */
-export function refuseWithoutCopy(member: Member, method: string): EtcdError | undefined {
+export function refuseWithoutCopy(member: StandbyHost, method: string): EtcdError | undefined {
   return lacksCopy(member) && !SERVED_WITHOUT_COPY.has(method) ? textError(GrpcCode.Unavailable, NO_COPY) : undefined;
 }
 
@@ -36,7 +38,7 @@ export function refuseWithoutCopy(member: Member, method: string): EtcdError | u
  * Returns why a standby is unhealthy, or undefined. A standby that has only lost contact with its source is healthy,
  * because that is exactly when its copy is needed.
  */
-export function standbyProblem(member: Member): string | undefined {
+export function standbyProblem(member: StandbyHost): string | undefined {
   if (lacksCopy(member)) return NO_COPY;
   return member.follower?.status().state === "stopped" ? STOPPED : undefined;
 }
@@ -45,7 +47,7 @@ export function standbyProblem(member: Member): string | undefined {
  * Rejects the health probe on an unhealthy standby. `etcdctl endpoint health`, including Go etcd's, is a linearizable
  * read of the key "health". If that key exists, the read is served, because all data must stay readable.
  */
-export function refuseHealthRead(member: Member, request: RangeRequest): EtcdError | undefined {
+export function refuseHealthRead(member: StandbyHost, request: RangeRequest): EtcdError | undefined {
   const { key, rangeEnd, serializable, countOnly, revision } = request;
   if (serializable || countOnly || revision > 0 || rangeEnd.length > 0 || !equalBytes(key, HEALTH_KEY))
     return undefined;

@@ -12,13 +12,13 @@ import type { Member } from "../member/member.ts";
 
 const WARNING_REPEAT_MS = 60_000;
 
-type Parts = Pick<Member, "clock" | "config" | "logger" | "outOfSpace" | "state">;
+type AdmissionHost = Pick<Member, "clock" | "config" | "logger" | "outOfSpace" | "state">;
 
 export class WriteAdmission {
-  readonly #member: Parts;
+  readonly #member: AdmissionHost;
   readonly #warnings = new WeakMap<PrefixQuota, { readonly atMs: number; readonly writes: number }>();
 
-  constructor(member: Parts) {
+  constructor(member: AdmissionHost) {
     this.#member = member;
   }
 

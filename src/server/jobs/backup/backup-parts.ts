@@ -3,10 +3,24 @@ import type { ArchiveWriter } from "../../../backup/writer/archive-writer.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { Member } from "../../member/member.ts";
 import type { BackupTuning } from "./backup-tuning.ts";
-import type { LocalLog } from "./local-log.ts";
+import type { LocalLog, LocalLogHost } from "./local-log.ts";
+
+export type BackupHost = LocalLogHost &
+  Pick<
+    Member,
+    | "appliedIndex"
+    | "clusterId"
+    | "isStopping"
+    | "linearizableRead"
+    | "memberId"
+    | "peers"
+    | "proposer"
+    | "random"
+    | "ready"
+  >;
 
 export interface BackupParts {
-  readonly member: Member;
+  readonly member: BackupHost;
   readonly log: LocalLog;
   readonly writer: ArchiveWriter;
   readonly writerId: string;
@@ -26,15 +40,17 @@ type Task =
   | "compare the histories"
   | "record the origin";
 
+type FailureLogHost = Pick<Member, "clock" | "logger">;
+
 /** Counts every backup failure, and logs each task's failures at most once a minute. */
 export class FailureLog {
   total = 0;
-  readonly #member: Member;
+  readonly #member: FailureLogHost;
   readonly #loggedMs: Map<Task, number> = new Map();
   /** The times of each task's first and last failure since its last success. */
   readonly #streaks: Map<Task, { readonly firstMs: number; readonly lastMs: number }> = new Map();
 
-  constructor(member: Member) {
+  constructor(member: FailureLogHost) {
     this.#member = member;
   }
 

@@ -21,9 +21,8 @@ import {
 import type { Timer } from "../../../io/clock.ts";
 import type { FileSystem } from "../../../io/file-system.ts";
 import { Pauses } from "../../../io/pauses.ts";
-import type { Member } from "../../member/member.ts";
 import type { Job } from "../../member/upkeep/job.ts";
-import { type BackupParts, FailureLog } from "./backup-parts.ts";
+import { type BackupHost, type BackupParts, FailureLog } from "./backup-parts.ts";
 import { type BackupTuning, tuningOf } from "./backup-tuning.ts";
 import { BaseKeeper } from "./base-keeper.ts";
 import { HistoryTracker, type Tip } from "./history-tracker.ts";
@@ -62,7 +61,7 @@ export class ContinuousBackup implements Job {
   #state: ShippingState = SHIPPING_START;
   #roundStartMs = 0;
 
-  constructor(member: Member, fileSystem: FileSystem, setup: BackupSetup) {
+  constructor(member: BackupHost, fileSystem: FileSystem, setup: BackupSetup) {
     const tuning = tuningOf(member.config, setup.tuning);
     this.#parts = {
       member,

@@ -27,10 +27,25 @@ const ANCHOR_ENTRIES_MAX = 32;
 const CATCH_UP_MS = 1000;
 const CATCH_UP_ENTRIES = 5000;
 
+export type LocalLogHost = Pick<
+  Member,
+  | "clock"
+  | "committedIndex"
+  | "config"
+  | "follower"
+  | "isLeader"
+  | "isPublished"
+  | "logger"
+  | "onApplied"
+  | "onEntriesApplied"
+  | "onLeaderChange"
+  | "state"
+>;
+
 export class LocalLog {
   readonly marks: TimeMarks = new TimeMarks();
   readonly wallClock: WallClock;
-  readonly #member: Member;
+  readonly #member: LocalLogHost;
   readonly #fileSystem: FileSystem;
   readonly #tuning: BackupTuning;
   readonly #queue: EntryQueue;
@@ -41,7 +56,7 @@ export class LocalLog {
   #state: MemberState | undefined;
   #leaderChangeMs = 0;
 
-  constructor(member: Member, fileSystem: FileSystem, tuning: BackupTuning) {
+  constructor(member: LocalLogHost, fileSystem: FileSystem, tuning: BackupTuning) {
     this.wallClock = new WallClock(member);
     this.#member = member;
     this.#fileSystem = fileSystem;

@@ -21,7 +21,7 @@ import { spaceUsage } from "../../member/upkeep/space-usage.ts";
 /** The assumed size of the new file relative to the data in use, because writes continue during the copy. */
 const COPY_GROWTH = 1.2;
 
-type Parts = Pick<
+type DefragmentationHost = Pick<
   Member,
   | "clock"
   | "logger"
@@ -36,7 +36,7 @@ type Parts = Pick<
 >;
 
 export class AutoDefragmentation {
-  readonly #member: Parts;
+  readonly #member: DefragmentationHost;
   readonly #freeDiskBytes: () => Promise<number>;
   #lastRunMs: number;
   #dueSinceMs: number | undefined;
@@ -47,7 +47,7 @@ export class AutoDefragmentation {
   /** The smallest size of the file since the last run, whether or not that run succeeded. */
   #smallestBytes = 0;
 
-  constructor(member: Parts, freeDiskBytes: () => Promise<number>) {
+  constructor(member: DefragmentationHost, freeDiskBytes: () => Promise<number>) {
     this.#member = member;
     this.#freeDiskBytes = freeDiskBytes;
     this.#lastRunMs = member.clock.now();

@@ -16,10 +16,10 @@ import { MemberKinds } from "./member-kinds.ts";
 /** The guard's reserve above the quota must leave enough disk space for this many more WAL segments. */
 const SPARE_WAL_SEGMENTS = 2;
 
-type Parts = Pick<Member, "clock" | "logger" | "config" | "memberId" | "state" | "follower">;
+type GuardHost = Pick<Member, "clock" | "logger" | "config" | "memberId" | "state" | "follower">;
 
 export class GuardKeeper {
-  readonly #member: Parts;
+  readonly #member: GuardHost;
   readonly #kinds: MemberKinds;
   readonly #freeDiskBytes: () => Promise<number>;
   #conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
@@ -30,7 +30,7 @@ export class GuardKeeper {
   /** The names of the rejected resources that were last logged. Undefined while the guard rejects nothing. */
   #logged: readonly string[] | undefined = undefined;
 
-  constructor(member: Parts, requests: PeerRequests, freeDiskBytes: () => Promise<number>, blameFile: BlameFile) {
+  constructor(member: GuardHost, requests: PeerRequests, freeDiskBytes: () => Promise<number>, blameFile: BlameFile) {
     this.#blameFile = blameFile;
     this.#member = member;
     this.#kinds = new MemberKinds(member, requests);

@@ -20,14 +20,14 @@ interface Probe {
   isOurs: boolean | undefined;
 }
 
-type Parts = Pick<Member, "clock" | "memberId" | "state">;
+type PeerProbeHost = Pick<Member, "clock" | "memberId" | "state">;
 
 export class MemberKinds {
-  readonly #member: Parts;
+  readonly #member: PeerProbeHost;
   readonly #requests: PeerRequests;
   readonly #probes = new Map<bigint, Probe>();
 
-  constructor(member: Parts, requests: PeerRequests) {
+  constructor(member: PeerProbeHost, requests: PeerRequests) {
     this.#member = member;
     this.#requests = requests;
   }

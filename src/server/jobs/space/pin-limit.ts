@@ -36,7 +36,9 @@ export function pinRefusal(space: PinnedSpace): string | undefined {
   return undefined;
 }
 
-export function pinLimitJob(member: MemberHost, freeDiskBytes: () => Promise<number | undefined>): Job {
+type PinLimitHost = Pick<MemberHost, "clock" | "config" | "logger" | "state">;
+
+export function pinLimitJob(member: PinLimitHost, freeDiskBytes: () => Promise<number | undefined>): Job {
   const options = { periodMs: CHECK_MS, failureMessage: "failed to measure the space that snapshots keep" };
   return periodicJob(member, options, async () => {
     if (member.state.backend.openSnapshots.size === 0) return;

@@ -15,13 +15,13 @@ import type { QuotaAlarm } from "./quota-alarm.ts";
 
 const COMPACTION_PAUSE_MS = 15_000;
 
-type Parts = Pick<
+type RescueHost = Pick<
   Member,
   "clock" | "logger" | "config" | "metrics" | "memberId" | "state" | "proposer" | "linearizableRead"
 >;
 
 export class QuotaRescue {
-  readonly #member: Parts;
+  readonly #member: RescueHost;
   readonly #alarm: QuotaAlarm;
   readonly #ages: RevisionAges;
   /**
@@ -31,7 +31,7 @@ export class QuotaRescue {
   #history: { readonly usage: ResourceUsage; readonly ages: RevisionAges } | undefined;
   #compactedMs: number;
 
-  constructor(member: Parts, alarm: QuotaAlarm) {
+  constructor(member: RescueHost, alarm: QuotaAlarm) {
     this.#member = member;
     this.#alarm = alarm;
     this.#ages = new RevisionAges(member.config.rescueCompactionRetentionMs);

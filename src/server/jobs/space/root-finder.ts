@@ -15,15 +15,17 @@ const RETRY_MS = 1000;
 const FAILURE_RETRY_MS = 60_000;
 const PREFIXES_SHOWN = 10;
 
+type RootFinderHost = Pick<MemberHost, "clock" | "config" | "logger" | "onApplied" | "state">;
+
 export class RootFinder implements Job {
-  readonly #member: MemberHost;
+  readonly #member: RootFinderHost;
   #timer: Timer | undefined = undefined;
   #loggedRoots = 0;
   readonly #onApplied = (): void => {
     if (this.#timer === undefined && !this.#member.state.store.usage.layout.isSettled) this.#schedule(0);
   };
 
-  constructor(member: MemberHost) {
+  constructor(member: RootFinderHost) {
     this.#member = member;
   }
 

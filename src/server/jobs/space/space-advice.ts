@@ -20,14 +20,14 @@ const ALARM_REPEAT_MS = 60_000;
 const ALARM_GRACE_MS = 60_000;
 const PREFIXES_SHOWN = 5;
 
-type Parts = Pick<Member, "clock" | "logger" | "config" | "state" | "follower">;
+type AdviceHost = Pick<Member, "clock" | "logger" | "config" | "state" | "follower">;
 
 export class SpaceAdvice {
-  readonly #member: Parts;
+  readonly #member: AdviceHost;
   #measured: { readonly atMs: number; readonly wasAlarmed: boolean };
   #alarmWarningMs: number | undefined;
 
-  constructor(member: Parts) {
+  constructor(member: AdviceHost) {
     this.#member = member;
     this.#measured = { atMs: Number.NEGATIVE_INFINITY, wasAlarmed: false };
     this.#alarmWarningMs = undefined;

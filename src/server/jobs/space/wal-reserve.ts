@@ -21,7 +21,9 @@ export interface WalReserveParts {
   freeDiskBytes(): Promise<number | undefined>;
 }
 
-export function walReserveJob({ config, onApplied }: MemberHost, parts: WalReserveParts): Job | undefined {
+type WalReserveHost = Pick<MemberHost, "config" | "onApplied">;
+
+export function walReserveJob({ config, onApplied }: WalReserveHost, parts: WalReserveParts): Job | undefined {
   if (!config.autoMaintenance) return undefined;
   const shortBytes = SHORT_SEGMENTS * (config.walSegmentBytes ?? SEGMENT_BYTES);
   let tail = parts.wal.tailFile;

@@ -29,9 +29,11 @@ export function readRootPassword(path: string): string | undefined {
   return password;
 }
 
+type AuthSetupHost = Pick<Member, "clock" | "isStopping" | "logger" | "proposer" | "ready" | "state">;
+
 /** Resolves once authentication is on. Rejects if the member stops first. */
 export async function requireAuth(
-  { member, passwords }: { readonly member: Member; readonly passwords: PasswordHasher },
+  { member, passwords }: { readonly member: AuthSetupHost; readonly passwords: PasswordHasher },
   password: string,
 ): Promise<void> {
   // A ready member has published its attributes through the Raft log, so its state is up to date.
@@ -62,7 +64,7 @@ export async function requireAuth(
   }
 }
 
-async function enable(member: Member, hashedPassword: string): Promise<void> {
+async function enable(member: Pick<Member, "proposer">, hashedPassword: string): Promise<void> {
   const user = { name: ROOT, hashedPassword };
   await propose(member, "AuthUserAdd", rpc.AuthUserAddRequest.encode(user), "UserAlreadyExist");
   await propose(member, "AuthUserChangePassword", rpc.AuthUserChangePasswordRequest.encode(user));
@@ -72,7 +74,7 @@ async function enable(member: Member, hashedPassword: string): Promise<void> {
 }
 
 async function propose(
-  { proposer }: Member,
+  { proposer }: Pick<Member, "proposer">,
   field: keyof typeof RequestField,
   request: Uint8Array,
   harmless?: EtcdErrorName,
