@@ -4,7 +4,7 @@ import type { Clock } from "../io/clock.ts";
 import { BoltLockedError } from "../storage/bolt/errors.ts";
 import { withLockWait } from "./tool-environment.ts";
 
-test("a locked database is waited for until the timeout, and with 0 as long as it takes", async () => {
+test("withLockWait() waits for a locked database until the timeout, or indefinitely if the timeout is 0", async () => {
   let nowMs = 0;
   const clock: Partial<Clock> = {
     now: () => nowMs,

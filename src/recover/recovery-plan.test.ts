@@ -5,7 +5,7 @@ import { Entry, EntryType } from "../proto/generated/raft.ts";
 import { planRecovery } from "./recovery-plan.ts";
 import type { MemberFiles } from "./stopped-member.ts";
 
-/** Members 1 to 3 vote, and 4 is a learner. */
+/** A member's data directory, in a cluster where members 1 to 3 are voters and 4 is a learner. */
 function directory(memberId: bigint, term: number, index: number, changes: Partial<MemberFiles> = {}): MemberFiles {
   return {
     dataDir: `m${memberId}`,
@@ -22,7 +22,7 @@ function directory(memberId: bigint, term: number, index: number, changes: Parti
   };
 }
 
-test("the last term decides before the length of the log, also for a learner or an archive", () => {
+test("planRecovery() ranks sources by last term before log length, including learners and archives", () => {
   const [deposed, follower, learner] = [directory(1n, 2, 90), directory(2n, 3, 50), directory(4n, 3, 51)];
   assert.equal(planRecovery([deposed, follower]).chosen, follower);
   assert.equal(planRecovery([deposed, follower, learner]).chosen, learner);

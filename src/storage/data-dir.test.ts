@@ -7,7 +7,7 @@ import { SILENT_LOGGER } from "../io/logger.ts";
 import { removeLeftovers } from "./bolt/database-path.ts";
 import { dataDir, prepareDataDir, removeUnfinished } from "./data-dir.ts";
 
-test("the folders of a new member outlast a power loss, those that --wal-dir is in too", async () => {
+test("a new member's directories survive a power loss, including the parents of --wal-dir", async () => {
   const dirs = dataDir("/disks/one/etcd", "/disks/two/etcd/wal");
   for (let seed = 1; seed <= 20; seed++) {
     const clock = new SimulatedClock();
@@ -19,7 +19,7 @@ test("the folders of a new member outlast a power loss, those that --wal-dir is 
   }
 });
 
-test("so do those that a killed first start has made, where the folder of the log was there before", async () => {
+test("directories created by a killed first start survive a power loss, also if the WAL directory already existed", async () => {
   const dirs = dataDir("/disks/one/etcd", "/disks/two");
   for (let seed = 0; seed < 800; seed++) {
     const operation = 1 + (seed % 40);
@@ -38,7 +38,7 @@ test("so do those that a killed first start has made, where the folder of the lo
   }
 });
 
-test("folders that an operator has named like temporary files stay, and are no reason not to start", async () => {
+test("directories that are named like temporary files are kept, and do not prevent startup", async () => {
   const dirs = dataDir("/etcd", "");
   const clock = new SimulatedClock();
   const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });
@@ -49,7 +49,7 @@ test("folders that an operator has named like temporary files stay, and are no r
   assert.deepEqual(await clock.runUntil(disk.list(dirs.snap)), ["db.tmp.old", "tmp"]);
 });
 
-test("a start removes no snapshot that is complete, nor a database that was received and is yet to be installed", async () => {
+test("startup removes neither a complete snapshot nor a received database that is yet to be installed", async () => {
   const dirs = dataDir("/etcd", "");
   const clock = new SimulatedClock();
   const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });

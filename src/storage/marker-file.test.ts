@@ -27,13 +27,13 @@ const VALUES: MarkerValues = {
   origin: '{"kind":"empty"}',
 };
 
-/** As bf9b210a writes them. */
+/** The markers as the release at commit bf9b210a writes them. */
 const RELEASED: Record<keyof MarkerValues, string> = {
   walMark: "ab 155",
   bootstrap: '{"proposal":{"token":"t","restorePoint":""},"hasRun":false}',
   rejoin: '{"clusterId":"1","peerUrls":["u"],"formerIds":["2"],"unalarmedIds":[],"asideNumber":1,"isMoving":true}',
   incarnation: '{"incarnation":"pod","clusterId":"1","memberId":"2","isRemoved":false}',
-  // Newer than that release.
+  // The markers below are newer than that release.
   identity: "12@34 56@78",
   forced: "ab",
   follow: '{"phase":"stopped","reason":"r","sourceId":"ab","term":2,"surplus":-7,"authRevision":3}',
@@ -44,7 +44,7 @@ const RELEASED: Record<keyof MarkerValues, string> = {
 };
 
 for (const name of Object.keys(VALUES) as (keyof MarkerValues)[])
-  test(`marker ${name}: a released file is read, and no wrong bit gives another value or an absent file`, async () => {
+  test(`marker ${name}: an earlier release's file is read, and no flipped bit yields another value or an absent file`, async () => {
     const location = { fileSystem: new MemoryDisk(), dirs: { root: "data" } };
     const [disk, path] = [location.fileSystem, markerPath(location, name)];
     const intact = { state: "intact", value: VALUES[name] };
@@ -67,7 +67,7 @@ for (const name of Object.keys(VALUES) as (keyof MarkerValues)[])
     assert.equal((await readMarker(location, name)).state, "damaged");
   });
 
-test("a mark is overwritten in place by a shorter one, and EIO makes it unreadable", async () => {
+test("the WAL mark is overwritten in place by a shorter one, and EIO makes it unreadable", async () => {
   const location = { fileSystem: new MemoryDisk(), dirs: { root: "data" } };
   const largest = Number.MAX_SAFE_INTEGER;
   await writeMarker(location, "walMark", {

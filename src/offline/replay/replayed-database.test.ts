@@ -10,7 +10,7 @@ import { ClusterMemberAttrSetRequest } from "../../proto/generated/membership.ts
 import { ConfChange } from "../../proto/generated/raft.ts";
 import { followAttributes, followChange } from "./replayed-database.ts";
 
-test("a restore has the members that joined after the base, and none that the cluster refused", () => {
+test("a replay for a restore tracks members that joined after the base snapshot, and none that the cluster rejected", () => {
   const backend = new MemoryBackend();
   const cluster = new RaftCluster({ localId: 0n, clusterId: 0n, backend, learnersMax: Number.POSITIVE_INFINITY });
   const add = (id: bigint, host: string, isLearner: boolean): void =>
@@ -28,7 +28,7 @@ test("a restore has the members that joined after the base, and none that the cl
   add(1n, "a", false);
   publish(1n, "a");
   add(2n, "b", true);
-  // Over --max-learners, and so repeated below.
+  // The cluster rejected this change because of --max-learners, so it is repeated below.
   add(3n, "c", true);
   publish(2n, "b");
   followChange(cluster, ConfChange.create(promoteChange(2n)));

@@ -5,10 +5,10 @@ import { setImmediate } from "node:timers/promises";
 import type { File, FileSystem } from "../../io/file-system.ts";
 import { copySnapshot } from "./snapshot-copy.ts";
 
-/** More pieces than the copy has memory for, and enough for one sync on the way. */
+/** More chunks than the copy has buffers, and enough data for one intermediate fsync. */
 const DATABASE = randomBytes((9 << 20) + 512);
 
-/** Copies to a disk that takes the bytes of a write only after a while, as the thread pool does. */
+/** Copies to a mock disk that reads a write's buffer only after a delay, as the thread pool does. */
 async function copied(bytes: number, datasync: File["datasync"] = () => setImmediate()): Promise<Buffer> {
   const written = Buffer.alloc(bytes);
   let isWriting = false;
@@ -36,15 +36,15 @@ async function copied(bytes: number, datasync: File["datasync"] = () => setImmed
   return written;
 }
 
-test("a snapshot is copied whole to a disk that writes more slowly than it is read: the hash would not tell", async () => {
+test("copySnapshot() does not reuse a buffer before a slow disk has written it, which the hash would not detect", async () => {
   assert.ok((await copied(DATABASE.length)).equals(DATABASE));
 });
 
-test("a snapshot that shrinks while it is copied is refused", async () => {
+test("copySnapshot() rejects a snapshot that shrinks while it is copied", async () => {
   await assert.rejects(copied(DATABASE.length + 512), { message: "unexpected end of snapshot.db" });
 });
 
-test("a copy is synced while it is written, and fails with that sync", async () => {
+test("copySnapshot() syncs while it writes, and fails if that fsync fails", async () => {
   const lost = new Error("lost pages");
   await assert.rejects(
     copied(DATABASE.length, () => Promise.reject(lost)),

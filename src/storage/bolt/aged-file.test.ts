@@ -1,4 +1,4 @@
-/** How a file is read whose leaves lie in no order. */
+/** Tests the read pattern for a file whose leaves are scattered in no particular order. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { clock, PATH } from "../../../test/support/disk-backend.ts";
@@ -34,11 +34,11 @@ async function agedFile(): Promise<File> {
 interface Reads {
   onLoop(): number;
   pooled(): number;
-  /** Where those of the loop began. */
+  /** The file offsets of the synchronous reads. */
   positions(): number[];
 }
 
-/** Stops the clock, but for the reads of the loop: each takes `readMs`. */
+/** Counts reads, and freezes the clock except that each synchronous read takes `readMs`. */
 function countReads(t: TestContext, file: File, readMs: number): Reads {
   const onLoop = t.mock.method(file, "readSync").mock;
   const pooled = t.mock.method(file, "read").mock;
@@ -69,7 +69,7 @@ test("a walk reads each leaf once, and hardly any in the thread pool", async (t)
   assert.ok(reads.pooled() < leaves / 10, `${reads.pooled()} in the pool`);
 });
 
-test("a commit that reads many leaves on the loop lets others run", async (t) => {
+test("a commit that reads many leaves synchronously yields to other work", async (t) => {
   const file = await agedFile();
   const reads = countReads(t, file, 0.02);
   const bolt = await BoltFile.open(file, OPTIONS);
@@ -87,8 +87,8 @@ test("a commit that reads many leaves on the loop lets others run", async (t) =>
 });
 
 /**
- * Nothing of the file is in the system's cache. A read of what is not takes 2 ms and counts as a seek. Each read in the
- * pool takes a turn.
+ * Simulates an empty OS page cache. A read of uncached data takes 2 ms and counts as a seek. Each read in the thread
+ * pool takes one event-loop iteration.
  */
 function afterReboot(t: TestContext, file: File): { seeks: number } {
   const disk = { seeks: 0 };
@@ -108,7 +108,7 @@ function afterReboot(t: TestContext, file: File): { seeks: number } {
   return disk;
 }
 
-test("after a reboot, opening takes few seeks", async (t) => {
+test("opening a file after a reboot takes few disk seeks", async (t) => {
   const file = await agedFile();
   const disk = afterReboot(t, file);
   let entries = 0;
@@ -117,7 +117,7 @@ test("after a reboot, opening takes few seeks", async (t) => {
   assert.ok(disk.seeks < 150, `${disk.seeks} seeks`);
 });
 
-test("what cannot be read ahead does not keep the file from opening", async (t) => {
+test("a failed prefetch read does not prevent the file from opening", async (t) => {
   const file = await agedFile();
   afterReboot(t, file);
   const read = file.read.bind(file);

@@ -1,4 +1,4 @@
-/** What a power loss leaves of a database. */
+/** Tests the state of a database after a power loss. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
@@ -15,12 +15,12 @@ import { checkBoltFile } from "./checker.ts";
 
 const ROUND = utf8("round");
 
-// A life could read what was not on its disk yet, and build on it.
+// A restarted process can read data that is only in the OS page cache, and must not assume that it is durable.
 for (const [name, fault] of [
   ["were killed before", { stallMs: 1e6 }],
   ["failed when", { code: "EIO" }],
 ] as const)
-  test(`a power failure leaves a whole database after two lives that ${name} a meta page was synced`, async () => {
+  test(`a power failure leaves a consistent database after two runs that ${name} a meta page was synced`, async () => {
     for (let seed = 1; seed <= 30; seed++) {
       const clock = new SimulatedClock();
       const random = new SeededRandom(seed);
@@ -37,8 +37,8 @@ for (const [name, fault] of [
       const first = await clock.runUntil(open());
       for (let round = 1; round <= 5; round++) await clock.runUntil(commit(first, round));
       await clock.runUntil(first.close());
-      // The first life writes a transaction, the second its other meta page, and the third into pages that are free by
-      // then.
+      // The first run writes a transaction, the second writes the other meta page, and the third writes into pages that
+      // are free by then.
       for (const [syncs, powerLoss] of [
         [2, false],
         [0, false],
@@ -57,7 +57,7 @@ for (const [name, fault] of [
     }
   });
 
-/** Commits that reuse pages, on a disk that records; returns the events and what each durable commit wrote. */
+/** Runs commits that reuse pages on a recording disk. Returns the disk, and the contents after each durable commit. */
 async function recordedRun(seed: number): Promise<{ disk: MemoryDisk; durable: { events: number; text: string }[] }> {
   const random = new Prng(seed);
   const disk = new MemoryDisk({ recording: true });
@@ -77,7 +77,7 @@ async function recordedRun(seed: number): Promise<{ disk: MemoryDisk; durable: {
   return { disk, durable };
 }
 
-/** Opens what a crash after `events` left and tells which durable commit it holds. */
+/** Opens a post-crash image and returns its contents, which identify the commit that it holds. */
 async function recovered(image: Uint8Array): Promise<string> {
   const disk = new MemoryDisk();
   disk.setContents(PATH, image);
@@ -103,14 +103,15 @@ test("after a power loss at any moment the file holds the last durable commit or
   }
 });
 
-test("without the sync before the meta page a power loss does destroy the file (control)", async () => {
+test("without the fsync before the meta page, a power loss does corrupt the file (control)", async () => {
   const { disk, durable } = await recordedRun(7);
   const events = disk.events(PATH);
   const random = new Prng(7);
   let destroyed = 0;
   for (let i = 0; i < 200 && destroyed === 0; i++) {
     const commit = 1 + random.integer(durable.length - 1);
-    // Up to the meta page of that commit, which is the last write before the last sync; its pages unsynced.
+    // Keep the events up to that commit's meta page, the last write before the last fsync, and drop the fsync of its
+    // pages.
     const part = events.slice(0, durable[commit]!.events - 1);
     const syncs = part.flatMap((event, at) => (event.kind === "sync" ? [at] : []));
     const image = crashImage(part.toSpliced(syncs.at(-1)!, 1), random);
@@ -124,7 +125,7 @@ test("without the sync before the meta page a power loss does destroy the file (
   assert.ok(destroyed > 0);
 });
 
-test("a creation that a power loss cut short is begun anew, or is whole", async () => {
+test("a database creation that a power loss interrupted is either complete or restarted", async () => {
   const disk = new MemoryDisk({ recording: true });
   await (await BoltBackend.open(options(disk))).close();
   const events = disk.events(PATH);
@@ -133,13 +134,13 @@ test("a creation that a power loss cut short is begun anew, or is whole", async 
     for (let i = 0; i < 20; i++) assert.equal(await recovered(crashImage(events.slice(0, cut), random)), "");
 });
 
-test("a new database is durable when it is open", async () => {
+test("a new database is durable once it has been opened", async () => {
   const disk = new MemoryDisk({ recording: true });
   await BoltBackend.open(options(disk));
   assert.equal(disk.events(PATH).at(-1)?.kind, "sync");
 });
 
-test("a kill during the creation leaves an empty file or a whole database: etcd opens nothing else", async () => {
+test("a kill during creation leaves an empty file or a complete database, the only files that etcd can open", async () => {
   const disk = new MemoryDisk({ recording: true });
   await (await BoltBackend.open(options(disk))).close();
   const events = disk.events(PATH);

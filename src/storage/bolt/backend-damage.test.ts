@@ -1,4 +1,4 @@
-/** Damaged files, and files that are no database. */
+/** Tests opening damaged files, and files that are not databases. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clock, countOf, options, PATH, put } from "../../../test/support/disk-backend.ts";
@@ -27,7 +27,7 @@ async function opened(image: Uint8Array): Promise<unknown> {
   }
 }
 
-/** A database that was closed, and its file. */
+/** Returns a closed, valid database and its file's bytes. */
 async function soundDatabase(): Promise<{ readonly backend: BoltBackend; readonly image: Uint8Array }> {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
@@ -38,7 +38,7 @@ async function soundDatabase(): Promise<{ readonly backend: BoltBackend; readonl
   return { backend, image: disk.contents(PATH) };
 }
 
-test("files that are no database are refused by name and reason", async () => {
+test("a file that is not a database is rejected with its path and a reason", async () => {
   const { backend, image: sound } = await soundDatabase();
   const cases: [string, Uint8Array, RegExp][] = [
     ["text", utf8("this is not a database".repeat(100)), /data\/db: not a bbolt database: meta page 0: magic/],
@@ -56,7 +56,7 @@ test("files that are no database are refused by name and reason", async () => {
   }
 });
 
-test("a database that has lost both meta pages is not taken for one that was never made, however small", async () => {
+test("a database that has lost both meta pages is not mistaken for an uncreated one, however small it is", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 2000, "value ");
@@ -74,11 +74,11 @@ function flipped(bytes: Uint8Array, at: number): Uint8Array {
   return out;
 }
 
-test("a page in two trees is refused: a write to one of them would change the other", async () => {
+test("a page that is in two trees is rejected, because a write to one tree would change the other", async () => {
   const { backend, image: sound } = await soundDatabase();
   const { buckets } = backend.file.state;
   const image = withoutChecksums(Buffer.from(sound));
-  // A bucket is its name, and the number of its root page.
+  // In the root bucket, a bucket's name is followed by the number of its root page.
   const bucket = (name: string, root: Bucket): Buffer =>
     Buffer.concat([utf8(name), new Uint8Array(Uint32Array.of(buckets.get(root)!.root).buffer)]);
   const found = image.indexOf(bucket("meta", Bucket.Meta));
@@ -87,7 +87,7 @@ test("a page in two trees is refused: a write to one of them would change the ot
   assert.match(String(await opened(image)), /^BoltDamagedError: .*page is used twice/);
 });
 
-test("one bad meta page does not matter when the other is newer, and gives the transaction before when it is older", async () => {
+test("a damaged older meta page loses nothing, and a damaged newer one falls back to the previous transaction", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 10, "a");
@@ -108,20 +108,20 @@ test("one bad meta page does not matter when the other is newer, and gives the t
   }
 });
 
-test("damage anywhere gives a typed error or goes unnoticed, but never a crash, a hang or a foreign error", async () => {
+test("damage anywhere gives a typed error or goes unnoticed, but never causes a crash, a hang or an untyped error", async () => {
   const seed = Number(process.env.SEED ?? 11);
   const random = new Prng(seed);
   const { image: sound } = await soundDatabase();
   let refused = 0;
   for (let i = 0; i < fuzzRounds(600); i++) {
-    // Without checksums the structure alone has to be safe to read.
+    // Without checksums, the structural checks alone must make the file safe to read.
     const image = i % 4 === 0 ? sound.slice() : withoutChecksums(sound.slice());
     const words = new Uint32Array(image.buffer);
     const page = 2 + random.integer(image.length / 1024 - 2);
     for (let changes = 1 + random.integer(3); changes > 0; changes--) {
       const at = page * 1024 + random.integer(random.chance(0.5) ? 64 : 1024);
       if (random.chance(0.5)) image[at] = random.integer(256);
-      // A plausible number: page ids, counts and offsets that point somewhere.
+      // Write a small number, which is plausible as a page ID, count or offset.
       else words[at >>> 2] = random.integer(300);
     }
     if (random.chance(0.1))
@@ -140,7 +140,7 @@ test("damage anywhere gives a typed error or goes unnoticed, but never a crash, 
   assert.ok(refused > 100, `${refused}`);
 });
 
-test("a page of a large file that claims more pages than memory has is refused by its place", async () => {
+test("a page that claims more overflow pages than fit in memory is rejected with its location", async () => {
   const file = await new MemoryDisk().open(PATH, "write");
   const pager = new Pager(file, new PageCache({ clock, cacheBytes: 0, pageSize: 4096 }), 2 ** 21);
   const header = new Uint32Array([3, 0, 0, 2 ** 20]);

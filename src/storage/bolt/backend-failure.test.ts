@@ -1,4 +1,4 @@
-/** Failing writes and syncs, and who else is at the file. */
+/** Tests failing writes and fsyncs, and concurrent users of the database file. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clock, countOf, options, PATH, put } from "../../../test/support/disk-backend.ts";
@@ -17,7 +17,7 @@ for (const [operation, nth, code] of [
   ["datasync", 2, "EIO"],
   ["truncate", 1, "EIO"],
 ] as const)
-  test(`a commit whose ${operation} ${nth} fails with ${code} is fatal: told once, never retried, reads go on`, async () => {
+  test(`a commit whose ${operation} ${nth} fails with ${code} is fatal: reported once, never retried, and reads continue`, async () => {
     const disk = new MemoryDisk();
     const told: Error[] = [];
     const backend = await BoltBackend.open(options(disk, { onFatal: (error) => void told.push(error) }));
@@ -42,7 +42,7 @@ for (const [operation, nth, code] of [
     await reopened.close();
   });
 
-test("a backend that failed in the middle of a batch writes nothing of it, though a commit was about to begin", async () => {
+test("a backend that fails in the middle of a batch writes none of it, even if a commit was about to start", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 10, "a");
@@ -69,7 +69,7 @@ test("a second open of the same file is refused with a typed error", async () =>
   await assert.rejects(backend.commit(), BackendClosedError);
 });
 
-test("a copy that a crash left behind is removed at boot", async () => {
+test("a defragmentation copy that a crash left behind is removed at startup", async () => {
   const disk = new MemoryDisk();
   await (await BoltBackend.open(options(disk))).close();
   disk.setContents(`${PATH}.tmp.123`, new Uint8Array(10));
@@ -77,7 +77,7 @@ test("a copy that a crash left behind is removed at boot", async () => {
   assert.deepEqual(await disk.list("data"), ["db"]);
 });
 
-test("writes during a snapshot do not change it, and it opens as a database of its own", async () => {
+test("a snapshot is unaffected by concurrent writes, and opens as a database", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 3000, "a");
@@ -104,7 +104,7 @@ test("writes during a snapshot do not change it, and it opens as a database of i
   await backend.close();
 });
 
-test("a snapshot of a file that was cut meanwhile fails, and does not fill the rest with zeros", async () => {
+test("a snapshot fails if the file is truncated meanwhile, instead of filling the rest with zeros", async () => {
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   const snapshot = await backend.snapshot();
   await snapshot.read();
@@ -114,7 +114,7 @@ test("a snapshot of a file that was cut meanwhile fails, and does not fill the r
   await backend.close();
 });
 
-test("after a defragmentation, errors name the database and not the copy that took its place", async () => {
+test("after a defragmentation, errors contain the database's path and not the temporary one", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 100, "a");

@@ -14,14 +14,14 @@ for (const [operation, nth] of [
   ["write", 1],
   ["write", 2],
 ] as const)
-  test(`a commit that finds no space (${operation} ${nth}) is undone, keeps its writes and succeeds later`, async () => {
+  test(`a commit that runs out of space (${operation} ${nth}) is rolled back, keeps its writes and succeeds later`, async () => {
     const disk = new MemoryDisk();
     const told: boolean[] = [];
     const backend = await BoltBackend.open(options(disk, { onOutOfSpace: (full) => void told.push(full) }));
     put(backend, 0, 500, "a");
     await backend.commit();
     const before = disk.contents(PATH).subarray(0, backend.sizeBytes);
-    // Enough pages that they lie in several runs: holes first.
+    // Free some pages first, so that the next commit's pages fill those gaps and need several writes.
     for (let i = 0; i < 500; i += 3) backend.delete(Bucket.Key, utf8(`k${String(i).padStart(6, "0")}`));
     backend.endBatch();
     await backend.commit();
@@ -49,7 +49,7 @@ for (const [operation, nth] of [
     await again.close();
   });
 
-/** Keys that a start at this moment would find. */
+/** Returns the number of keys that a restart at this moment would find. */
 async function countAtStart(disk: MemoryDisk): Promise<number> {
   const copy = new MemoryDisk();
   copy.setContents(PATH, disk.contents(PATH));
@@ -59,7 +59,7 @@ async function countAtStart(disk: MemoryDisk): Promise<number> {
   return count;
 }
 
-test("a commit that finds no space at any of its writes, those of the meta pages too, loses nothing and succeeds later", async () => {
+test("a commit that runs out of space at any write, including a meta page, loses nothing and succeeds later", async () => {
   let nth = 1;
   for (let isFull = true; isFull; nth++) {
     const disk = new MemoryDisk();
@@ -75,7 +75,7 @@ test("a commit that finds no space at any of its writes, those of the meta pages
     disk.failAt("write", Number.POSITIVE_INFINITY, "ENOSPC");
     assert.equal(backend.fatalError, undefined, `write ${nth}`);
     assert.ok([500, 600].includes(await countAtStart(disk)), `write ${nth}`);
-    // The next one gets farther or not as far, and has other pages in the same places.
+    // Each retry fails at a different write, and puts different pages at the same offsets.
     for (const later of isFull ? [1, 2, 3] : []) {
       put(backend, 100, 200, "x".repeat(later * 100));
       disk.failAt("write", later, "ENOSPC");
@@ -92,13 +92,13 @@ test("a commit that finds no space at any of its writes, those of the meta pages
   assert.ok(nth > 4, "pages, and two meta pages");
 });
 
-test("a commit that would read pages again which found no space is undone too", async () => {
-  // Two of them to a leaf, which leaves memory once it is written.
+test("a commit is also rolled back if it needs to reread pages whose write ran out of space", async () => {
+  // Two such values fill a leaf, which is evicted as soon as it is written.
   const largeValue = (fill: number): Uint8Array => new Uint8Array(66_000).fill(fill);
   const key = (i: number): Uint8Array => utf8(`k${String(i).padStart(4, "0")}`);
   for (const replaced of [30, 31, 32, 33]) {
     const disk = new MemoryDisk();
-    // Each slice is over at once.
+    // With this clock, every time slice expires immediately.
     let nowMs = 0;
     const restless: Clock = {
       now: () => (nowMs += 3),
@@ -112,7 +112,7 @@ test("a commit that would read pages again which found no space is undone too", 
     for (let i = 0; i < 140; i++) backend.put(Bucket.Key, key(i), largeValue(1));
     backend.endBatch();
     await backend.commit();
-    // What is left of the last branch is joined with the leaf before it, which was written a moment ago.
+    // The remainder of the last branch is joined with the preceding leaf, which this commit has just written.
     for (let i = 86 - replaced; i < 86; i++) backend.put(Bucket.Key, key(i), largeValue(2));
     for (let i = 86; i < 139; i++) backend.delete(Bucket.Key, key(i));
     backend.endBatch();
@@ -159,7 +159,7 @@ test("on a full disk a pinned reader has everything written before it, and nothi
 });
 
 for (const pageSize of [1024, 16384])
-  test(`a snapshot on a full disk is a whole database with everything written before it (pages of ${pageSize} bytes)`, async () => {
+  test(`a snapshot on a full disk is a complete database with all earlier writes (pages of ${pageSize} bytes)`, async () => {
     const disk = new MemoryDisk();
     const backend = await BoltBackend.open(options(disk, { pageSize }));
     put(backend, 0, 3000, "a");
@@ -171,7 +171,7 @@ for (const pageSize of [1024, 16384])
     disk.failAt("write", 1, "ENOSPC");
     const snapshot = await backend.snapshot();
     assert.equal(backend.outOfSpace, true);
-    // There is room again while it is read.
+    // The disk gets free space again while the snapshot is being read.
     put(backend, 0, 9000, "c");
     const pieces: Uint8Array[] = [];
     for await (const piece of snapshot) {
@@ -192,7 +192,7 @@ for (const pageSize of [1024, 16384])
     await copy.close();
   });
 
-test("the hash of a database is the same on a full disk as with room for its last writes", async () => {
+test("the hash of a database is the same whether its last writes are committed or buffered on a full disk", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 500, "a");
@@ -209,7 +209,7 @@ test("the hash of a database is the same on a full disk as with room for its las
   await backend.close();
 });
 
-test("a full disk is tried again by itself", async () => {
+test("a commit on a full disk is retried automatically", async () => {
   const disk = new MemoryDisk();
   let space!: () => void;
   const again = new Promise<void>((resolve) => (space = resolve));
@@ -224,7 +224,7 @@ test("a full disk is tried again by itself", async () => {
   await backend.close();
 });
 
-test("a meta page without space does not leave the backend out of space when no write waits that would end that", async () => {
+test("a meta page write that runs out of space does not leave outOfSpace set when there is nothing to retry", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 10, "a");
@@ -241,7 +241,7 @@ test("a meta page without space does not leave the backend out of space when no 
   assert.equal(outOfSpace, false);
 });
 
-test("the pages of a reader that leaves during a commit without space serve the next one", async () => {
+test("pages freed by a reader that is released during an out-of-space commit are used by the retry", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 10_000, "a");

@@ -1,5 +1,6 @@
 /**
- * Lives of a database that end anywhere: in commits, in defragmentations, on a full disk, by a kill or a power loss.
+ * Tests successive runs on one database that stop at any point, by a kill or a power loss: in commits, in
+ * defragmentations, and on a full disk.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,7 +16,7 @@ import { checkBoltFile } from "./checker.ts";
 
 const BATCH = utf8("batch");
 
-/** Keys with the length and the first byte of their values. */
+/** Maps each key to the length and the first byte of its value. */
 type Content = ReadonlyMap<string, string>;
 
 function contentOf(reader: Pick<BackendReader, "scan">): Content {
@@ -34,7 +35,7 @@ class Lives {
   readonly #random: SeededRandom;
   readonly #clock: SimulatedClock;
   #disk: SimulatedDisk;
-  /** What each batch left. */
+  /** The database contents after each batch. */
   readonly #contents: Content[];
   /** The last batch that is known to be durable. */
   #durable: number;
@@ -79,7 +80,7 @@ class Lives {
       const durable = (): void => {
         if (disk === this.#disk) this.#durable = Math.max(this.#durable, batch);
       };
-      // On a full disk they fail, and what they were to write is written later.
+      // On a full disk these calls fail, and their writes are committed later.
       if (random.chance(0.3)) backend.commit().then(durable, () => undefined);
       if (random.chance(0.1)) backend.defragment().catch(() => undefined);
       if (random.chance(0.05)) disk.capacityBytes = disk.usedBytes + random.integer(30_000);
@@ -109,7 +110,7 @@ class Lives {
   }
 }
 
-test("wherever a life ends, the next finds what a batch left, and no durable one is lost", async () => {
+test("wherever a run stops, the next finds the state after some batch, and no durable batch is lost", async () => {
   const first = Number(process.env.SEED ?? 1);
   for (let seed = first; seed < first + Number(process.env.RUNS ?? 4); seed++) await new Lives(seed).run(8);
 });

@@ -1,7 +1,7 @@
 /**
- * The backend against its naive twin: random batches, reads at every stage of a commit, pins, defragmentation,
- * reopening; the checker and the twin must agree each time. The clock makes every slice end at once, so that commits
- * stop wherever they may stop.
+ * Compares the backend with a naive model under random batches, reads at every stage of a commit, pinned readers,
+ * defragmentation and reopening. The file must pass the checker and match the model each time. The clock makes every
+ * time slice expire immediately, so that commits pause wherever they can.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,7 +18,7 @@ import type { BackendOptions } from "./backend-options.ts";
 import { checkBoltFile } from "./checker.ts";
 import type { BoltPinnedReader } from "./pinned-reader.ts";
 
-/** Time moves with each look at it. */
+/** A clock that advances each time it is read. */
 class RestlessClock implements Clock {
   #now = 0;
   now(): number {
@@ -242,6 +242,6 @@ async function run(seed: number, steps: number): Promise<void> {
 
 const seeds = process.env.SEED === undefined ? [1, 2, 3, 4, 5, 6] : [Number(process.env.SEED)];
 for (const seed of seeds)
-  test(`BoltBackend equals its twin through random batches, commits, pins, defragmentations and reopens (SEED=${seed})`, async () => {
+  test(`BoltBackend matches a naive model through random batches, commits, pins, defragmentations and reopens (SEED=${seed})`, async () => {
     await run(seed, Number(process.env.STEPS ?? 700));
   });

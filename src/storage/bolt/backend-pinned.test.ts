@@ -6,7 +6,7 @@ import { concatBytes } from "../../base/bytes.ts";
 import { yieldTurn } from "../../io/clock.ts";
 import { BoltBackend } from "./backend.ts";
 
-test("a backup that stands still keeps its own pages and no others: the file does not grow by all that is written", async () => {
+test("a stalled backup retains only its own pages, so the file does not grow with every write", async () => {
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   put(backend, 0, 2000, "a");
   const before = dump(backend);
@@ -26,7 +26,7 @@ test("a backup that stands still keeps its own pages and no others: the file doe
   await Promise.all([copy.close(), backend.close()]);
 });
 
-test("a reader that is released twice takes nothing from another of the same transaction", async () => {
+test("releasing a reader twice does not affect another reader of the same transaction", async () => {
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   const [first, second] = [await backend.pin(), await backend.pin()];
   first.release();
@@ -37,7 +37,7 @@ test("a reader that is released twice takes nothing from another of the same tra
 });
 
 for (const way of ["pin", "pinWithBuffers"] as const)
-  test(`${way}() during a commit gives a reader with the writes of that commit, also after its end`, async () => {
+  test(`${way}() during a commit returns a reader that sees that commit's writes, also after the commit finishes`, async () => {
     const backend = await BoltBackend.open(options(new MemoryDisk()));
     put(backend, 0, 20, "a");
     const before = dump(backend);

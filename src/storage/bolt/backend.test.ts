@@ -28,7 +28,7 @@ function options(extra: Partial<BackendOptions> = {}): BackendOptions {
   };
 }
 
-test("a fresh backend is small, keeps what it committed and shows it after a reopen", async () => {
+test("a new backend is small, and its committed data survives a reopen", async () => {
   const opts = options();
   const backend = await BoltBackend.open(opts);
   assert.ok(backend.sizeBytes < 50_000, `${backend.sizeBytes}`);
@@ -49,7 +49,7 @@ test("a fresh backend is small, keeps what it committed and shows it after a reo
   await again.close();
 });
 
-test("views stay what they were for the whole turn, though the cache is far too small for them", async () => {
+test("views stay valid for the whole event-loop iteration, even if the cache is far too small for them", async () => {
   const backend = await BoltBackend.open(options({ cacheBytes: 0, pageSize: 1024 }));
   for (let i = 0; i < 5000; i++) {
     const size = i % 100 === 0 ? 5000 : 100;
@@ -78,7 +78,7 @@ test("views stay what they were for the whole turn, though the cache is far too 
   await backend.close();
 });
 
-test("a batch is durable as a whole or not at all, also when commits begin by themselves", async () => {
+test("a batch is durable as a whole or not at all, also when commits start automatically", async () => {
   const opts = options({ batchLimit: 7, batchIntervalMs: 1 });
   const backend = await BoltBackend.open(opts);
   for (let batch = 0; backend.commits < 12; batch++) {
@@ -122,7 +122,7 @@ test("dbSize grows with puts, and a defragmentation after deletions shrinks it",
   await backend.close();
 });
 
-test("a defragmentation leaves little free among values of a megabyte", async () => {
+test("a defragmentation of 1 MB values leaves little free space", async () => {
   const backend = await BoltBackend.open(options());
   for (let i = 0; i < 30; i++) {
     backend.put(
@@ -138,7 +138,7 @@ test("a defragmentation leaves little free among values of a megabyte", async ()
   await backend.close();
 });
 
-test("a pinned reader goes on reading the file that a defragmentation replaced", async () => {
+test("a pinned reader keeps reading the file that a defragmentation replaced", async () => {
   const opts = options();
   const backend = await BoltBackend.open(opts);
   for (let i = 0; i < 500; i++) backend.put(Bucket.Key, utf8(`k${i}`), utf8("old"));
@@ -163,7 +163,7 @@ test("a pinned reader goes on reading the file that a defragmentation replaced",
 });
 
 for (const valueBytes of [300, 5000])
-  test(`what is only written (values of ${valueBytes} bytes) takes a small part of the cache, and what was read stays in it`, async () => {
+  test(`write-only data (values of ${valueBytes} bytes) takes a small part of the cache, and does not evict pages that were read`, async () => {
     const backend = await BoltBackend.open(options({ cacheBytes: 32 << 20 }));
     const { pager } = backend.file;
     const key = (i: number): Uint8Array => utf8(`k${String(i).padStart(8, "0")}`);
@@ -184,12 +184,12 @@ for (const valueBytes of [300, 5000])
     assert.ok(pager.cache.usedBytes < 8 << 20, `${pager.cache.usedBytes}`);
     const before = pager.pagesRead;
     for (let i = 0; i < read; i++) backend.get(Bucket.Key, key(i));
-    // The next commit wrote the last page and its parents again.
+    // A few reads are expected, because the next commit rewrote the last leaf and its parents.
     assert.ok(pager.pagesRead - before <= 10, `${pager.pagesRead - before} pages were read again`);
     await backend.close();
   });
 
-test("old revisions that are deleted while a reader holds them wait in few runs, for all are given free in one turn", async () => {
+test("pages of deleted revisions that a reader retains are coalesced into few ranges, so that freeing them is quick", async () => {
   const backend = await BoltBackend.open(options({ pageSize: 1024 }));
   const key = (i: number): Uint8Array => utf8(`k${String(i).padStart(6, "0")}`);
   for (let i = 0; i < 5000; i++) backend.put(Bucket.Key, key(i), new Uint8Array(200));
@@ -209,10 +209,10 @@ test("old revisions that are deleted while a reader holds them wait in few runs,
   await backend.close();
 });
 
-test("no turn of a commit works on more than a thousand of the keys that were appended at once", async () => {
+test("a commit processes at most a thousand bulk-appended keys per event-loop iteration", async () => {
   let worked = 0;
   let most = 0;
-  // Each slice is over at once.
+  // With this clock, every time slice expires immediately.
   let nowMs = 0;
   class RestlessClock extends NodeClock {
     override now(): number {
@@ -226,7 +226,7 @@ test("no turn of a commit works on more than a thousand of the keys that were ap
     }
   }
   const backend = await BoltBackend.open(options({ clock: new RestlessClock() }));
-  // Into an empty tree, then behind a leaf that is full.
+  // Append to an empty tree first, and then after a full leaf.
   for (const first of [0, 20_000]) {
     const keys = Array.from({ length: 20_000 }, (_, i) => utf8(`k${String(first + i).padStart(8, "0")}`));
     const { entries, bytes } = lazyEntries(keys.map((key, i) => [key, keys[i + 1] ?? new Uint8Array(100_000)]));

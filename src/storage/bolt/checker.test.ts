@@ -1,4 +1,6 @@
-/** The other tests of the engine trust the checker's silence. Here it has to find what was planted. */
+/**
+ * The other storage tests rely on the checker reporting no problems. These tests verify that it finds planted damage.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checked, clock, options, PATH, put } from "../../../test/support/disk-backend.ts";
@@ -13,7 +15,7 @@ import { FreePages } from "./freelist/free-pages.ts";
 
 const PAGE_BYTES = 1024;
 
-/** A file to be damaged, with one tree of three levels. */
+/** A database image to corrupt, with one three-level tree. */
 class Image {
   bytes: Uint8Array;
   readonly meta: Meta;
@@ -49,7 +51,7 @@ class Image {
     return page;
   }
 
-  /** The page of the tree to which these children lead. */
+  /** Returns the page that is reached by following these child indexes from the tree's root. */
   below(...path: number[]): NodePage {
     const buckets = this.page(this.meta.root);
     const values = Array.from({ length: buckets.count }, (_, i) => decodeBucketValue(buckets.value(i), Infinity));
@@ -65,7 +67,7 @@ class Image {
     page.words[page.at / 4 + 2] = flagsAndCount(page.isLeaf ? PageFlag.Leaf : PageFlag.Branch, count);
   }
 
-  /** Stores a freelist of these pages in the first unused one. */
+  /** Writes a freelist of these pages into the first unused page. */
   setFreelist(pages: readonly number[]): void {
     const freelist = this.unused[0]!;
     const words = wordsOf(this.bytes).subarray((freelist * PAGE_BYTES) / 4);
@@ -85,7 +87,7 @@ class Image {
 
 const lastKey = (page: NodePage): Uint8Array => page.key(page.count - 1);
 
-/** The words of a sound freelist, from its header on. */
+/** Writes a valid freelist and returns its words, starting at the page header. */
 function freelistHead(image: Image): Uint32Array {
   image.setFreelist(image.unused.slice(1));
   return wordsOf(image.bytes).subarray((image.unused[0]! * PAGE_BYTES) / 4);
@@ -112,14 +114,14 @@ const DAMAGES: [problem: RegExp, plant: (image: Image) => unknown][] = [
   [/holds page 1, which is out of bounds/, (image) => image.setFreelist([...image.unused.slice(1), 1])],
 ];
 
-test("a sound file has no problems, also with a stored freelist", async () => {
+test("the checker finds no problems in a valid file, with or without a stored freelist", async () => {
   const image = await Image.create();
   assert.equal(await image.problems(image.unused), "");
   image.setFreelist(image.unused.slice(1));
   assert.equal(await image.problems(), "");
 });
 
-test("each kind of damage is named", async () => {
+test("the checker reports each kind of damage", async () => {
   const { bytes, unused } = await Image.create();
   for (const [problem, plant] of DAMAGES) {
     const image = new Image(bytes.slice(), unused);
@@ -128,14 +130,14 @@ test("each kind of damage is named", async () => {
   }
 });
 
-test("pages that the map in memory has lost, or would give out a second time, are named", async () => {
+test("the checker reports pages that the in-memory free list has leaked or would allocate twice", async () => {
   const image = await Image.create();
   const { unused, meta } = image;
   assert.equal(await image.problems(unused.slice(1)), `page ${unused[0]} is lost: neither in use nor free in memory`);
   assert.equal(await image.problems([...unused, meta.root]), `page ${meta.root} is in use, and free in memory`);
 });
 
-test("the pages of a stored freelist are in use when its file is opened, and not lost by the first commit", async () => {
+test("a stored freelist's own pages count as used when the file is opened, and the first commit does not leak them", async () => {
   const image = await Image.create();
   const [freelist, ...listed] = image.unused;
   image.setFreelist(listed);

@@ -1,6 +1,6 @@
 /**
- * Damage to one of the two meta pages: costs at most the newest transaction, never the tree, and nothing where it was
- * asked to.
+ * Tests damage to one of the two meta pages. It loses at most the newest transaction, never the tree, and nothing after
+ * a commit with `bothMetaPages`.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -36,7 +36,7 @@ function dump(backend: BoltBackend): string {
   return out.join();
 }
 
-/** With one bit of a meta page turned over; the file is sound but for that. */
+/** Returns a copy of the image with one bit of a meta page flipped. */
 function damaged(image: Uint8Array, slot: number, random: Prng): Uint8Array {
   const out = image.slice();
   const at = slot * PAGE_BYTES + 16 + random.integer(64);
@@ -66,7 +66,7 @@ function change(backend: BoltBackend, random: Prng, text: string): void {
   backend.endBatch();
 }
 
-test("after a power loss at any moment and damage to either meta page the file holds a whole transaction, at most one behind", async (t) => {
+test("after a power loss at any moment and damage to either meta page, the file loses at most one transaction", async (t) => {
   t.diagnostic(`SEED=${SEED}`);
   const random = new Prng(SEED);
   const disk = new MemoryDisk({ recording: true });
@@ -99,7 +99,7 @@ test("after a power loss at any moment and damage to either meta page the file h
   assert.ok(behind > 50, "the older meta page counted now and then");
 });
 
-test("a commit to both meta pages is there whichever of them is damaged, also when nothing new is to be written", async () => {
+test("a commit with bothMetaPages survives damage to either meta page, even if it had nothing new to write", async () => {
   const random = new Prng(SEED);
   for (const later of [true, false]) {
     const disk = new MemoryDisk();
@@ -119,7 +119,7 @@ test("a commit to both meta pages is there whichever of them is damaged, also wh
   }
 });
 
-test("who asks for both meta pages has them, though others wait for the same commit", async () => {
+test("bothMetaPages is honoured when other callers wait for the same commit", async () => {
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   change(backend, new Prng(SEED), "a.");
   await Promise.all([backend.commit({ bothMetaPages: true }), backend.commit()]);
@@ -127,7 +127,7 @@ test("who asks for both meta pages has them, though others wait for the same com
   await backend.close();
 });
 
-test("no meta page of a defragmented file names a part of the copy", async () => {
+test("neither meta page of a defragmented file points to an incomplete copy", async () => {
   const random = new Prng(SEED);
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
@@ -142,7 +142,7 @@ test("no meta page of a defragmented file names a part of the copy", async () =>
   for (const slot of [0, 1]) assert.equal(await contentOf(damaged(image, slot, random)), expected);
 });
 
-test("a damaged meta page is told with its place, and mended by the next commit", async () => {
+test("a damaged meta page is reported with its offset, and repaired by the next commit", async () => {
   const random = new Prng(SEED);
   const disk = new MemoryDisk();
   const first = await BoltBackend.open(options(disk));
@@ -160,7 +160,7 @@ test("a damaged meta page is told with its place, and mended by the next commit"
   for (const each of [0, 1]) assert.ok(decodeMeta(image.subarray(each * PAGE_BYTES)).ok);
 });
 
-test("a damaged meta page is mended also where nothing is written: the other one may be damaged next", async () => {
+test("a damaged meta page is repaired even without writes, since the other one may be damaged next", async () => {
   const disk = new MemoryDisk();
   await (await BoltBackend.open(options(disk))).close();
   disk.setContents(PATH, damaged(disk.contents(PATH), 0, new Prng(SEED)));
@@ -168,7 +168,7 @@ test("a damaged meta page is mended also where nothing is written: the other one
   assert.ok(decodeMeta(disk.contents(PATH)).ok);
 });
 
-test("a second meta page that tells of another page size does not count, though it is newer", async () => {
+test("a second meta page with a different page size is ignored, even if it is newer", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   change(backend, new Prng(1), "kept.");

@@ -1,4 +1,4 @@
-/** The lock of a reader, on real files. */
+/** Tests the file lock of OfflineBolt, on real files. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -21,7 +21,7 @@ async function emptyDatabase(fileSystem: FileSystem, path: string): Promise<File
   return file;
 }
 
-test("readers share their lock, as NFS grants no other on a file opened for reading, and keep a writer out", async (t) => {
+test("offline readers take a shared lock, the only kind that NFS grants on a read-only file, and exclude a writer", async (t) => {
   if (spawnSync("flock", ["--version"]).error !== undefined) return t.skip("no flock here");
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-offline-"));
   t.after(() => rmSync(folder, { recursive: true }));
@@ -35,7 +35,7 @@ test("readers share their lock, as NFS grants no other on a file opened for read
   await writer.close();
 });
 
-test("without flock(1), a file on a read-only mount is read, unless a writer has it", async (t) => {
+test("without flock(1), a file on a read-only mount can be read unless a writer has locked it", async (t) => {
   const disk = smallFileSystem(1);
   if (typeof disk === "string") return t.skip(disk);
   t.after(disk.remove);

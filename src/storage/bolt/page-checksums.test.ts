@@ -1,4 +1,6 @@
-/** Checksums of pages: what they find, on each way of reading, and what they must never call damage. */
+/**
+ * Tests page checksums: the corruption that they detect on each read path, and what they must never report as damage.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checked, countOf, dump, NO_KEY, options, PATH, put } from "../../../test/support/disk-backend.ts";
@@ -17,7 +19,7 @@ const PAGE_BYTES = 1024;
 const KEY = utf8("k000700");
 const MARK = "the marked value";
 
-/** Short values, long ones, and a bucket with pages of its own beside the inline ones. */
+/** Returns a disk whose database has short and long values, inline buckets, and a bucket with its own pages. */
 async function filled(marked = MARK): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
@@ -69,7 +71,7 @@ const READS: Record<string, (backend: BoltBackend) => unknown> = {
 
 for (const [kind, value] of Object.entries({ short: MARK, long: "x".repeat(9000) + MARK }))
   for (const [name, read] of Object.entries(READS))
-    test(`${name} refuses a ${kind} value that changed on the disk, and the damage is reported once`, async () => {
+    test(`${name} rejects a ${kind} value that changed on the disk, and the damage is reported once`, async () => {
       const disk = await filled(value);
       const reported: unknown[] = [];
       const backend = await BoltBackend.open(options(disk, { onDamage: (error) => reported.push(error) }));
@@ -83,7 +85,7 @@ for (const [kind, value] of Object.entries({ short: MARK, long: "x".repeat(9000)
     });
 
 for (const [name, read] of Object.entries(READS))
-  test(`${name} takes the second read when the first was wrong, and nothing is damaged`, async (t) => {
+  test(`${name} uses the second read if the first was corrupt, and reports no damage`, async (t) => {
     const disk = await filled();
     const backend = await BoltBackend.open(options(disk));
     const at = Buffer.from(disk.contents(PATH)).indexOf(MARK);
@@ -105,7 +107,7 @@ for (const [name, read] of Object.entries(READS))
     await (await BoltBackend.open(options(disk))).close();
   });
 
-test("a flipped bit anywhere in a file is refused, or changes nothing that is read", async () => {
+test("a flipped bit anywhere in a file is either detected or changes nothing that is read", async () => {
   const seed = Number(process.env.SEED ?? 5);
   const random = new Prng(seed);
   const disk = await filled();
@@ -128,7 +130,7 @@ test("a flipped bit anywhere in a file is refused, or changes nothing that is re
   assert.ok(refused > 120, `${refused}`);
 });
 
-test("each lost write of a commit is found, although the page that stays is intact in itself", async () => {
+test("each lost write of a commit is detected, although the stale page is valid in itself", async () => {
   const disk = await filled();
   const backend = await BoltBackend.open(options(disk));
   let before = disk.contents(PATH);
@@ -152,7 +154,7 @@ test("each lost write of a commit is found, although the page that stays is inta
   assert.ok(reasons.length >= 3 && reasons.some((reason) => reason.endsWith("a write was lost")), reasons.join("\n"));
 });
 
-test("a leaf that is full to its last byte takes no further page, and is covered to that byte", async () => {
+test("a leaf that is full to its last byte needs no extra page, and its checksum covers that byte", async () => {
   for (let spare = 0; spare <= 5; spare++) {
     const disk = new MemoryDisk();
     const backend = await BoltBackend.open(options(disk));
@@ -170,7 +172,7 @@ test("a leaf that is full to its last byte takes no further page, and is covered
   }
 });
 
-test("a file that another program changed is not covered, takes writes, and is covered by a defragmentation", async () => {
+test("a file that another program changed has no checksums, accepts writes, and gets checksums from a defragmentation", async () => {
   const image = withoutChecksums((await filled()).contents(PATH).slice());
   image.set(utf8("T"), Buffer.from(image).indexOf(MARK));
   const disk = diskWith(image);
@@ -215,7 +217,7 @@ const SEAL_DAMAGE: Record<string, SealDamage> = {
   "garbage beside an invalid page": both(garbling, (image, seal) => image.fill(0, seal - META_BYTES, seal)),
 };
 
-/** A copy with the damage in the seal of its newest meta page. */
+/** Returns a copy of the image in which the newest meta page's seal (its record of the root checksum) is damaged. */
 function withSealDamage(image: Uint8Array, damage: SealDamage): Uint8Array {
   const copy = image.slice();
   const newest = (salvageOf(image).metas[0]!.txid % 2) * PAGE_BYTES;
@@ -232,7 +234,7 @@ function salvageOf(image: Uint8Array): SalvageReader {
   return new SalvageReader({ path: PATH, readSync }, image.length);
 }
 
-test("a damaged seal costs no transaction, turns no verification off, and is written anew", async () => {
+test("a damaged meta page seal loses no transaction, does not disable verification, and is rewritten", async () => {
   const intact = (await filled()).contents(PATH).slice();
   const [newest] = salvageOf(intact).metas;
   for (const [name, damage] of Object.entries(SEAL_DAMAGE)) {
@@ -257,7 +259,7 @@ test("a damaged seal costs no transaction, turns no verification off, and is wri
   }
 });
 
-test("a damaged seal is not taken for bbolt's zeros when the root page has lost its checksum too", async () => {
+test("a damaged seal is not mistaken for bbolt's zeros when the root page has lost its checksum too", async () => {
   const intact = (await filled()).contents(PATH).slice();
   const end = (salvageOf(intact).metas[0]!.root + 1) * PAGE_BYTES;
   for (const at of [0, 4, 8]) {
@@ -266,7 +268,7 @@ test("a damaged seal is not taken for bbolt's zeros when the root page has lost 
   }
 });
 
-test("stray bits in the place of the seal do not stop a file that is not covered, whoever wrote its root", async () => {
+test("stray bits in place of the seal do not prevent opening a file without checksums, whichever program wrote its root", async () => {
   const foreign = withoutChecksums((await filled()).contents(PATH).slice());
   const end = (salvageOf(foreign).metas[0]!.root + 1) * PAGE_BYTES;
   const disk = diskWith(foreign.fill(0, end - 4, end).slice());
@@ -281,7 +283,7 @@ test("stray bits in the place of the seal do not stop a file that is not covered
     }
 });
 
-test("snapshots, scrubs and abandoned walks beside commits that reuse pages find no damage", async () => {
+test("snapshots, scrubs and abandoned walks report no damage while concurrent commits reuse pages", async () => {
   const disk = await filled();
   const backend = await BoltBackend.open(options(disk, { cacheBytes: 0 }));
   const random = new Prng(3);
@@ -309,7 +311,7 @@ test("snapshots, scrubs and abandoned walks beside commits that reuse pages find
   await backend.close();
 });
 
-test("a scrub finds that both meta pages are gone", async () => {
+test("a scrub detects that both meta pages are invalid", async () => {
   const backend = await BoltBackend.open(options(await filled()));
   await backend.file.file.writev([new Uint8Array(PAGE_BYTES)], 0);
   await scrub(backend);

@@ -42,7 +42,7 @@ async function onDisk<T>(
   );
 }
 
-/** All that have their name are whole. */
+/** Returns the newest saved snapshot, and asserts that every file with a final name is complete. */
 async function newestSaved(disk: SimulatedDisk): Promise<Snapshot | undefined> {
   let newest: Snapshot | undefined;
   for (const name of await disk.list(DIRECTORY)) {
@@ -60,7 +60,7 @@ async function* chunksOf(sizes: readonly number[], failAt = -1): AsyncGenerator<
 }
 
 describe("Snapshotter", () => {
-  it("syncs a large received database as it comes: its sender gives up when the end takes a minute", async () => {
+  it("syncs a large received database incrementally, since the sender times out if the last fsync takes a minute", async () => {
     let unsynced = 0;
     let most = 0;
     const file = {
@@ -88,7 +88,7 @@ describe("Snapshotter", () => {
     assert.ok(most <= 64 << 20, `${most} bytes at once`);
   });
 
-  it("keeps no database of which an early sync has failed: the system tells that only once", async () => {
+  it("discards a received database if an intermediate fsync failed, which the OS reports only once", async () => {
     const chunk = new Uint8Array(20 << 20);
     for (const count of [2, 3]) {
       const errors = [new FileError("datasync", "tmp0", "EIO")];
@@ -108,7 +108,7 @@ describe("Snapshotter", () => {
     }
   });
 
-  it("tells the first failure of a disk, not those of cleaning up behind it", () =>
+  it("reports the first disk error, not later errors from the cleanup", () =>
     onDisk(async (disk, snapshotter) => {
       disk.inject({ operations: ["write"], code: "EIO" });
       disk.inject({ operations: ["close", "remove"], times: 2, code: "EROFS" });
@@ -135,7 +135,7 @@ describe("Snapshotter", () => {
     });
   });
 
-  it("keeps a received database whole or not at all", async () => {
+  it("saves a received database completely or not at all", async () => {
     await onDisk(async (disk, snapshotter) => {
       const sizes = [10, 3_000_000, 0, 1, 70_000];
       assert.equal(await snapshotter.saveDatabase(300, chunksOf(sizes)), 3_070_011);
@@ -161,7 +161,7 @@ describe("Snapshotter", () => {
     });
   });
 
-  it("has a saved snapshot after power loss, or the one before", async () => {
+  it("keeps either the saved snapshot or the previous one after a power loss", async () => {
     for (let operations = 1; ; operations++) {
       const clock = new SimulatedClock();
       const disk = new SimulatedDisk({ clock, random: new SeededRandom(operations) });
@@ -185,7 +185,7 @@ describe("Snapshotter", () => {
 });
 
 describe("a .snap file", () => {
-  it("of real etcd is read, and encodes to the same bytes again", () => {
+  it("from real etcd is decoded, and encodes to the same bytes again", () => {
     const golden = join(root(), "test/golden/wal");
     const { snapFile, memberId } = JSON.parse(readFileSync(join(golden, "facts.json"), "utf8")) as {
       snapFile: string;
@@ -200,13 +200,13 @@ describe("a .snap file", () => {
     assert.ok(bytes.equals(encodeSnapshotFile(read, crc32c)));
   });
 
-  it("with a changed byte is not read", () => {
+  it("with a changed byte is rejected", () => {
     const bytes = Buffer.from(encodeSnapshotFile(snapshot(7), crc32c));
     bytes.write("8", bytes.indexOf("7}"));
     assert.equal(decodeSnapshotFile(bytes, crc32c), undefined);
   });
 
-  it("has a name of 16 digits each; a database has one number", () => {
+  it("is named by two 16-digit numbers, and a received database by one", () => {
     assert.equal(snapshotFileName(2, 0x2a), "0000000000000002-000000000000002a.snap");
     for (const name of [
       "db",

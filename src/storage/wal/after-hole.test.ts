@@ -1,4 +1,4 @@
-/** Zeros in the last segment are damage when a later write proves that they were synced, and only then. */
+/** Zeros in the last segment count as damage if and only if a later write proves that those bytes were synced. */
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -41,7 +41,7 @@ async function lastSegment(disk: SimulatedDisk) {
   return { path, bytes: Buffer.from(disk.contents(path)) };
 }
 
-/** One write for each entry, and a restart before the last five. */
+/** Writes a WAL with one write per entry, and a restart before the last five entries. */
 async function written(options: WalOptions, count = 40) {
   let wal = await Wal.create(options, METADATA);
   for (let index = 1; index <= count; index++) {
@@ -55,7 +55,7 @@ async function written(options: WalOptions, count = 40) {
   return lastSegment(options.fileSystem as SimulatedDisk);
 }
 
-/** `bytesNow` gives the file's content at each read. */
+/** Reads a mock segment. `bytesNow` returns the file's contents at each read. */
 function read(bytesNow: () => Buffer) {
   const file = {
     size: async () => bytesNow().length,
@@ -88,7 +88,7 @@ for (const [name, count, firstPage] of [
         assert.equal((await readZeroed(bytes, at, at + size)).problem?.kind, "damaged", `${size} bytes at ${at}`);
   });
 
-simulated("zeros from the start of a frame on are damage, though they look like the end of the log", async (s) => {
+simulated("zeros from the start of a frame are damage, although they look like the end of the WAL", async (s) => {
   const { bytes } = await written(optionsOf(s, SEGMENT));
   const { offset } = await readZeroed(bytes, 10 * PAGE, 11 * PAGE);
   const { problem } = await readZeroed(bytes, offset, 11 * PAGE);
@@ -112,7 +112,7 @@ simulated("every reader reports the same damage, and none changes the file", asy
   assert.deepEqual([salvaged.tailAfter(ALL)?.endsLog, salvaged.lastIndex], [false, 40]);
 });
 
-simulated("a log without marks, as etcd's or one without syncs, is cut at a hole with a warning", async (s) => {
+simulated("a WAL without sync marks (etcd's, or unsynced) is truncated at a hole with a warning", async (s) => {
   const warnings: unknown[][] = [];
   const log: Logger = { ...SILENT_LOGGER, warn: (text, fields) => warnings.push([text, Number(fields?.records) > 10]) };
   const options = { ...optionsOf(s, SEGMENT), noSync: true, log };
@@ -128,27 +128,30 @@ simulated("a log without marks, as etcd's or one without syncs, is cut at a hole
   for (const warning of warnings) assert.match(warning.join(), /^dropping intact WAL records.*true$/);
 });
 
-simulated("a log in a value is no proof: neither a copy of this one, nor marks for the right offsets", async (s) => {
-  const options = optionsOf(s, SEGMENT);
-  const { bytes } = await written(options, 10);
-  const { offset: end, markKey } = await read(() => bytes);
-  const withValue = (value: Uint8Array) => {
-    // The hole takes the head of the entry, so its value is searched.
-    const file = Buffer.from(bytes);
-    file.set(value, end + PAGE);
-    return read(() => file);
-  };
-  const mark = (key: number) => {
-    const encoder = new RecordEncoder(crc32c, 1);
-    encoder.syncMark(encodeSyncMark({ offset: end + PAGE, key }));
-    return encoder.take(undefined).parts[0]!;
-  };
-  for (const value of [bytes.subarray(0, end), mark(0), mark(markKey + 1)])
-    assert.equal((await withValue(value)).problem, undefined);
-  assert.equal((await withValue(mark(markKey))).problem?.kind, "damaged");
-});
+simulated(
+  "sync marks inside a value prove nothing, even if copied from this WAL or with correct offsets",
+  async (s) => {
+    const options = optionsOf(s, SEGMENT);
+    const { bytes } = await written(options, 10);
+    const { offset: end, markKey } = await read(() => bytes);
+    const withValue = (value: Uint8Array) => {
+      // The hole covers the entry's header, so the scan for sync marks runs through its value.
+      const file = Buffer.from(bytes);
+      file.set(value, end + PAGE);
+      return read(() => file);
+    };
+    const mark = (key: number) => {
+      const encoder = new RecordEncoder(crc32c, 1);
+      encoder.syncMark(encodeSyncMark({ offset: end + PAGE, key }));
+      return encoder.take(undefined).parts[0]!;
+    };
+    for (const value of [bytes.subarray(0, end), mark(0), mark(markKey + 1)])
+      assert.equal((await withValue(value)).problem, undefined);
+    assert.equal((await withValue(mark(markKey))).problem?.kind, "damaged");
+  },
+);
 
-simulated("records that a running member appends during the read are no damage", async (s) => {
+simulated("records that a running member appends during the read are not reported as damage", async (s) => {
   const { bytes } = await written(optionsOf(s, SEGMENT));
   const earlier = Buffer.from(bytes).fill(0, 10 * PAGE);
   let reads = 0;

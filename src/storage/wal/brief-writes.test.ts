@@ -28,7 +28,7 @@ function brief(): { writes: BriefWrites; pass(ms: number, events: number): void 
 }
 
 describe("BriefWrites", () => {
-  it("expects a brief write of a quick disk when the next write is all that the loop has heard of", () => {
+  it("expects a fast write on a fast disk when the next write is the only I/O event since the last", () => {
     const { writes, pass } = brief();
     assert.equal(writes.expectsBrief(), false);
     writes.ended(0.2, true);
@@ -38,21 +38,21 @@ describe("BriefWrites", () => {
     assert.equal(writes.expectsBrief(), false, "somebody else is there");
   });
 
-  it("counts the event by which another thread's write ends with that write", () => {
+  it("attributes the completion event of a thread-pool write to that write", () => {
     const { writes, pass } = brief();
     writes.ended(0.2, false);
     pass(0.3, 2);
     assert.equal(writes.expectsBrief(), true);
   });
 
-  it("leaves to the threads the writes of a client that takes its time", () => {
+  it("uses the thread pool for a client that pauses between writes", () => {
     const { writes, pass } = brief();
     writes.ended(0.2, true);
     pass(5, 1);
     assert.equal(writes.expectsBrief(), false);
   });
 
-  it("does not trust a disk that was slow until it has been quick for a while", () => {
+  it("does not trust a slow disk until it has been fast for a while", () => {
     const { writes } = brief();
     for (let i = 0; i < 50; i++) writes.ended(0.2, true);
     assert.equal(writes.expectsBrief(), true);
@@ -63,7 +63,7 @@ describe("BriefWrites", () => {
   });
 });
 
-/** A log on a disk that is quick, after so many writes that it knows. */
+/** Returns a WAL on a fast disk, after enough writes for it to have measured that. */
 async function quickLog(seed: number): Promise<Simulation & { readonly wal: Wal; readonly last: number }> {
   const s = await simulation(seed, 0.2);
   const { clock } = s;
@@ -73,7 +73,7 @@ async function quickLog(seed: number): Promise<Simulation & { readonly wal: Wal;
   return { ...s, wal, last };
 }
 
-describe("a log that may hold the loop", () => {
+describe("a WAL with mayHoldLoop", () => {
   it("has made a single entry durable when append returns", async () => {
     const { clock, disk, wal, last } = await quickLog(1);
     for (let i = last + 1; i <= last + 10; i++) assert.equal(wal.append(undefined, [entry(i)], true), undefined);
@@ -81,7 +81,7 @@ describe("a log that may hold the loop", () => {
     assert.equal((await clock.runUntil(contentsOf(after))).entries.length, last + 10);
   });
 
-  it("leaves several entries, and all without leave to hold the loop, to another thread", async () => {
+  it("uses the thread pool for several entries, and for any append without mayHoldLoop", async () => {
     const { clock, disk, wal, last } = await quickLog(2);
     const before = disk.operations;
     const save = wal.append(undefined, [entry(last + 1), entry(last + 2)], true)!;
@@ -92,7 +92,7 @@ describe("a log that may hold the loop", () => {
     await clock.runUntil(next);
   });
 
-  it("writes nothing while it is held", async () => {
+  it("writes nothing while it is paused by hold()", async () => {
     const { clock, disk, wal, last } = await quickLog(8);
     const before = disk.operations;
     wal.hold(true);
@@ -102,7 +102,7 @@ describe("a log that may hold the loop", () => {
     await clock.runUntil(save!);
   });
 
-  it("leaves a large entry to another thread", async () => {
+  it("uses the thread pool for a large entry", async () => {
     const { clock, wal, last } = await quickLog(6);
     assert.equal(wal.append(undefined, [entry(last + 1, 1, 4096)], true), undefined);
     const save = wal.append(undefined, [entry(last + 2, 1, 16_384)], true);
@@ -110,7 +110,7 @@ describe("a log that may hold the loop", () => {
     await clock.runUntil(save);
   });
 
-  it("loses nothing where one segment ends and the next begins, though a commit index waited there for company", async () => {
+  it("loses nothing at a segment rotation while a commit-only hard state is still buffered", async () => {
     const { clock, disk, wal, last } = await quickLog(5);
     await clock.runUntil(wal.save({ term: 1, vote: 1n, commit: 0 }, []));
     let onLoop = 0;
@@ -128,7 +128,7 @@ describe("a log that may hold the loop", () => {
   });
 
   for (const operation of ["write", "datasync"] as const)
-    it(`stops for good after a failed ${operation}`, async () => {
+    it(`stops permanently after a failed ${operation}`, async () => {
       const { clock, disk, wal, last } = await quickLog(3);
       disk.inject({ operations: [operation], path: ".wal", code: "EIO" });
       const before = disk.operations;
@@ -140,7 +140,7 @@ describe("a log that may hold the loop", () => {
       await clock.runUntil(wal.close());
     });
 
-  it("waits for room, off the loop, when the disk says that it is full", async () => {
+  it("waits asynchronously for free space when the disk is full", async () => {
     const { clock, disk, wal, last } = await quickLog(4);
     disk.inject({ operations: ["write"], path: ".wal", code: "ENOSPC", times: 2 });
     const save = wal.append(undefined, [entry(last + 1)], true)!;

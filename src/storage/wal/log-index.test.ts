@@ -6,14 +6,14 @@ import { LogIndex, type RecordPlace } from "./log-index.ts";
 type Logged = RecordPlace & { index: number; term: number };
 type Step = ["append" | "replace" | "ownSnapshot" | "receivedSnapshot" | "cut", ...number[]];
 
-/** Notes records at successive offsets, and keeps the log that they describe as a plain list. */
+/** Adds records at successive offsets to the indexes, and models the resulting Raft log as a plain list. */
 class Writer {
   log: Logged[] = [];
   #offset = 0;
   #segment = 0;
   #term = 1;
   #lastIndex = 0;
-  /** One for each segment. */
+  /** One index for each segment. */
   parts = [new LogIndex()];
   whole = new LogIndex();
 
@@ -42,7 +42,7 @@ class Writer {
     if (entry !== undefined) this.#snapshot(entry);
   }
 
-  /** A leader's snapshot, after the end of the log or in the place of its last entries. */
+  /** Adds a leader's snapshot, which lies after the end of the log or replaces its last entries. */
   receivedSnapshot(ahead: number) {
     this.#lastIndex += Math.max(ahead, 1 - this.log.length);
     this.log = [];
@@ -92,7 +92,7 @@ function written(list: Step[]) {
   return writer;
 }
 
-test("the index describes the log, whether it is noted in one pass or from the newest segment backwards", () => {
+test("LogIndex describes the Raft log, whether it is built in one pass or from the newest segment backwards", () => {
   const property = fc.property(steps, (list) => {
     const { whole, parts, log } = written([...list, ["append", 1, 100]]);
     assertDescribes(whole, log);

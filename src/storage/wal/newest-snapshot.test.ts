@@ -18,7 +18,10 @@ import { readEntries } from "./outlined-entries.ts";
 import { Wal } from "./wal.ts";
 import type { WalOptions } from "./wal-options.ts";
 
-/** A log as raft writes them: entries that replace others, snapshots of our own and of a leader, committed or not. */
+/**
+ * Writes a random WAL as Raft would: with entries that replace others, and with local and leader snapshots, committed
+ * or not.
+ */
 async function writeLog(options: WalOptions, random: SeededRandom): Promise<void> {
   const wal = await Wal.create(options, METADATA);
   let last = 0;
@@ -27,7 +30,7 @@ async function writeLog(options: WalOptions, random: SeededRandom): Promise<void
   const termOf: number[] = [];
   for (let step = random.integer(150); step > 0; step--) {
     if (random.integer(10) === 0) {
-      // A new leader replaces what is not committed.
+      // A new leader replaces uncommitted entries.
       term++;
       last = commit + random.integer(last - commit + 1);
     }
@@ -39,7 +42,7 @@ async function writeLog(options: WalOptions, random: SeededRandom): Promise<void
     commit += random.integer(last - commit + 1);
     await wal.save({ term, vote: 1n, commit }, batch);
     if (random.integer(12) === 0) {
-      // Applied already, though the log has not heard of the commit.
+      // The entries may already be applied although the WAL has no record of their commit.
       if (random.integer(2) === 0) commit = last;
       const index = commit;
       if (index > 0) await wal.saveSnapshot({ index, term: termOf[index]!, confState: CONF_STATE });
@@ -55,7 +58,7 @@ async function writeLog(options: WalOptions, random: SeededRandom): Promise<void
   await wal.close();
 }
 
-test("a log that is opened with what the look for its snapshot has read is as it is on disk", async (t) => {
+test("a WAL opened with the tail from the snapshot search has the same contents as one read again from disk", async (t) => {
   const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   let reused = 0;
@@ -71,7 +74,7 @@ test("a log that is opened with what the look for its snapshot has read is as it
         term: 0,
       });
       assert.ok(plainly.ok);
-      // Nearly always the right one.
+      // Nearly always pass the correct snapshot as the expected one.
       const expected =
         random.integer(10) === 0 ? { index: random.integer(300), term: random.integer(10) } : (plainly.snapshot ?? ALL);
       const newest = await newestSnapshotEntry(options.fileSystem, DIRECTORY, expected);
@@ -96,8 +99,9 @@ test("a log that is opened with what the look for its snapshot has read is as it
         reused++;
         if (tail.paths.length > 1) ofSeveralSegments++;
       }
-      // It can be written to, and what was read is out of date then.
-      // Not behind the entry that was saved last: a later leader's snapshot may have voided that (seed 208422).
+      // The WAL accepts writes, which make the tail that was read stale.
+      // Append after the log's last index, not after the last saved entry, which a later leader's snapshot may have
+      // discarded (seed 208422).
       const index = withTail.contents.log.lastIndex + 1;
       const next: Entry = { type: 0, term: 99, index, data: new Uint8Array(3) };
       await withTail.wal.save({ term: 99, vote: 1n, commit: 0 }, [next]);
@@ -113,7 +117,7 @@ test("a log that is opened with what the look for its snapshot has read is as it
   assert.ok(ofSeveralSegments > 20, `${ofSeveralSegments} of them have several segments`);
 });
 
-test("a snapshot whose place the log has reached by entries afterwards does not count, in whichever segments they are", async () => {
+test("a snapshot is ignored if later entries reach its index, whichever segments they are in", async () => {
   for (const bytes of [10, 500, 4000]) {
     const s = await simulation(1);
     const check = async (): Promise<void> => {
@@ -123,7 +127,7 @@ test("a snapshot whose place the log has reached by entries afterwards does not 
       await wal.save({ term: 1, vote: 1n, commit: 5 }, entries(1, 5));
       for (const snapshot of [own, received]) await wal.saveSnapshot(snapshot);
       for (let index = 6; index < 30; index++) {
-        // The next segment is prepared.
+        // Wait for the next segment to be prepared.
         await sleep(s.clock, 100);
         await wal.save({ term: 1, vote: 1n, commit: index }, entries(index, 1, 1, bytes));
       }
@@ -137,7 +141,7 @@ test("a snapshot whose place the log has reached by entries afterwards does not 
   }
 });
 
-test("a snapshot does not count once an entry at its very index follows, also after a later one was dropped", async () => {
+test("a snapshot is ignored once an entry with exactly its index follows, even after a later snapshot was dropped", async () => {
   const s = await simulation(1);
   const check = async (): Promise<void> => {
     const wal = await Wal.create(optionsOf(s), METADATA);

@@ -1,6 +1,6 @@
 /**
- * A segment whose close fails, as on NFS, keeps no other one open: its lock would refuse the next start in the same
- * process.
+ * If closing one segment fails, as it can on NFS, the others must still be closed. Their locks would otherwise block
+ * the next start in the same process.
  */
 import assert from "node:assert/strict";
 import { describe } from "node:test";
@@ -14,7 +14,7 @@ import { validSnapshotEntries } from "./wal-reader.ts";
 const OLDEST = `${DIRECTORY}/${segmentFileName(0, 0)}`;
 const FAILING_CLOSE = { operations: ["close"], path: OLDEST, code: "EIO" } as const;
 
-/** Entries 1 to 3, each in a segment of its own. */
+/** Writes entries 1 to 3, each in its own segment. */
 async function threeSegments(options: WalOptions): Promise<Wal> {
   const wal = await Wal.create(options, METADATA);
   for (let index = 1; index <= 3; index++) {
@@ -25,15 +25,15 @@ async function threeSegments(options: WalOptions): Promise<Wal> {
   return wal;
 }
 
-describe("a log whose oldest segment does not close", () => {
-  simulated("says so at its end, and closes the others", async (s) => {
+describe("a WAL whose oldest segment fails to close", () => {
+  simulated("reports the error from close(), and closes the other segments", async (s) => {
     const wal = await threeSegments(optionsOf(s));
     s.disk.inject(FAILING_CLOSE);
     await assert.rejects(wal.close(), { operation: "close", path: OLDEST });
     assert.deepEqual(s.disk.openPaths("all"), []);
   });
 
-  simulated("releases the others behind a snapshot", async (s) => {
+  simulated("still releases the other segments that precede a snapshot", async (s) => {
     const wal = await threeSegments(optionsOf(s));
     s.disk.inject(FAILING_CLOSE);
     await assert.rejects(wal.releaseTo(4), { operation: "close", path: OLDEST });
@@ -41,7 +41,7 @@ describe("a log whose oldest segment does not close", () => {
     assert.deepEqual(s.disk.openPaths("all"), []);
   });
 
-  simulated("tells why it could not be opened, and closes the others", async (s) => {
+  simulated("reports why it could not be opened, and closes the other segments", async (s) => {
     await (await threeSegments(optionsOf(s))).close();
     s.disk.inject({ operations: ["read"], code: "EIO" });
     s.disk.inject(FAILING_CLOSE);
@@ -49,7 +49,7 @@ describe("a log whose oldest segment does not close", () => {
     assert.deepEqual(s.disk.openPaths("all"), []);
   });
 
-  simulated("tells why it could not be read, and closes the others", async (s) => {
+  simulated("reports why it could not be read, and closes the other segments", async (s) => {
     await (await threeSegments(optionsOf(s))).close();
     s.disk.inject({ operations: ["read"], code: "EIO" });
     s.disk.inject(FAILING_CLOSE);

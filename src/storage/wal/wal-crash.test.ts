@@ -1,4 +1,4 @@
-/** Crashes at every operation: what is acknowledged is there, and the log goes on. */
+/** Crashes the WAL at every operation. Acknowledged saves must survive, and the WAL must remain writable. */
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -26,14 +26,14 @@ import type { WalOptions } from "./wal-options.ts";
 import { walExists } from "./wal-reader.ts";
 
 interface Model {
-  /** What was handed to save, in order: the whole log after each call. */
+  /** The whole Raft log after each call to save, in order. */
   readonly states: { readonly log: readonly Entry[]; readonly term: number }[];
   /** Number of states whose save resolved. */
   acknowledged: number;
   created: boolean;
 }
 
-/** Appends, sometimes over the tail with a new term, with up to three saves under way. */
+/** Appends entries with up to three saves in flight, and sometimes overwrites the last entries with a new term. */
 async function workload(options: WalOptions, random: SeededRandom, model: Model): Promise<void> {
   const wal = await Wal.create(options, METADATA);
   model.created = true;
@@ -65,8 +65,8 @@ async function workload(options: WalOptions, random: SeededRandom, model: Model)
 const text = (log: readonly Entry[]): string => plain(log).join(" ");
 
 /**
- * Runs the workload on one disk until that many operations began; then crashes and checks what is found. Returns
- * whether it ended before.
+ * Runs the workload until the given number of disk operations have started, then crashes and checks the recovered WAL.
+ * Returns true if the workload finished first.
  */
 async function crashAfter(operations: number, seed: number, powerLoss: boolean, noSync = false): Promise<boolean> {
   const s = await simulation(seed);
@@ -99,7 +99,8 @@ async function crashAfter(operations: number, seed: number, powerLoss: boolean, 
       const { wal } = result;
       const contents = { ...result.contents, entries: await readEntries(options.fileSystem, result.contents.log) };
       const found = text(contents.entries);
-      // It is the log after the last acknowledged save or a later one, or on the way from one to the next.
+      // The recovered log must be the state after the last acknowledged save or a later one, or between two such
+      // states.
       const from = Math.max(0, model.acknowledged - 1);
       const fits = model.states.slice(from).some(({ log }, i) => {
         const acknowledged = i === 0 && model.acknowledged > 0;
@@ -112,8 +113,7 @@ async function crashAfter(operations: number, seed: number, powerLoss: boolean, 
       );
       const acknowledgedTerm = model.acknowledged === 0 ? 0 : model.states[model.acknowledged - 1]!.term;
       assert.ok((contents.hardState?.term ?? 0) >= acknowledgedTerm, where);
-      // And it goes on from there, on ground that is there for good: what was found, and what is added, survives power
-      // loss.
+      // The recovered WAL must be writable and durable: both the recovered entries and a new one survive a power loss.
       const next = entry(contents.entries.length + 1, 100, 50);
       await wal.save({ term: 100, vote: VOTE, commit: 0 }, [next]);
       await wal.close();
@@ -123,14 +123,14 @@ async function crashAfter(operations: number, seed: number, powerLoss: boolean, 
   return ended;
 }
 
-/** An entry written over the tail cuts it: what follows the common part is new. */
+/** An overwriting entry truncates the log, so all entries after the common prefix must be new. */
 function extendsPrevious(found: readonly Entry[], previous: readonly Entry[]): boolean {
   const lastTerm = found.at(-1)?.term ?? 0;
   const previousTerm = previous.at(-1)?.term ?? 0;
   return lastTerm > previousTerm || found.length >= previous.length || text(previous).startsWith(text(found));
 }
 
-/** A log whose first segment has an old torn write behind its head. */
+/** Creates a WAL whose first segment has the remains of an old torn write after its header. */
 async function createOverTornWrite(options: WalOptions): Promise<void> {
   await (await Wal.create(options, METADATA)).close();
   const [name] = await options.fileSystem.list(DIRECTORY);
@@ -141,7 +141,7 @@ async function createOverTornWrite(options: WalOptions): Promise<void> {
 
 describe("a crash at every operation", () => {
   for (const powerLoss of [true, false])
-    it(`loses no acknowledged save and leaves a log that goes on (${powerLoss ? "power loss" : "killed"})`, async () => {
+    it(`loses no acknowledged save and leaves a writable WAL (${powerLoss ? "power loss" : "killed"})`, async () => {
       for (const seed of powerLoss ? [1, 2, 3] : [4]) {
         let operations = 1;
         while (!(await crashAfter(operations, seed * 1000 + operations, powerLoss))) operations++;
@@ -149,7 +149,7 @@ describe("a crash at every operation", () => {
       }
     });
 
-  it("writes over what a torn write left far behind the end, and can be read after every save", async () => {
+  it("overwrites the remains of a torn write far past the end, and leaves the WAL readable after every save", async () => {
     for (const noSync of [false, true]) {
       const s = await simulation(31, 0.2);
       const { clock, random, disk } = s;
@@ -159,8 +159,8 @@ describe("a crash at every operation", () => {
           await createOverTornWrite(options);
           const { wal } = await opened(options);
           for (let index = 1; index <= 700; index++) {
-            // Most end 8 bytes after another multiple of 8: every place in a sector comes up, the end of the filled
-            // part as well.
+            // The sizes vary so that records end at every multiple of 8 within a sector, including the end of the
+            // zeroed range.
             await wal.append(undefined, [entry(index, 1, 700 + random.integer(64))], index % 3 !== 0);
             if (index % 10 !== 0 && index < 300) continue;
             assert.equal((await contentsOf(disk)).entries.length, index);
@@ -171,7 +171,7 @@ describe("a crash at every operation", () => {
     }
   });
 
-  it("leaves a torn write, not damage, where an older one had left its bytes", async () => {
+  it("leaves a torn write, not damage, on top of the remains of an older torn write", async () => {
     let torn = 0;
     for (let seed = 1; seed <= 60; seed++) {
       const s = await simulation(seed);
@@ -196,7 +196,7 @@ describe("a crash at every operation", () => {
     assert.ok(torn > 5, String(torn));
   });
 
-  it("keeps what follows a write that the disk refused, though the system took it for written", async () => {
+  it("keeps the records after a failed disk write whose pages the OS marked as clean", async () => {
     for (let seed = 1; seed <= 20; seed++) {
       const s = await simulation(seed);
       const { clock, disk } = s;
@@ -216,7 +216,7 @@ describe("a crash at every operation", () => {
     }
   });
 
-  it("keeps what follows a refused write of any length, whether or not the start knows an entry to be durable", async () => {
+  it("keeps the records after a failed write of any length, whether or not the applied index is known at startup", async () => {
     for (const applied of [undefined, { index: 5, isRequired: () => false }]) {
       for (let seed = 1; seed <= 4; seed++) {
         const s = await simulation(seed);
@@ -238,8 +238,8 @@ describe("a crash at every operation", () => {
     }
   });
 
-  it("keeps what follows a refused write of which a follower of etcd had applied the first entries", async () => {
-    // One entry of any size, or as many as make a MiB.
+  it("keeps the records after a failed write whose first entries an etcd follower had already applied", async () => {
+    // etcd's batch is one entry of any size, or as many entries as add up to 1 MiB.
     for (const sizes of [[1_500_000], [400_000, 300_000, 300_000], Array.from({ length: 20_000 }, () => 30)]) {
       const s = await simulation(1);
       const last = 1 + sizes.length;
@@ -259,7 +259,7 @@ describe("a crash at every operation", () => {
     }
   });
 
-  it("keeps what follows a refused write whose entries a later leader has replaced in the same write", async () => {
+  it("keeps the records after a failed write in which a later leader replaced entries of the same write", async () => {
     const s = await simulation(1);
     const steps = async (): Promise<number> => {
       const wal = await Wal.create(optionsOf(s, 4_000_000), METADATA);
@@ -275,7 +275,7 @@ describe("a crash at every operation", () => {
     assert.equal(await s.clock.runUntil(steps()), 3);
   });
 
-  it("does not write again what was applied, but for a margin", async () => {
+  it("does not rewrite applied entries at startup, except for a margin", async () => {
     const s = await simulation(1);
     const operationsOfStart = async (index: number): Promise<number> => {
       const before = s.disk.operations;
@@ -294,7 +294,7 @@ describe("a crash at every operation", () => {
     await s.clock.runUntil(steps());
   });
 
-  it("loses saves when nothing is synced: the check bites", async () => {
+  it("loses saves when nothing is synced (control)", async () => {
     await assert.rejects(async () => {
       for (let operations = 30; operations < 80; operations++) await crashAfter(operations, operations, true, true);
     }, assert.AssertionError);
@@ -302,8 +302,8 @@ describe("a crash at every operation", () => {
 });
 
 /**
- * What is recovered after power loss at that operation; with `again`, recovery itself loses power after that many
- * operations and starts over.
+ * Returns the contents recovered after a power loss at the given operation. With `again`, the recovery itself loses
+ * power after that many operations and is restarted.
  */
 async function recoveredAfter(
   operations: number,
@@ -340,7 +340,7 @@ async function recoveredAfter(
 }
 
 describe("a crash during recovery", () => {
-  it("changes nothing of what is recovered in the end", async () => {
+  it("does not change the contents that are finally recovered", async () => {
     let recoveries = 0;
     for (let seed = 1; seed <= 12; seed++) {
       const operations = 40 + seed * 5;

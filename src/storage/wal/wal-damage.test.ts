@@ -1,4 +1,4 @@
-/** Damage at every byte: what is broken is named, and nothing is read as something else. */
+/** Damages a WAL at every byte. The damage must be reported, and no record may be misread as different data. */
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -38,7 +38,7 @@ function memoryFile(bytes: Uint8Array): File {
 
 interface SmallLog {
   readonly files: Uint8Array[];
-  /** Where each frame of the last file starts, and where the last one ends. */
+  /** The start offset of each frame in the last file, and the end offset of the last frame. */
   readonly frames: number[];
   readonly contents: string;
 }
@@ -92,8 +92,8 @@ async function smallLog(): Promise<SmallLog> {
   return { files, frames, contents: (await readFiles(files)).contents };
 }
 
-describe("a small log of two segments", () => {
-  it("cut off at any byte of its last file is torn within a record, whole between two, damaged in the head", async () => {
+describe("a small WAL of two segments", () => {
+  it("truncated in its last file is torn within a record, intact between two, and damaged within the header", async () => {
     const { files, frames, contents } = await smallLog();
     const last = files[1]!;
     for (let cut = 0; cut < last.length; cut++) {
@@ -102,7 +102,7 @@ describe("a small log of two segments", () => {
       else if (frames.includes(cut)) assert.equal(read.kind, "ok", `cut at ${cut}`);
       else if (cut < frames.at(-1)!) assert.equal(read.kind, "torn", `cut at ${cut}`);
       else {
-        // In the zeros after the last record: fewer than 8 of them are half a frame.
+        // The cut is in the zeros after the last record. Fewer than 8 zero bytes look like a partial frame.
         assert.equal(read.kind, cut - frames.at(-1)! < 8 ? "torn" : "ok", `cut at ${cut}`);
         assert.equal(read.contents, contents);
       }
@@ -114,7 +114,7 @@ describe("a small log of two segments", () => {
     }
   });
 
-  it("cut off at any byte of its first file is damaged", async () => {
+  it("truncated at any byte of its first file is damaged", async () => {
     const { files } = await smallLog();
     for (let cut = 0; cut < files[0]!.length; cut++) {
       const read = await readFiles([files[0]!.subarray(0, cut), files[1]!]);
@@ -146,16 +146,16 @@ describe("a small log of two segments", () => {
     assert.equal((await readFiles(files)).contents, contents);
   });
 
-  it("without its first file, or with an empty one, names the file", async () => {
+  it("with a missing or empty first file reports that file", async () => {
     const { files } = await smallLog();
     assert.equal((await readFiles([files[0]!, new Uint8Array(0)])).kind, "damaged");
     assert.equal((await readFiles([files[0]!, new Uint8Array(4096)])).kind, "damaged");
     assert.deepEqual((await readFiles([new Uint8Array(0), files[1]!])).path, "0");
-    // From the second file alone the entries of the first are missing.
+    // With only the second file, the first file's entries are missing.
     assert.equal((await readFiles([files[1]!])).kind, "entryGap");
   });
 
-  it("continued by a file that does not say whose it is, is damaged", async () => {
+  it("continued by a file without a metadata record is damaged", async () => {
     const { files } = await smallLog();
     const first = files[0]!;
     const { crc } = await readSegments([{ file: memoryFile(first), path: "0" }], crc32c, new ContentsCollector(ALL));
@@ -180,7 +180,7 @@ describe("a small log of two segments", () => {
     assert.deepEqual([read.kind, read.path], ["metadataConflict", "1"]);
   });
 
-  it("with a right checksum over a hard state or a snapshot that is none is damaged, not torn", async () => {
+  it("with a malformed hard state or snapshot under a valid checksum is damaged, not torn", async () => {
     for (const type of [RecordType.State, RecordType.Snapshot]) {
       const encoder = new RecordEncoder(crc32c, 0);
       encoder.crcRecord();

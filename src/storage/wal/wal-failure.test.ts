@@ -1,4 +1,4 @@
-/** A log on a disk that fails, is full or slow. */
+/** Tests the WAL on a failing, full or slow disk. */
 import assert from "node:assert/strict";
 import { describe } from "node:test";
 import {
@@ -25,7 +25,7 @@ import { WalWriteError } from "./wal-problem.ts";
 import { readWal } from "./wal-reader.ts";
 
 describe("Wal", () => {
-  simulated("is made beside the files of others, and leaves nothing there when there is no room", async (s) => {
+  simulated("is created next to unrelated files, and leaves nothing behind if the disk is full", async (s) => {
     await s.disk.makeDirectory(`${DIRECTORY}/member/snap`);
     await (await s.disk.open(`${DIRECTORY}/letter`, "create")).close();
     s.disk.inject({ operations: ["preallocate"], path: DIRECTORY, code: "ENOSPC" });
@@ -36,14 +36,14 @@ describe("Wal", () => {
     assert.deepEqual(await s.disk.list(`${DIRECTORY}/member`), ["snap"]);
   });
 
-  simulated("tells why it could not be made, and gives the room back, although its file does not close", async (s) => {
+  simulated("reports why its creation failed and frees the space, even if closing the file fails", async (s) => {
     s.disk.inject({ operations: ["preallocate"], code: "ENOSPC" });
     s.disk.inject({ operations: ["close"], code: "EIO" });
     await assert.rejects(Wal.create(optionsOf(s), METADATA), { code: "ENOSPC" });
     assert.deepEqual(await s.disk.list(DIRECTORY), []);
   });
 
-  simulated("gives back the room of a segment that could not be prepared, although it does not close", async (s) => {
+  simulated("frees the space of a segment that could not be prepared, even if closing it fails", async (s) => {
     const wal = await Wal.create({ ...optionsOf(s), nextSegmentAfterMs: 100 }, METADATA);
     s.disk.inject({ operations: ["preallocate"], code: "ENOSPC" });
     s.disk.inject({ operations: ["close"], code: "EIO" });
@@ -52,7 +52,7 @@ describe("Wal", () => {
     await wal.close();
   });
 
-  simulated("gives back the room of a prepared segment at its end, although that does not close", async (s) => {
+  simulated("frees the space of the prepared segment on close, even if closing that file fails", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await sleep(s.clock, 500);
     s.disk.inject({ operations: ["close"], path: "/0.tmp", code: "EIO" });
@@ -60,14 +60,14 @@ describe("Wal", () => {
     assert.deepEqual(await s.disk.list(DIRECTORY), [segmentFileName(0, 0)]);
   });
 
-  simulated("is made where a killed process had begun to make one", async (s) => {
+  simulated("can be created where a killed process had started to create one", async (s) => {
     await s.disk.makeDirectory(DIRECTORY);
     await (await s.disk.open(`${DIRECTORY}/${segmentFileName(0, 0)}.tmp`, "create")).close();
     await (await Wal.create(optionsOf(s), METADATA)).close();
     assert.deepEqual(await s.disk.list(DIRECTORY), [segmentFileName(0, 0)]);
   });
 
-  simulated("begins no further segment while a slow disk has yet to take the last one", async (s) => {
+  simulated("does not rotate again while a slow disk is still writing the previous rotation", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     s.disk.inject({ operations: ["write"], path: ".wal", times: 1, stallMs: 5000 });
     const saves: Promise<void>[] = [];
@@ -80,7 +80,7 @@ describe("Wal", () => {
     assert.equal((await contentsOf(s.disk)).entries.length, 300);
   });
 
-  simulated("writes no entry to a segment that has no name yet: etcd would not empty it", async (s) => {
+  simulated("writes no entry to a segment with a temporary name, which etcd would not truncate", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await wal.save({ term: 1, vote: VOTE, commit: 0 }, [entry(1, 1, 3000)]);
     await sleep(s.clock, 100);
@@ -91,7 +91,7 @@ describe("Wal", () => {
     assert.ok(end > 0 && end < 128, `bytes up to ${end}`);
   });
 
-  simulated("is repaired on a full disk, without a copy of what it was", async (s) => {
+  simulated("is repaired on a full disk, without a copy of the torn segment", async (s) => {
     const wal = await Wal.create(optionsOf(s, 100_000), METADATA);
     await wal.save({ term: 1, vote: VOTE, commit: 0 }, [entry(1), entry(2, 1, 50_000)]);
     await wal.close();
@@ -133,7 +133,7 @@ describe("Wal", () => {
       await wal.close();
     });
 
-  simulated("does not try again to sync the name of a segment, though it was for want of room", async (s) => {
+  simulated("does not retry the directory fsync for a segment, even if it failed on a full disk", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await wal.save(undefined, [entry(1, 1, 3000)]);
     await sleep(s.clock, 100);
@@ -142,7 +142,7 @@ describe("Wal", () => {
     await wal.close();
   });
 
-  simulated("is synced only when the write that is under way has ended", async (s) => {
+  simulated("resolves sync() only when the write in progress has finished", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     s.disk.inject({ operations: ["datasync"], path: ".wal", stallMs: 100 });
     const saved = wal.save(undefined, [entry(1)]).then(() => "saved");
@@ -151,7 +151,7 @@ describe("Wal", () => {
   });
 
   for (const failing of ["preallocate", "syncDirectory"] as const)
-    simulated(`that fails to ${failing} while it is opened closes no file under a sync`, async (s) => {
+    simulated(`closes no file during an fsync if it fails to ${failing} while opening`, async (s) => {
       await (await Wal.create(optionsOf(s), METADATA)).close();
       s.disk.inject({ operations: ["datasync"], stallMs: 100 });
       s.disk.inject({ operations: [failing], stallMs: 50, code: "EIO" });
@@ -159,7 +159,7 @@ describe("Wal", () => {
       assert.deepEqual(s.disk.openPaths("all"), []);
     });
 
-  simulated("gives its segments back though the next one cannot be removed", async (s) => {
+  simulated("closes its segments even if the prepared one cannot be removed", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await sleep(s.clock, 100);
     s.disk.inject({ operations: ["remove"], code: "EROFS" });
@@ -167,7 +167,7 @@ describe("Wal", () => {
     assert.deepEqual(s.disk.openPaths("all"), []);
   });
 
-  simulated("gets back the room of the next segment that a killed process had prepared", async (s) => {
+  simulated("reclaims the space of the next segment that a killed process had prepared", async (s) => {
     const first = await Wal.create(optionsOf(s), METADATA);
     await sleep(s.clock, 100);
     for (let i = 1; i <= 7; i++) await first.save(undefined, [entry(i, 1, 900)]);
@@ -180,23 +180,20 @@ describe("Wal", () => {
     await wal.close();
   });
 
-  simulated(
-    "does not take its own segment, which has yet to get its name, for one that a killed process left",
-    async (s) => {
-      await s.disk.makeDirectory(DIRECTORY);
-      const pipeline = new SegmentPipeline({ ...optionsOf(s), segmentBytes: 4096 });
-      await sleep(s.clock, 100);
-      await s.disk.rename(pipeline.take()!.file.path, `${DIRECTORY}/${segmentFileName(0, 0)}`);
-      await sleep(s.clock, 100);
-      s.disk.capacityBytes = s.disk.usedBytes;
-      const { file } = pipeline.take()!;
-      await sleep(s.clock, 3000);
-      assert.deepEqual([pipeline.outOfSpace, await file.isAtPath()], [true, true]);
-      await pipeline.close();
-    },
-  );
+  simulated("does not mistake its own unrenamed segment for one that a killed process left", async (s) => {
+    await s.disk.makeDirectory(DIRECTORY);
+    const pipeline = new SegmentPipeline({ ...optionsOf(s), segmentBytes: 4096 });
+    await sleep(s.clock, 100);
+    await s.disk.rename(pipeline.take()!.file.path, `${DIRECTORY}/${segmentFileName(0, 0)}`);
+    await sleep(s.clock, 100);
+    s.disk.capacityBytes = s.disk.usedBytes;
+    const { file } = pipeline.take()!;
+    await sleep(s.clock, 3000);
+    assert.deepEqual([pipeline.outOfSpace, await file.isAtPath()], [true, true]);
+    await pipeline.close();
+  });
 
-  simulated("replaces a next segment that it may not open, as a killed process of root leaves it", async (s) => {
+  simulated("replaces a prepared segment that it may not open, such as one left by a root process", async (s) => {
     await s.disk.makeDirectory(DIRECTORY);
     const left = await s.disk.open(`${DIRECTORY}/0.tmp`, "create");
     s.disk.inject({ operations: ["open"], path: "/0.tmp", code: "EACCES" });
@@ -207,7 +204,7 @@ describe("Wal", () => {
     await wal.close();
   });
 
-  simulated("says every minute that no next segment can be prepared, and goes on in the present one", async (s) => {
+  simulated("logs every minute that the next segment cannot be prepared, and stays in the current one", async (s) => {
     const lines: string[] = [];
     const log = { ...SILENT_LOGGER, error: (message: string) => void lines.push(message) };
     s.disk.inject({ operations: ["open"], path: "/0.tmp", code: "EMFILE", times: 150 });
@@ -222,12 +219,12 @@ describe("Wal", () => {
     assert.equal((await contentsOf(s.disk)).entries.length, 201);
   });
 
-  simulated("says outOfSpace when it has half a segment left and no next one, and recovers by itself", async (s) => {
+  simulated("reports outOfSpace with half a segment left and no next one, and recovers automatically", async (s) => {
     const segmentBytes = 1 << 16;
     const wal = await Wal.create(optionsOf(s, segmentBytes), METADATA);
     await sleep(s.clock, 100);
     assert.equal(wal.outOfSpace, false);
-    // Room for what there is, not for a third segment.
+    // Leave space for the existing files, but not for a third segment.
     s.disk.capacityBytes = s.disk.usedBytes + 8192;
     let index = 0;
     const fill = async (bytes: number): Promise<void> => {
@@ -237,7 +234,7 @@ describe("Wal", () => {
     await sleep(s.clock, 100);
     assert.equal((await s.disk.list(DIRECTORY)).filter((name) => name.endsWith(".wal")).length, 2);
     assert.equal(wal.outOfSpace, false);
-    // The second segment's own room is reserved, so its writes succeed on the full disk.
+    // The second segment is preallocated, so its writes succeed on the full disk.
     s.disk.capacityBytes = s.disk.usedBytes;
     await fill(segmentBytes / 2);
     assert.equal(wal.outOfSpace, true);
@@ -251,7 +248,7 @@ describe("Wal", () => {
     assert.ok((await s.disk.list(DIRECTORY)).length >= 3);
   });
 
-  simulated("waits for room when it must write beyond what is reserved of a full disk", async (s) => {
+  simulated("waits for free space when it must write beyond the preallocated size on a full disk", async (s) => {
     const segmentBytes = 1 << 16;
     const wal = await Wal.create(optionsOf(s, segmentBytes), METADATA);
     await sleep(s.clock, 100);
@@ -273,7 +270,7 @@ describe("Wal", () => {
     assert.equal((await contentsOf(s.disk)).entries.length, total + 1);
   });
 
-  simulated("says outOfSpace, and the segment's name, while reserved space has no room (copy on write)", async (s) => {
+  simulated("reports outOfSpace and the segment's name if a preallocated write fails (copy on write)", async (s) => {
     const errors: unknown[] = [];
     const log = { ...SILENT_LOGGER, error: (_: string, fields?: LogFields) => void errors.push(fields?.["error"]) };
     const wal = await Wal.create({ ...optionsOf(s, 1 << 20), log }, METADATA);
@@ -289,7 +286,7 @@ describe("Wal", () => {
   });
 
   for (const operation of ["truncate", "rename"] as const)
-    simulated(`waits when there is no room to ${operation} a segment, between one and the next`, async (s) => {
+    simulated(`waits for free space if it cannot ${operation} a segment during a rotation`, async (s) => {
       const wal = await Wal.create(optionsOf(s), METADATA);
       await sleep(s.clock, 100);
       s.disk.inject({ operations: [operation], path: DIRECTORY, code: "ENOSPC", times: 2 });
@@ -300,7 +297,7 @@ describe("Wal", () => {
       assert.deepEqual((await contentsOf(s.disk)).entries, entries(1, 100));
     });
 
-  simulated("is closed while it waits for room: those saves reject, what was durable before stays", async (s) => {
+  simulated("rejects saves that wait for free space when it is closed, and keeps durable records", async (s) => {
     const wal = await Wal.create(optionsOf(s, 1 << 16), METADATA);
     await wal.save(undefined, entries(1, 3));
     await sleep(s.clock, 100);
@@ -312,7 +309,7 @@ describe("Wal", () => {
     assert.equal((await contentsOf(s.disk)).entries.length, 3);
   });
 
-  simulated("opens on a full disk, reads, and writes to what is reserved", async (s) => {
+  simulated("opens on a full disk, reads, and writes to preallocated space", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await wal.save({ term: 1, vote: VOTE, commit: 0 }, entries(1, 3));
     await wal.close();
@@ -326,7 +323,7 @@ describe("Wal", () => {
     assert.equal((await contentsOf(s.disk)).entries.length, 4);
   });
 
-  simulated("is not cut by a repair when it is whole, or damaged and not torn", async (s) => {
+  simulated("is not truncated by a repair if it is intact, or damaged rather than torn", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await wal.save({ term: 1, vote: VOTE, commit: 0 }, entries(1, 9));
     await wal.close();
@@ -341,7 +338,7 @@ describe("Wal", () => {
     assert.deepEqual(s.disk.contents(path), damaged);
   });
 
-  simulated("fails to be created on a full disk, with ENOSPC and without leaving a log", async (s) => {
+  simulated("fails to be created on a full disk, with ENOSPC and without leaving a WAL", async (s) => {
     s.disk.capacityBytes = 1000;
     await assert.rejects(
       Wal.create(optionsOf(s), METADATA),

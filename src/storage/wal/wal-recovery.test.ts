@@ -1,4 +1,4 @@
-/** A log that is opened again: what is refused, what is repaired, and what it goes on from. */
+/** Tests reopening a WAL: which problems are rejected, which are repaired, and where it resumes. */
 import assert from "node:assert/strict";
 import { describe } from "node:test";
 import type { SimulatedDisk } from "../../../test/sim/disk.ts";
@@ -26,14 +26,14 @@ import { Wal, type WalOpenResult } from "./wal.ts";
 const FIRST = `${DIRECTORY}/${segmentFileName(0, 0)}`;
 const STATE = { term: 1, vote: VOTE, commit: 3 };
 
-/** Three entries of 1000 bytes: there is no room for a fourth in their segment. */
+/** Writes and closes a WAL with three 1000-byte entries. A fourth would not fit in their segment. */
 async function closedLog(s: Simulation): Promise<void> {
   const wal = await Wal.create(optionsOf(s), METADATA);
   await wal.save(STATE, entries(1, 3, 1, 1000));
   await wal.close();
 }
 
-/** Entry 4 begins the second segment. */
+/** Saves entry 4, which starts the second segment. */
 async function rotate(s: Simulation, wal: Wal): Promise<void> {
   await sleep(s.clock, 100);
   await wal.save(undefined, [entry(4, 1, 1000)]);
@@ -47,15 +47,15 @@ async function overwrite(s: Simulation, path: string, bytes: Uint8Array, positio
   await s.disk.syncDirectory(DIRECTORY);
 }
 
-/** Some of what a power failure at this moment may leave. */
+/** Returns ten of the disk states that a power failure at this moment could leave. */
 function afterPowerFailures(s: Simulation): SimulatedDisk[] {
   return Array.from({ length: 10 }, () => s.disk.crash());
 }
 
 const problemOf = (result: WalOpenResult): string | undefined => (result.ok ? undefined : result.problem.kind);
 
-describe("a log that is opened again", () => {
-  simulated("is short when it lacks no more than the last entry that was applied", async (s) => {
+describe("a reopened WAL", () => {
+  simulated("is reported as short even if it lacks only the last applied entry", async (s) => {
     await closedLog(s);
     const open = (index: number): Promise<WalOpenResult> =>
       Wal.open(optionsOf(s), ALL, { index, isRequired: () => true });
@@ -63,25 +63,25 @@ describe("a log that is opened again", () => {
     assert.equal(problemOf(await open(3)), undefined);
   });
 
-  simulated("is refused at a snapshot that it has no record of", async (s) => {
+  simulated("is rejected if it has no record of the requested snapshot", async (s) => {
     await closedLog(s);
     assert.equal(problemOf(await Wal.open(optionsOf(s), { index: 2, term: 1 })), "snapshotNotFound");
   });
 
-  simulated("is refused when a single entry is missing", async (s) => {
+  simulated("is rejected if a single entry is missing", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await wal.save(STATE, [entry(1), entry(3)]);
     await wal.close();
     assert.equal(problemOf(await Wal.open(optionsOf(s), ALL)), "entryGap");
   });
 
-  simulated("is refused when the disk fails to take its end again", async (s) => {
+  simulated("is rejected if rewriting its last records fails", async (s) => {
     await closedLog(s);
     s.disk.inject({ operations: ["write"], path: FIRST, code: "EIO" });
     await assert.rejects(Wal.open(optionsOf(s), ALL), { operation: "write", code: "EIO" });
   });
 
-  simulated("has made durable what a killed process left unsynced, before anything more is saved", async (s) => {
+  simulated("makes a killed process's unsynced records durable before anything more is saved", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     s.disk.inject({ operations: ["datasync"], path: FIRST, stallMs: 1e6 });
     void wal.save(STATE, entries(1, 3, 1, 1000));
@@ -91,7 +91,7 @@ describe("a log that is opened again", () => {
     assert.equal((await contentsOf(disk.crash())).entries.length, 3);
   });
 
-  simulated("begins its next segment with the term and the vote that it has read", async (s) => {
+  simulated("starts its next segment with the term and the vote that it has read", async (s) => {
     await closedLog(s);
     const { wal } = await opened(optionsOf(s));
     await rotate(s, wal);
@@ -101,7 +101,7 @@ describe("a log that is opened again", () => {
     assert.deepEqual((await contentsOf(s.disk, start)).hardState, STATE);
   });
 
-  simulated("has a segment that was begun after the look for its snapshot", async (s) => {
+  simulated("includes a segment that was started after the search for its snapshot", async (s) => {
     await closedLog(s);
     const newest = await newestSnapshotEntry(s.disk, DIRECTORY, ALL);
     assert.ok(newest.ok && newest.tail !== undefined);
@@ -112,7 +112,7 @@ describe("a log that is opened again", () => {
     assert.equal(again.ok && again.contents.log.lastIndex, 4);
   });
 
-  simulated("takes nothing of an old temporary file into its next segment, whenever the power fails", async (s) => {
+  simulated("keeps an old temporary file's records out of its next segment, whenever the power fails", async (s) => {
     await closedLog(s);
     await overwrite(s, `${DIRECTORY}/0.tmp`, new Uint8Array(4096).fill(17), 0);
     await opened(optionsOf(s));
@@ -121,8 +121,8 @@ describe("a log that is opened again", () => {
   });
 });
 
-describe("the newest snapshot of a log", () => {
-  simulated("is the highest one, though a lower one was saved later", async (s) => {
+describe("the newest snapshot of a WAL", () => {
+  simulated("is the one with the highest index, even if a lower one was saved later", async (s) => {
     await closedLog(s);
     const { wal } = await opened(optionsOf(s));
     for (const index of [3, 2]) await wal.saveSnapshot({ index, term: 1, confState: CONF_STATE });
@@ -131,26 +131,26 @@ describe("the newest snapshot of a log", () => {
     assert.equal(newest.ok && newest.snapshot?.index, 3);
   });
 
-  simulated("counts by the last commit index, which may stand in a later segment", async (s) => {
+  simulated("is validated by the last commit index, which may be in a later segment", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await wal.save({ ...STATE, commit: 1 }, entries(1, 3, 1, 1000));
     await wal.saveSnapshot({ index: 3, term: 1, confState: CONF_STATE });
     await rotate(s, wal);
     await wal.save(STATE, []);
     await wal.close();
-    // The file of a snapshot whose record never came misleads the look.
+    // A `.snap` file whose WAL record was never written makes the expected snapshot wrong.
     const newest = await newestSnapshotEntry(s.disk, DIRECTORY, { index: 4, term: 1 });
     assert.equal(newest.ok && newest.snapshot?.index, 3);
   });
 
-  simulated("is not looked for around damage", async (s) => {
+  simulated("is not searched for past damage", async (s) => {
     await closedLog(s);
     await overwrite(s, FIRST, new Uint8Array(8).fill(17), 1536);
     const newest = await newestSnapshotEntry(s.disk, DIRECTORY, ALL);
     assert.equal(newest.ok ? undefined : newest.problem.kind, "damaged");
   });
 
-  simulated("is not looked for around a sector of zeros in a segment that another one follows", async (s) => {
+  simulated("is not searched for past a zeroed sector in a segment other than the last", async (s) => {
     await closedLog(s);
     const { wal } = await opened(optionsOf(s));
     await rotate(s, wal);
@@ -161,8 +161,8 @@ describe("the newest snapshot of a log", () => {
   });
 });
 
-describe("a repair", () => {
-  simulated("outlasts a power failure, and so does its copy of the torn file", async (s) => {
+describe("repairWal()", () => {
+  simulated("makes both the truncation and its copy of the torn file survive a power failure", async (s) => {
     await closedLog(s);
     await overwrite(s, FIRST, new Uint8Array(512), 2560);
     const torn = s.disk.contents(FIRST);
@@ -174,7 +174,7 @@ describe("a repair", () => {
     }
   });
 
-  simulated("leaves damage as it is: what follows may have been acknowledged", async (s) => {
+  simulated("leaves damage unchanged, because later records may have been acknowledged", async (s) => {
     await closedLog(s);
     await overwrite(s, FIRST, new Uint8Array(8).fill(17), 1536);
     const damaged = s.disk.contents(FIRST);

@@ -32,9 +32,9 @@ import { repairWal } from "./repair.ts";
 import { Wal } from "./wal.ts";
 import { readWal, validSnapshotEntries } from "./wal-reader.ts";
 
-/** The same files; durable writes are listed. */
+/** Wraps the disk so that its durable writes are recorded in `writes`. */
 function withRecordedWrites(disk: SimulatedDisk, writes: { path: string; from: number; to: number }[]): FileSystem {
-  // Under the name that it is opened with: a segment is renamed between its writes.
+  // Record the path that the file was opened with, because a segment is renamed between its writes.
   const record = (file: File, path: string): File =>
     new Proxy(file, {
       get(target, name) {
@@ -61,7 +61,7 @@ function withRecordedWrites(disk: SimulatedDisk, writes: { path: string; from: n
 }
 
 describe("Wal", () => {
-  simulated("keeps entries and hard state through closing and opening, over many segments", async (s) => {
+  simulated("keeps entries and the hard state across closing and reopening, over many segments", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     for (let i = 1; i <= 200; i++) {
       await wal.save({ term: 1, vote: VOTE, commit: i - 1 }, [entry(i)]);
@@ -83,7 +83,7 @@ describe("Wal", () => {
     assert.equal(gap.ok ? undefined : gap.problem.kind, "sequenceGap");
   });
 
-  simulated("writes no segment beyond its reserved size, and gives each the head that etcd gives it", async (s) => {
+  simulated("writes no segment beyond its preallocated size, and gives each the same header as etcd", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     for (let i = 1; i <= 300; i++) await wal.save({ term: 1, vote: VOTE, commit: i }, [entry(i, 1, i % 90)]);
     await wal.close();
@@ -91,39 +91,42 @@ describe("Wal", () => {
     for (const name of names) {
       const bytes = s.disk.contents(`${DIRECTORY}/${name}`);
       assert.ok(bytes.length <= 4096, `${name}: ${bytes.length}`);
-      // crc, metadata, then the snapshot of a new log or the hard state
+      // A segment starts with a CRC record, the metadata, and then the snapshot (in a new WAL) or the hard state.
       assert.equal(bytes[9], 4);
       assert.equal(bytes[25], 1);
       const third = 16 + 8 + ((8 + METADATA.length + 2 + 7) & ~7);
       assert.equal(bytes[third + 9], name === names[0] ? 5 : 3, name);
     }
-    // The name says the first entry: reading from it needs no earlier file.
+    // A segment's name contains its first index, so reading from that index needs no earlier file.
     const index = Number.parseInt(names[2]!.slice(17, 33), 16);
     const read = await readWal(s.disk, DIRECTORY, { index, term: 1 });
     assert.equal(read.ok ? undefined : read.problem.kind, "snapshotNotFound");
   });
 
-  simulated("writes zeros ahead of the records, so that most writes go to blocks written before", async (s) => {
-    const segmentBytes = 600_000;
-    const writes: { path: string; from: number; to: number }[] = [];
-    const fileSystem = withRecordedWrites(s.disk, writes);
-    const wal = await Wal.create({ ...optionsOf(s, segmentBytes), fileSystem }, METADATA);
-    for (let i = 1; i <= 700; i++) await wal.save(undefined, [entry(i, 1, 1000)]);
-    await wal.close();
-    assert.equal((await contentsOf(s.disk)).entries.length, 700);
-    const filledTo = new Map<string, number>();
-    let first = 0;
-    for (const { path, from, to } of writes) {
-      assert.ok(to <= segmentBytes, `${path}: ${to}`);
-      if (to > (filledTo.get(path) ?? 0)) first++;
-      filledTo.set(path, Math.max(to, filledTo.get(path) ?? 0));
-      assert.ok(from < to);
-    }
-    assert.equal(filledTo.size, 2);
-    assert.ok(writes.length >= 700 && first <= 8, `${first} of ${writes.length} writes went where nothing was`);
-  });
+  simulated(
+    "writes zeros ahead of the records, so that most writes go to blocks that were written before",
+    async (s) => {
+      const segmentBytes = 600_000;
+      const writes: { path: string; from: number; to: number }[] = [];
+      const fileSystem = withRecordedWrites(s.disk, writes);
+      const wal = await Wal.create({ ...optionsOf(s, segmentBytes), fileSystem }, METADATA);
+      for (let i = 1; i <= 700; i++) await wal.save(undefined, [entry(i, 1, 1000)]);
+      await wal.close();
+      assert.equal((await contentsOf(s.disk)).entries.length, 700);
+      const filledTo = new Map<string, number>();
+      let first = 0;
+      for (const { path, from, to } of writes) {
+        assert.ok(to <= segmentBytes, `${path}: ${to}`);
+        if (to > (filledTo.get(path) ?? 0)) first++;
+        filledTo.set(path, Math.max(to, filledTo.get(path) ?? 0));
+        assert.ok(from < to);
+      }
+      assert.equal(filledTo.size, 2);
+      assert.ok(writes.length >= 700 && first <= 8, `${first} of ${writes.length} writes went where nothing was`);
+    },
+  );
 
-  simulated("writes no more zeros behind a long record than fill its block, or the next one", async (s) => {
+  simulated("pads a long record with zeros only to the end of its block or the next one", async (s) => {
     const writes: { path: string; from: number; to: number }[] = [];
     const fileSystem = withRecordedWrites(s.disk, writes);
     const wal = await Wal.create({ ...optionsOf(s, 4_000_000), fileSystem }, METADATA);
@@ -134,7 +137,7 @@ describe("Wal", () => {
   });
 
   simulated(
-    "writes whole blocks, but for the one in which it began, and leaves earlier records as they are",
+    "writes whole blocks, except for the block where it was opened, and leaves earlier records unchanged",
     async (s) => {
       const writes: { path: string; from: number; to: number }[] = [];
       const options = { ...optionsOf(s, 100 * BLOCK_BYTES), fileSystem: withRecordedWrites(s.disk, writes) };
@@ -161,7 +164,7 @@ describe("Wal", () => {
   );
 
   simulated(
-    "gathers the saves that arrive during a write into one more write",
+    "batches the saves that arrive during a write into one more write",
     async (s) => {
       const synced: number[] = [];
       const options = { ...optionsOf(s, 1 << 20), observeSync: (seconds: number) => void synced.push(seconds) };
@@ -177,7 +180,7 @@ describe("Wal", () => {
     5,
   );
 
-  it("resolves at once when only commit moved, and writes that with the next entry or at close", async () => {
+  it("resolves immediately if only commit changed, and writes that with the next entry or at close", async () => {
     const s = await simulation(4);
     const wal = await s.clock.runUntil(Wal.create(optionsOf(s), METADATA));
     await s.clock.runUntil(wal.save({ term: 1, vote: VOTE, commit: 0 }, [entry(1)]));
@@ -204,7 +207,7 @@ describe("Wal", () => {
       },
     );
 
-  simulated("drops the tail when an entry of a later term takes an index again (Raft figure 7)", async (s) => {
+  simulated("drops later entries when an entry of a later term reuses an index (Raft figure 7)", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await wal.save({ term: 1, vote: VOTE, commit: 2 }, entries(1, 10));
     await wal.save({ term: 2, vote: VOTE, commit: 4 }, entries(5, 2, 2));
@@ -213,7 +216,7 @@ describe("Wal", () => {
     assert.deepEqual(plain(read), plain([...entries(1, 4), ...entries(5, 2, 2)]));
   });
 
-  simulated("drops a tail that was replaced at or before the snapshot that it opens at", async (s) => {
+  simulated("drops entries that were replaced at or before the snapshot that it is opened at", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await wal.save({ term: 1, vote: VOTE, commit: 2 }, entries(1, 5));
     await wal.save({ term: 2, vote: VOTE, commit: 4 }, entries(3, 2, 2));
@@ -226,11 +229,11 @@ describe("Wal", () => {
   });
 
   for (const readsAhead of [true, false])
-    simulated(`drops what a lost leader added behind a later one's snapshot (tail: ${readsAhead})`, async (s) => {
+    simulated(`drops a deposed leader's entries after a later leader's snapshot (tail: ${readsAhead})`, async (s) => {
       const wal = await Wal.create(optionsOf(s), METADATA);
       await wal.save({ term: 1, vote: VOTE, commit: 2 }, entries(1, 9));
       await wal.saveSnapshot({ index: 2, term: 1, confState: CONF_STATE });
-      // Raft keeps nothing of its log when the term at the snapshot's index is another one.
+      // Raft discards its whole log if the entry at the snapshot's index has a different term.
       await wal.saveSnapshot({ index: 6, term: 2, confState: CONF_STATE });
       await wal.save({ term: 2, vote: VOTE, commit: 6 }, []);
       await wal.close();
@@ -255,7 +258,7 @@ describe("Wal", () => {
       await wal.save({ term: 1, vote: VOTE, commit: i }, [entry(i)]);
       if (i % 50 === 0) await wal.saveSnapshot({ index: i, term: 1, confState: CONF_STATE });
     }
-    // A snapshot beyond what is committed does not count.
+    // A snapshot beyond the commit index is ignored.
     await wal.saveSnapshot({ index: 500, term: 1, confState: CONF_STATE });
     await wal.close();
     const snapshots = await validSnapshotEntries(s.disk, DIRECTORY);
@@ -285,7 +288,7 @@ describe("Wal", () => {
     assert.equal(mismatch.ok ? undefined : mismatch.problem.kind, "snapshotMismatch");
   });
 
-  simulated("can be read from every snapshot in it, the last of a segment too", async (s) => {
+  simulated("can be read from each of its snapshots, including one at the end of a segment", async (s) => {
     const count = 100;
     const wal = await Wal.create(optionsOf(s), METADATA);
     for (let index = 1; index <= count; index++) {
@@ -298,7 +301,7 @@ describe("Wal", () => {
       assert.equal((await contentsOf(s.disk, { index, term: 1 })).entries.length, count - index);
   });
 
-  simulated("purges nothing that its newest snapshot needs, though that ends where a segment ends", async (s) => {
+  simulated("purges nothing that its newest snapshot needs, even if that is at the end of a segment", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await wal.save(undefined, [entry(1)]);
     for (let index = 1; index <= 100; index++) {
@@ -314,7 +317,7 @@ describe("Wal", () => {
 
   for (const reopens of [false, true])
     simulated(
-      `goes on behind a leader's snapshot that is far ahead, at the end of a segment (opened anew: ${reopens})`,
+      `continues after a leader's snapshot that is far ahead, at the end of a segment (reopened: ${reopens})`,
       async (s) => {
         const start = { index: 500, term: 1 };
         let wal = await Wal.create(optionsOf(s), METADATA);
@@ -333,7 +336,7 @@ describe("Wal", () => {
       },
     );
 
-  simulated("finds its newest snapshot without the segments before it, damaged or not", async (s) => {
+  simulated("finds its newest snapshot without reading earlier segments, damaged or not", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     for (let i = 1; i <= 200; i++) {
       await wal.save({ term: 1, vote: VOTE, commit: i }, [entry(i)]);
@@ -355,7 +358,7 @@ describe("Wal", () => {
     await again.close();
   });
 
-  simulated("purges nothing that it holds, and all but the newest once released", async (s) => {
+  simulated("purges no locked segment, and all but the newest once they are released", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     for (let i = 1; i <= 200; i++) await wal.save({ term: 1, vote: VOTE, commit: i }, [entry(i)]);
     assert.deepEqual(await wal.purge(1), []);
@@ -369,7 +372,7 @@ describe("Wal", () => {
     await wal.close();
   });
 
-  simulated("refuses a second opening while the first holds its locks", async (s) => {
+  simulated("rejects a second open while the first holds its locks", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     const second = await Wal.open(optionsOf(s), ALL);
     assert.equal(second.ok ? undefined : second.problem.kind, "locked");
@@ -387,7 +390,7 @@ describe("Wal", () => {
     assert.equal((await contentsOf(s.disk)).entries.length, 18);
   });
 
-  simulated("survives a leftover of an interrupted rotation: a temporary segment with old records", async (s) => {
+  simulated("survives an interrupted rotation that left a temporary segment with old records", async (s) => {
     const wal = await Wal.create(optionsOf(s), METADATA);
     await wal.save({ term: 1, vote: VOTE, commit: 0 }, entries(1, 20));
     await wal.close();
@@ -410,7 +413,7 @@ describe("Wal", () => {
 
 describe("Wal on the real file system", () => {
   for (const programs of [{}, { flockProgram: null, fallocateProgram: null }])
-    it(`rotates, purges and refuses a second opening (${JSON.stringify(programs)})`, async () => {
+    it(`rotates, purges and rejects a second open (${JSON.stringify(programs)})`, async () => {
       const folder = mkdtempSync(join(tmpdir(), "etcd-ts-wal-"));
       try {
         const fileSystem = new NodeFileSystem(programs);
@@ -419,7 +422,7 @@ describe("Wal on the real file system", () => {
         const wal = await Wal.create(options, METADATA);
         for (let i = 1; i <= 60; i++) {
           await wal.save({ term: 1, vote: VOTE, commit: i - 1 }, [entry(i, 1, 1000)]);
-          // Time for the next segment to be prepared.
+          // Allow time for the next segment to be prepared.
           if (i % 5 === 0) await sleep(options.clock, 20);
         }
         const segments = (await fileSystem.list(directory)).filter((name) => name.endsWith(".wal"));
@@ -440,13 +443,13 @@ describe("Wal on the real file system", () => {
     });
 });
 
-describe("a log of five segments that etcd's own WAL package wrote (test/golden/wal/segments)", () => {
+describe("a WAL of five segments that etcd's own WAL package wrote (test/golden/wal/segments)", () => {
   const fileSystem = new NodeFileSystem();
   const directory = join(repository, "test/golden/wal/segments");
   const data = (index: number): string =>
     Buffer.from(Uint8Array.from({ length: (index * 37) % 300 }, (_, i) => index + i)).toString("hex");
 
-  it("is read whole, and from each of its snapshots", async () => {
+  it("can be read in full, and from each of its snapshots", async () => {
     const snapshots = await validSnapshotEntries(fileSystem, directory);
     assert.ok(snapshots.ok);
     assert.deepEqual(

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isAllZero } from "./zeros.ts";
 
-test("isAllZero: one byte that is not zero is found wherever it stands", () => {
+test("isAllZero() finds a single nonzero byte at any position", () => {
   for (const length of [0, 1, 2, 3, 9, 4096]) {
     const bytes = new Uint8Array(length + 3).subarray(3);
     assert.ok(isAllZero(bytes));

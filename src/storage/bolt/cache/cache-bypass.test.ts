@@ -1,4 +1,4 @@
-/** Look-ups of values that take several pages each, in a file that is ten times as large as the cache. */
+/** Tests lookups of multi-page values in a file that is ten times as large as the cache. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clock, options, PATH } from "../../../../test/support/disk-backend.ts";
@@ -10,7 +10,7 @@ import { BoltBackend } from "../backend.ts";
 import { BoltDamagedError } from "../errors.ts";
 
 const KEYS = 4000;
-/** Each key once, and far from the last one. */
+/** An order that visits each key once, far from the previous key. */
 const SCATTERED = Array.from({ length: KEYS }, (_, i) => (i * 1019) % KEYS);
 const UNREAD = SCATTERED.slice(500);
 
@@ -39,7 +39,7 @@ async function withFullCache({ reopened } = { reopened: true }): Promise<BoltBac
 }
 
 for (const reopened of [false, true]) {
-  test(`a leaf that was ${reopened ? "there at the start" : "written"} takes one read and no memory`, async (t) => {
+  test(`looking up a leaf that was ${reopened ? "there at the start" : "written"} takes one read and no cache memory`, async (t) => {
     const backend = await withFullCache({ reopened });
     const reads = t.mock.method(backend.file.file, "readSync").mock;
     const allocations = t.mock.method(backend.file.pager.cache, "allocate").mock;
@@ -50,20 +50,20 @@ for (const reopened of [false, true]) {
   });
 }
 
-test("all values of a turn stay valid, also when they are more than the bypass has room for", async () => {
+test("all values of an event-loop iteration stay valid, even if they exceed the bypass buffer", async () => {
   const backend = await withFullCache();
   const values = UNREAD.map((i) => backend.get(Bucket.Key, keyOf(i)));
   for (const [n, i] of UNREAD.entries()) assert.deepEqual(values[n], valueFor(i));
   await backend.close();
 });
 
-test("a key that is not in its leaf is not found", async () => {
+test("a lookup that bypasses the cache does not find a key that is absent from its leaf", async () => {
   const backend = await withFullCache();
   for (const i of UNREAD.slice(0, 50)) assert.equal(backend.get(Bucket.Key, Uint8Array.of(...keyOf(i), 0)), undefined);
   await backend.close();
 });
 
-test("a leaf that is longer than the bypass takes is read all the same", async () => {
+test("a leaf that is too long for the bypass buffer is still read", async () => {
   const backend = await withFullCache();
   const keys = UNREAD.slice(0, 20);
   const long = (i: number): Uint8Array => new Uint8Array(50_000 + 80 * i).fill(i);
@@ -75,7 +75,7 @@ test("a leaf that is longer than the bypass takes is read all the same", async (
   await backend.close();
 });
 
-test("a read past the cache counts as a wait for the disk", async (t) => {
+test("a read that bypasses the cache counts towards waitedMs", async (t) => {
   const backend = await withFullCache();
   const reads = t.mock.method(backend.file.file, "readSync").mock;
   t.mock.method(clock, "now", () => reads.callCount());
@@ -87,7 +87,7 @@ test("a read past the cache counts as a wait for the disk", async (t) => {
   await backend.close();
 });
 
-/** Each changes what was read, and returns how many bytes that is. */
+/** Each function corrupts the buffer that was read, and returns the byte count for the read to report. */
 const DAMAGES: readonly (readonly [RegExp, (read: Uint8Array) => number])[] = [
   [/page says that it is page/, (read) => read.fill(0xff, 0, 8).length],
   [/overflow pages go beyond/, (read) => read.fill(0xff, 12, 16).length],

@@ -9,7 +9,7 @@ import { BoltBackend } from "../backend.ts";
 
 const keyOf = (i: number): Uint8Array => utf8(`r${1000 + i}`);
 
-test("of values that are deleted a commit takes none into the cache, but for those that share a page with others", async () => {
+test("a commit does not cache the leaves of deleted values, unless they also hold surviving values", async () => {
   const disk = new MemoryDisk();
   const before = await BoltBackend.open(options(disk));
   for (let i = 0; i < 300; i++) before.put(Bucket.Key, keyOf(i), new Uint8Array(50_000).fill(i));
@@ -22,15 +22,15 @@ test("of values that are deleted a commit takes none into the cache, but for tho
   for (let i = 0; i < 250; i++) if (i !== 100) backend.delete(Bucket.Key, keyOf(i));
   backend.endBatch();
   await backend.commit();
-  // At most four values are in one leaf, and three leaves lose a part: around 100, at 250, and a neighbour that one of
-  // them is joined with.
+  // A leaf holds at most four values. Three leaves are only partly deleted: around key 100, at key 250, and a neighbour
+  // that one of them is joined with.
   const valuePages = Math.ceil(50_000 / pager.pageSize);
   assert.ok(pager.pagesRead - readBefore < 5 * 4 * valuePages, `${pager.pagesRead - readBefore} pages`);
   assert.equal(countOf(backend), 51);
   assert.deepEqual(backend.get(Bucket.Key, keyOf(100)), new Uint8Array(50_000).fill(100));
   await checked(backend);
 
-  // New keys among those that go, and keys that are not there.
+  // Mix new keys in among the deleted ones, and delete keys that do not exist.
   for (let i = 100; i < 300; i++) backend.delete(Bucket.Key, keyOf(i));
   backend.put(Bucket.Key, utf8("r1260a"), utf8("new"));
   backend.endBatch();
@@ -42,7 +42,7 @@ test("of values that are deleted a commit takes none into the cache, but for tho
 
 const CHANGES: Record<string, (backend: Backend, key: string) => void> = {
   "gets a new value": (backend, key) => backend.put(Bucket.Key, utf8(key), utf8("new")),
-  "has an absent one deleted behind it": (backend, key) => backend.delete(Bucket.Key, utf8(`${key}a`)),
+  "is followed by the deletion of an absent key": (backend, key) => backend.delete(Bucket.Key, utf8(`${key}a`)),
   "is deleted, and some get a successor": (backend, key) => {
     backend.delete(Bucket.Key, utf8(key));
     if (key.endsWith("7")) backend.put(Bucket.Key, utf8(`${key}a`), utf8("new"));
@@ -50,7 +50,7 @@ const CHANGES: Record<string, (backend: Backend, key: string) => void> = {
 };
 
 for (const [name, change] of Object.entries(CHANGES))
-  test(`a leaf that is not in memory is not taken for emptied when each of its keys ${name}`, async () => {
+  test(`an uncached leaf is not treated as emptied when each of its keys ${name}`, async () => {
     const disk = new MemoryDisk();
     const twin = new MemoryBackend();
     const before = await BoltBackend.open(options(disk));
@@ -70,7 +70,7 @@ for (const [name, change] of Object.entries(CHANGES))
     await backend.close();
   });
 
-test("a branch that is not in memory is not taken for emptied when just the keys that it names are deleted", async () => {
+test("an uncached branch is not treated as emptied when only its separator keys are deleted", async () => {
   const disk = new MemoryDisk();
   const before = await BoltBackend.open(options(disk));
   put(before, 0, 600, "v".repeat(100));
@@ -81,7 +81,7 @@ test("a branch that is not in memory is not taken for emptied when just the keys
   const keys = Array.from({ length: branch.count }, (_, i) => branch.key(i).slice());
   await before.close();
   const backend = await BoltBackend.open(options(disk));
-  // What the commit reads first could bring the branch along.
+  // Warm the cache first, because the commit's earlier reads could otherwise cache the branch as a neighbour.
   countOf(backend);
   backend.file.pager.forget(branch.id);
   for (const key of keys) backend.delete(Bucket.Key, key);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { allChunks, FilePrefetch, usedChunks } from "./file-prefetch.ts";
 
-test("a prefetch begins once, and stops behind the read that is under way", async () => {
+test("a prefetch starts only once, and stops after the read that is in flight", async () => {
   const done: number[] = [];
   const read = async (into: Uint8Array, position: number): Promise<number> => {
     await setImmediate();
@@ -18,7 +18,7 @@ test("a prefetch begins once, and stops behind the read that is under way", asyn
   assert.deepEqual(done, [0, 4 * 2 ** 20]);
 });
 
-test("usedChunks() leaves out chunks without a page in use, and what exceeds the memory", () => {
+test("usedChunks() omits chunks without a used page, and chunks beyond the memory limit", () => {
   const used = new Uint8Array(5 * 1024 + 1);
   for (const id of [0, 2 * 1024 + 1023, 3 * 1024, 5 * 1024]) used[id] = 1;
   const megabytes = (bytesMax: number): number[] =>

@@ -28,7 +28,7 @@ test("a small database does not need the second buffer", () => {
   assert.equal(memory.frame(first.length / 4096 - 1).bytes, first);
 });
 
-test("the second buffer is reserved ahead for a database that needs it, and only for that", () => {
+test("the second buffer is allocated in advance only for a database that needs it", () => {
   const memory = new FrameMemory((192 << 20) / 4096, 4096);
   const reservedBy = (frames: number): number => {
     const before = process.memoryUsage().arrayBuffers;

@@ -9,7 +9,7 @@ import { BucketBuffer } from "../commit/write-buffer.ts";
 import { walkEntries } from "../tree/tree-walk.ts";
 import { PageWindow } from "./page-window.ts";
 
-test("a walk over cold pages sees each entry once and whole, values of one byte and of a hundred pages, and leaves the cache as it was", async () => {
+test("a walk over uncached pages visits each entry once, from one byte to a hundred pages long, and leaves the cache unchanged", async () => {
   const clock = new SimulatedClock();
   const seed = freshSeed();
   const random = new SeededRandom(seed);
@@ -47,7 +47,7 @@ test("a walk over cold pages sees each entry once and whole, values of one byte 
   );
 });
 
-test("a walk over large values takes several of them with one read, and holds a few megabytes however large they are, also behind small ones", async () => {
+test("a walk reads several large values at once, and holds only a few megabytes of them, even after small values", async () => {
   const clock = new SimulatedClock();
   const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });
   await clock.runUntil(

@@ -1,4 +1,4 @@
-/** What look-ups read and keep when the file is up to five times as large as the cache. */
+/** Tests what lookups read and cache when the file is up to five times as large as the cache. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { checked, clock, options } from "../../../../test/support/disk-backend.ts";
@@ -14,7 +14,7 @@ const PAGE_BYTES = 1024;
 
 const keyOf = (i: number): Uint8Array => utf8(`k${String(i).padStart(6, "0")}`);
 const inOrder = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
-/** Each key once, and far from the last one. */
+/** An order that visits each key once, far from the previous key. */
 const SCATTERED = inOrder(KEYS).map((i) => (i * 7919) % KEYS);
 
 async function opened(cacheBytes = 1 << 20): Promise<BoltBackend> {
@@ -26,7 +26,7 @@ async function opened(cacheBytes = 1 << 20): Promise<BoltBackend> {
   return BoltBackend.open(options(disk, { cacheBytes }));
 }
 
-/** Gets the keys, some in each turn. Resolves to the lengths of the reads from the file. */
+/** Looks up the keys, several per event-loop iteration. Resolves to the lengths of the reads from the file. */
 async function readsFor(t: TestContext, backend: BoltBackend, keys: readonly number[]): Promise<number[]> {
   const { mock } = t.mock.method(backend.file.file, "readSync");
   for (const [n, i] of keys.entries()) {
@@ -38,7 +38,7 @@ async function readsFor(t: TestContext, backend: BoltBackend, keys: readonly num
   return lengths;
 }
 
-test("scattered look-ups read the neighbours of a page only while the cache has room for them", async (t) => {
+test("scattered lookups read a page's neighbours only while the cache has free space", async (t) => {
   const backend = await opened();
   const first = await readsFor(t, backend, SCATTERED.slice(0, 20));
   assert.deepEqual(new Set(first), new Set([16 * PAGE_BYTES]));
@@ -49,7 +49,7 @@ test("scattered look-ups read the neighbours of a page only while the cache has 
   await backend.close();
 });
 
-test("look-ups in the order of the file read ahead in a full cache too", async (t) => {
+test("lookups in file order read ahead even when the cache is full", async (t) => {
   const backend = await opened();
   await readsFor(t, backend, SCATTERED.slice(0, 1000));
   const reads = await readsFor(t, backend, inOrder(KEYS));
@@ -57,7 +57,7 @@ test("look-ups in the order of the file read ahead in a full cache too", async (
   await backend.close();
 });
 
-test("a list of all keys leaves in the cache what was read before, and what is read again and again gets in", async (t) => {
+test("a range read over all keys does not evict earlier pages, and frequently read pages enter the cache", async (t) => {
   const backend = await opened();
   const early = inOrder(800);
   await readsFor(t, backend, early);
@@ -72,8 +72,8 @@ test("a list of all keys leaves in the cache what was read before, and what is r
   await backend.close();
 });
 
-test("lists in the order of the file leave in the cache what was read before", async (t) => {
-  // Branches do stay. The last eighth of this cache has room for them.
+test("range reads in file order do not evict earlier pages", async (t) => {
+  // Branch pages do stay cached. The last eighth of this cache has space for them.
   const backend = await opened(3 << 20);
   const early = inOrder(800);
   await readsFor(t, backend, early);
@@ -82,7 +82,7 @@ test("lists in the order of the file leave in the cache what was read before", a
   await backend.close();
 });
 
-test("a short list in the order of the file gets into a full cache when it is repeated", async (t) => {
+test("a short range read in file order enters a full cache when it is repeated", async (t) => {
   const backend = await opened();
   await readsFor(t, backend, inOrder(5000));
   const folder = inOrder(800).map((i) => 10_000 + i);
@@ -92,7 +92,7 @@ test("a short list in the order of the file gets into a full cache when it is re
 });
 
 for (const isNew of [false, true]) {
-  test(`a list drops no page behind it that a commit has ${isNew ? "made under the same number" : "pinned"}`, async (t) => {
+  test(`drop-behind does not evict a page that a commit has ${isNew ? "made under the same number" : "pinned"}`, async (t) => {
     const backend = await opened();
     const { pager } = backend.file;
     const keys = inOrder(6000);
@@ -109,7 +109,7 @@ for (const isNew of [false, true]) {
   });
 }
 
-test("look-ups during a commit take no page away from it", async (t) => {
+test("lookups during a commit evict no page that the commit needs", async (t) => {
   const backend = await opened();
   for (let round = 0; round < 5; round++) {
     const keys = (round < 3 ? SCATTERED : inOrder(KEYS)).slice(round * 4000, (round + 1) * 4000);
@@ -122,7 +122,7 @@ test("look-ups during a commit take no page away from it", async (t) => {
   await backend.close();
 });
 
-test("what a look-up waits for includes the memory that its pages are given", async (t) => {
+test("waitedMs includes the time that a lookup spends allocating page memory", async (t) => {
   const backend = await opened();
   const { cache } = backend.file.pager;
   const tryAllocate = cache.tryAllocate.bind(cache);

@@ -14,7 +14,7 @@ import { PageWindow } from "./page-window.ts";
 
 const clock = new NodeClock();
 
-/** Of three levels, none of it cached. */
+/** Returns a file with a three-level tree, none of which is cached. */
 async function coldFile(): Promise<BoltFile> {
   const file = await new MemoryDisk().open("db", "create");
   await BoltFile.create(file, 4096, []);
@@ -24,7 +24,7 @@ async function coldFile(): Promise<BoltFile> {
   return BoltFile.open(file, { clock, cache: 1 << 22 });
 }
 
-/** The memory that reads go into from now on. Each waits for `gate`. */
+/** Collects the buffers that later reads fill. Each read waits for `gate`. */
 function readTargets(t: TestContext, { pager }: BoltFile, gate: () => Promise<void>): Set<ArrayBufferLike> {
   const targets = new Set<ArrayBufferLike>();
   const read = pager.file.read.bind(pager.file);
@@ -36,18 +36,19 @@ function readTargets(t: TestContext, { pager }: BoltFile, gate: () => Promise<vo
   return targets;
 }
 
-test("walks one after the other read into the same memory, also those that stop early", async (t) => {
+test("successive walks reuse the same buffers, including walks that stop early", async (t) => {
   const file = await coldFile();
   const targets = readTargets(t, file, () => Promise.resolve());
   for (let walk = 0; walk < 30; walk++) {
     await walkEntries(file.pager, clock, file.state.buckets.get("b")!, () => walk % 2 === 0);
     await yieldTurn(clock);
   }
-  // A walk takes up to eight, and a collection of the heap may come in between. Without reuse they are some 150.
+  // A walk uses up to eight buffers, and a garbage collection may drop the spare ones. Without reuse there are about
+  // 150.
   assert.ok(targets.size <= 24, `${targets.size} arrays`);
 });
 
-test("the memory of a closed window goes to no other while a read into it is under way", async (t) => {
+test("a closed window's buffer is not reused while a read into it is in flight", async (t) => {
   const file = await coldFile();
   const { root } = file.state.buckets.get("b")!;
   let open!: () => void;
@@ -65,8 +66,8 @@ test("the memory of a closed window goes to no other while a read into it is und
   assert.equal(targets.size, 2);
 });
 
-test("a page that is cached by the next load is not looked for in the memory that another one has by then", async () => {
-  // Those of the second size are too long to be read together.
+test("a page that is cached before the next load is not taken from its old place in the reused buffer", async () => {
+  // Values of the second size are too long to be read together.
   for (const valueBytes of [400, 1 << 20]) {
     const disk = new MemoryDisk();
     const before = await BoltBackend.open(options(disk));

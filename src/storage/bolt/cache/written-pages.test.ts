@@ -1,4 +1,4 @@
-/** What a commit leaves in the file besides keys and values: no reader of ours would show it. */
+/** Tests the bytes that a commit writes besides keys and values, which none of this server's readers would reveal. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { options, PATH, put } from "../../../../test/support/disk-backend.ts";
@@ -20,7 +20,7 @@ function pageOf(image: Uint8Array, id: number): NodePage {
   return page;
 }
 
-/** The values of the root tree in the newest transaction, as parts of the image. */
+/** Returns the values of the root bucket in the newest transaction, as views of the image. */
 function bucketValues(image: Uint8Array): Uint8Array[] {
   const metas = [0, PAGE_BYTES].map((at) => decodeMeta(image.subarray(at))).filter((result) => result.ok);
   const root = pageOf(image, metas.sort((a, b) => b.meta.txid - a.meta.txid)[0]!.meta.root);
@@ -48,7 +48,7 @@ test("a bucket keeps the sequence that another program gave it, whether it is in
   assert.deepEqual(new Set(kinds), new Set(["pages 7", "inline 7"]));
 });
 
-test("behind its last entry a page holds zeros and checksums, not what its memory held before", async () => {
+test("after its last entry, a page holds zeros and checksums instead of stale memory", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk, { cacheBytes: 64 * PAGE_BYTES }));
   for (const length of [60, 47, 31, 13, 1]) {

@@ -38,7 +38,7 @@ async function commitTimes(load: {
   return times.map((ms) => Math.round((ms - startMs) / 10) * 10);
 }
 
-test("a commit begins 100 ms after the last write", async () => {
+test("a commit starts 100 ms after the last write", async () => {
   assert.deepEqual(await commitTimes({ batches: 1 }), [100]);
   assert.deepEqual(await commitTimes({ batches: 11 }), [400]);
 });
@@ -53,7 +53,7 @@ test("the first writes after a start or a pause are committed every 100 ms, as i
   assert.deepEqual(await commitTimes({ batches: 10, pauseMs: 600 }), [100, 220, 340]);
 });
 
-test("the longer wait begins when a stream has lasted five seconds", async () => {
+test("the longer commit interval applies once a stream of writes has lasted five seconds", async () => {
   const times = await commitTimes({ batches: 250, earlierMs: 0 });
   assert.deepEqual(times.slice(39), [4780, 4900, 5920, 6940, 7570]);
 });
@@ -63,6 +63,6 @@ test("a thousand writes or a megabyte are committed after 100 ms", async () => {
   assert.deepEqual(await commitTimes({ batches: 8, value: "v".repeat(300_000) }), [100, 220]);
 });
 
-test("without a longer limit, every commit begins after the interval", async () => {
+test("without batchIntervalMaxMs, every commit starts after batchIntervalMs", async () => {
   assert.deepEqual(await commitTimes({ batches: 12, intervalMaxMs: 100 }), [100, 220, 340]);
 });

@@ -13,7 +13,7 @@ import { BackendFatalError, BackendOutOfSpaceError } from "../errors.ts";
 
 const VALUES = 100;
 
-/** Moves when it is looked at, so that slices end at the same places on every machine. */
+/** A clock that advances each time it is read, so that time slices end at the same points on every machine. */
 class SteppingClock extends NodeClock {
   #nowMs = 0;
 
@@ -32,7 +32,7 @@ function commit(backend: BoltBackend, valueBytes = 50_000): Promise<void> {
   return backend.commit();
 }
 
-/** What a second commit does to the file: `p` for pages, `m` for a meta page, `s` for a sync. */
+/** Returns the file operations of a second commit: `p` for pages, `m` for a meta page, `s` for an fsync. */
 async function stepsOfCommit(valueBytes: number, extra: Partial<BackendOptions> = {}): Promise<string> {
   const disk = new MemoryDisk({ recording: true });
   const backend = await open(disk, extra);
@@ -52,13 +52,13 @@ test("a large commit syncs its pages in parts, and all of them before its meta p
   assert.match(await stepsOfCommit(50_000), /^(p+s+){3,}ms$/);
 });
 
-test("a small commit has two syncs, and a large one without durability has none", async () => {
+test("a small commit has two fsyncs, and a large one with unsafeNoFsync has none", async () => {
   assert.match(await stepsOfCommit(1000), /^p+sms$/);
   assert.match(await stepsOfCommit(50_000, { unsafeNoFsync: true }), /^p+m$/);
 });
 
 for (const isFull of [false, true])
-  test(`an early sync that fails late is fatal, ${isFull ? "though the disk is full by then" : "though the next would succeed"}`, async (t) => {
+  test(`an early fsync whose failure arrives late is fatal, ${isFull ? "though the disk is full by then" : "though the next would succeed"}`, async (t) => {
     const disk = new MemoryDisk();
     const backend = await open(disk);
     await commit(backend, 1);
@@ -77,7 +77,7 @@ for (const isFull of [false, true])
     await reopened.close();
   });
 
-test("a commit that finds no space after its first syncs is undone, and succeeds later", async () => {
+test("a commit that runs out of space after its first fsyncs is rolled back, and succeeds later", async () => {
   const disk = new MemoryDisk();
   const backend = await open(disk);
   disk.capacityBytes = 3_500_000;

@@ -6,12 +6,12 @@ import { utf8 } from "../../../base/bytes.ts";
 import { Bucket } from "../../../core/mvcc/backend.ts";
 import { BoltBackend } from "../backend.ts";
 
-test("a commit into many holes waits for one turn of the loop, not for one after each hole", async () => {
+test("a commit that fills many gaps issues its writes together, not one per event-loop iteration", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk, { batchIntervalMs: 1e6 }));
   put(backend, 0, 5000, "a");
   await backend.commit();
-  // Leaves here and there become free, as by a compaction; and with the next commit they may be written.
+  // Free scattered leaves, as a compaction does. They become reusable after the next commit.
   for (let i = 0; i < 5000; i++) if (i % 200 < 60) backend.delete(Bucket.Key, utf8(`k${String(i).padStart(6, "0")}`));
   backend.endBatch();
   await backend.commit();

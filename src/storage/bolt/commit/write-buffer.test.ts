@@ -11,7 +11,7 @@ function random(buffer: WriteBuffer, model: Map<string, Uint8Array | null>, prng
   let next = 0;
   for (let i = 0; i < steps; i++) {
     const kind = prng.next();
-    // Appending, ascending deletions, anything.
+    // Mix appended keys, ascending keys as in a compaction, and random keys.
     const number = kind < 0.4 ? 5000 + i : kind < 0.6 ? next++ : prng.integer(4000);
     const key = String(number).padStart(6, "0");
     const value = prng.chance(0.3) ? null : prng.bytes(prng.integer(20));
@@ -20,7 +20,7 @@ function random(buffer: WriteBuffer, model: Map<string, Uint8Array | null>, prng
   }
 }
 
-/** Lazy entries for every third key from `first` on. */
+/** Appends lazy entries for every third key from `first` on. */
 function append(buffer: WriteBuffer, model: Map<string, Uint8Array | null>, first: number): void {
   const keys = Array.from({ length: 1000 }, (_, i) => String(first + 3 * i).padStart(6, "0"));
   for (const key of keys) model.set(key, latin1Bytes(`lazy ${key}`));
@@ -66,7 +66,7 @@ test("WriteBuffer.mergeUnder() keeps the newer write of each key, whichever buff
   }
 });
 
-test("WriteBuffer.clear() lets go of all keys and values, also for who still has their lists", () => {
+test("WriteBuffer.clear() releases all keys and values, even if a caller still holds their lists", () => {
   const buffer = new WriteBuffer();
   random(buffer, new Map(), new Prng(1), 100);
   const { keys, values } = buffer.bucket("key")!;
@@ -74,7 +74,7 @@ test("WriteBuffer.clear() lets go of all keys and values, also for who still has
   assert.deepEqual([keys, values, buffer.isEmpty, buffer.bytes], [[], [], true, 0]);
 });
 
-test("WriteBuffer.append() of a few entries copies neither its lists nor values that are at hand", () => {
+test("WriteBuffer.append() of a few entries copies neither the buffer's lists nor already encoded values", () => {
   const buffer = new WriteBuffer();
   random(buffer, new Map(), new Prng(1), 1000);
   const bucket = buffer.bucket("key")!;
@@ -86,7 +86,7 @@ test("WriteBuffer.append() of a few entries copies neither its lists nor values 
   assert.equal(bucket.get(key), value);
 });
 
-test("a compaction's batch of deletions moves the newer writes behind it only once", (t) => {
+test("a compaction's batch of deletions shifts the newer writes in the buffer only once", (t) => {
   const buffer = new WriteBuffer();
   const model = new Map<string, Uint8Array | null>();
   for (let i = 5000; i < 6000; i++) {
@@ -105,7 +105,7 @@ test("a compaction's batch of deletions moves the newer writes behind it only on
   assert.equal(splice.mock.callCount(), 1);
 });
 
-test("a long list of entries is hardly read by later writes, copies and merges", () => {
+test("later writes, copies and merges read only a few entries of a long lazy list", () => {
   const [older, newer] = [new WriteBuffer(), new WriteBuffer()];
   const model = new Map<string, Uint8Array | null>();
   const set = (buffer: WriteBuffer, key: string): void => {

@@ -1,4 +1,4 @@
-/** A defragmentation beside writers, and on a disk that fails. */
+/** Tests defragmentation with concurrent writers, and on a failing disk. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checked, dump, options, PATH, put } from "../../../../test/support/disk-backend.ts";
@@ -11,7 +11,7 @@ import { FileError, type OpenMode } from "../../../io/file-system.ts";
 import { BoltBackend } from "../backend.ts";
 import { BackendClosedError, BackendFatalError, BackendOutOfSpaceError, BoltLockedError } from "../errors.ts";
 
-test("a defragmentation that fails leaves the old file in use and no other behind", async () => {
+test("a failed defragmentation keeps the old file in use and leaves no copy behind", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 5000, "a");
@@ -27,7 +27,7 @@ test("a defragmentation that fails leaves the old file in use and no other behin
   await backend.close();
 });
 
-test("a defragmentation says why it failed, though its copy cannot be removed either", async (t) => {
+test("a failed defragmentation reports its own error, even if removing its copy fails too", async (t) => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 5000, "a");
@@ -38,7 +38,7 @@ test("a defragmentation says why it failed, though its copy cannot be removed ei
   await backend.close();
 });
 
-test("a copy is removed though it cannot be closed, as when NFS tells of a full disk only then", async (t) => {
+test("the copy is removed even if closing it fails, as when NFS reports a full disk only on close", async (t) => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 5000, "a");
@@ -55,7 +55,7 @@ test("a copy is removed though it cannot be closed, as when NFS tells of a full 
   await backend.close();
 });
 
-test("who is refused a database that is in use leaves the copy of its defragmentation alone", async () => {
+test("a failed open of a locked database does not remove the copy of its running defragmentation", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 5000, "a");
@@ -69,25 +69,25 @@ test("who is refused a database that is in use leaves the copy of its defragment
   await backend.close();
 });
 
-test("a database that is closed while a defragmentation is about to begin does not wait for all of it", async () => {
+test("closing a database just before a defragmentation starts does not wait for the whole defragmentation", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 5000, "a");
   const refused = assert.rejects(backend.defragment(), BackendClosedError);
-  // It waits for a commit now.
+  // Let the defragmentation get as far as waiting for its initial commit.
   await new Promise((resolve) => setImmediate(resolve));
   await backend.close();
   await refused;
 });
 
-test("a database whose name another file is about to take is not defragmented any more", async () => {
+test("a retired database, which another file is about to replace, is no longer defragmented", async () => {
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   await backend.retire();
   await assert.rejects(backend.defragment(), BackendClosedError);
   await backend.close();
 });
 
-test("a defragmentation makes its copy durable before it takes the name, and loses nothing that was committed meanwhile", async () => {
+test("a defragmentation makes its copy durable before the rename, and loses no concurrent commit", async () => {
   const disk = new MemoryDisk({ recording: true });
   const backend = await BoltBackend.open(options(disk, { batchIntervalMs: 1e6 }));
   put(backend, 0, 4000, "a");
@@ -98,7 +98,7 @@ test("a defragmentation makes its copy durable before it takes the name, and los
     if (operation !== "rename") return;
     const events = disk.events(path);
     assert.equal(events.at(-1)!.kind, "sync");
-    // Nothing unsynced: what a power loss leaves is all of it.
+    // Everything is synced, so the image after a power loss is the complete file.
     image = crashImage(events, new Prng(1));
     before = dump(backend);
   };
@@ -144,7 +144,7 @@ test("each round of a defragmentation copies what was committed during the one b
     return backend.commit();
   };
   await change(0, 3000);
-  // Each round pins a transaction. More than 2000 changed keys call for another one.
+  // Each round pins a transaction. More than 2000 changed keys cause another round.
   const rounds = [
     async () => {
       for (const from of [0, 1000, 2000]) await change(from, from + 1000);
@@ -185,7 +185,7 @@ test("each round of a defragmentation copies what was committed during the one b
   await Promise.all([again.close(), backend.close()]);
 });
 
-test("a defragmented database is locked, and what is committed to it is durable, as before", async () => {
+test("a defragmented database is still locked, and its commits are still durable", async () => {
   const disk = new MemoryDisk({ recording: true });
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 100, "a");
@@ -198,7 +198,7 @@ test("a defragmented database is locked, and what is committed to it is durable,
   await backend.close();
 });
 
-test("a copy that finds no room for its name is given up, and the database goes on", async () => {
+test("a defragmentation whose rename runs out of space is abandoned, and the database keeps working", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 100, "a");
@@ -210,7 +210,7 @@ test("a copy that finds no room for its name is given up, and the database goes 
   await backend.close();
 });
 
-test("nothing is committed to a copy whose name could not be made durable, be it for want of room", async (t) => {
+test("nothing is committed to a copy whose rename could not be made durable, even if the cause is a full disk", async (t) => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   t.mock.method(disk, "syncDirectory", async (path: string) => {
@@ -221,7 +221,7 @@ test("nothing is committed to a copy whose name could not be made durable, be it
   await backend.close();
 });
 
-test("a copy that is said not to exist may have taken the name all the same", async () => {
+test("a rename that fails with ENOENT is treated as possibly having succeeded", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   disk.failAt("rename", 1, "ENOENT");
@@ -229,7 +229,7 @@ test("a copy that is said not to exist may have taken the name all the same", as
   await backend.close();
 });
 
-test("who waits for a commit while a defragmentation fails to put its copy in place is told", async () => {
+test("a caller waiting for a commit gets the error when a defragmentation fails to rename its copy", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 100, "a");
@@ -245,7 +245,7 @@ test("who waits for a commit while a defragmentation fails to put its copy in pl
   await backend.close();
 });
 
-test("writers that outpace a defragmentation are asked to wait, until its end at the latest", async () => {
+test("writers that outpace a defragmentation get back-pressure, at most until it finishes", async () => {
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   put(backend, 0, 50_000, "a");
   const done = backend.defragment();
@@ -261,13 +261,13 @@ test("writers that outpace a defragmentation are asked to wait, until its end at
   assert.deepEqual([wasBehind, isBehind], [true, false]);
 });
 
-test("a commit that finds no space for its second meta page is in the copy as a whole", async () => {
+test("a commit that runs out of space for its second meta page is copied in full by a running defragmentation", async () => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk, { batchIntervalMs: 1e6 }));
   put(backend, 0, 20_000, "a");
   const done = backend.defragment();
   await backend.commit();
-  // As the consistent index: each commit changes this key.
+  // Every commit changes this key, like the consistent index.
   put(backend, 0, 1, "b");
   await backend.commit();
   put(backend, 0, 2, "c");
@@ -288,7 +288,7 @@ test("a commit that finds no space for its second meta page is in the copy as a 
   assert.deepEqual(first, ["k000000=2c0", "k000001=2c1"]);
 });
 
-test("a database is not closed before a defragmentation under way has removed its copy", async (t) => {
+test("close() waits until a running defragmentation has removed its copy", async (t) => {
   const disk = new MemoryDisk();
   const backend = await BoltBackend.open(options(disk));
   put(backend, 0, 5000, "a");
@@ -298,7 +298,7 @@ test("a database is not closed before a defragmentation under way has removed it
   t.mock.method(disk, "open", async (path: string, mode: OpenMode) => {
     const file = await open(path, mode);
     closed ??= backend.close().then(() => disk.list("data"));
-    // Turns enough for a close that does not wait.
+    // Allow enough event-loop iterations for a close() that did not wait to finish.
     for (let i = 0; i < 50; i++) await new Promise((resolve) => setImmediate(resolve));
     return file;
   });

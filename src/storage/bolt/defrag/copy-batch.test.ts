@@ -9,7 +9,7 @@ import { CopyBatch } from "./copy-batch.ts";
 
 type Entry = readonly [key: string, value: string];
 
-/** With its data from back to front, and gaps in it. */
+/** Builds a leaf whose data is stored in reverse order, with gaps. */
 function leafOf(entries: readonly Entry[]): NodePage {
   const bytes = new Uint8Array(8192);
   const leaf = new NodePage(2, bytes, wordsOf(bytes), 4096, 4096);
@@ -29,7 +29,7 @@ function entriesOf({ keys, values }: TreeOps): Entry[] {
 
 const ENTRIES = Array.from({ length: 60 }, (_, i): Entry => [`key${100 + i}`, String(i).repeat(i)]);
 
-test("entries outlast their leaves and the growth of the batch, wherever a leaf has their data", () => {
+test("CopyBatch entries stay valid after their leaves are overwritten and the batch grows, for any leaf layout", () => {
   const batch = new CopyBatch();
   for (let i = 0; i < ENTRIES.length; i += 3) {
     const leaf = leafOf([["a", "before"], ...ENTRIES.slice(i, i + 3), ["z", "behind"]]);
@@ -41,7 +41,7 @@ test("entries outlast their leaves and the growth of the batch, wherever a leaf 
   assert.deepEqual([batch.bytes, entriesOf(batch.take())], [0, []]);
 });
 
-test("a shorter batch has the objects of the one before, and none of its entries", () => {
+test("a shorter batch reuses the previous batch's objects, but has none of its entries", () => {
   const batch = new CopyBatch();
   batch.add(leafOf(ENTRIES.slice(0, 10)), 0, 10);
   const first = batch.take().keys.at(0);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CopyPace } from "./defragment.ts";
 
-test("writers of half the copy's speed never wait", () => {
+test("writers at half the speed of the defragmentation copy never wait", () => {
   const pace = new CopyPace();
   for (let i = 0; i < 100; i++) {
     pace.committed(10_000, 1e6, 0);
@@ -11,7 +11,7 @@ test("writers of half the copy's speed never wait", () => {
   }
 });
 
-test("faster ones wait until the copy has gained on them, but not for long and not for all of a huge write", () => {
+test("faster writers wait for the copy to catch up, but for a limited time and not for all of a huge write", () => {
   const pace = new CopyPace();
   pace.committed(1e6, 1e9, 1000);
   assert.deepEqual([pace.isOutpaced(1199), pace.isOutpaced(1200)], [true, false]);

@@ -4,8 +4,8 @@ import { Prng } from "../../../../test/support/prng.ts";
 import { FreePages } from "./free-pages.ts";
 
 /**
- * Behind the last pages when those are free, else the first place for so many, at the latest with the last free ones of
- * the file.
+ * The model of allocation: right after the previous allocation if those pages are free, else the first free range that
+ * fits, else starting with the free pages at the end of the file.
  */
 function placeFor(count: number, free: ReadonlySet<number>, next: number, pageCount: number): number {
   let isNextFree = true;
@@ -16,7 +16,7 @@ function placeFor(count: number, free: ReadonlySet<number>, next: number, pageCo
   return first;
 }
 
-test("FreePages equals sets of page numbers through random allocation, pending pages and readers", () => {
+test("FreePages matches a model of page-number sets through random allocations, pending pages and readers", () => {
   for (const seed of [1, 2, 3]) {
     const random = new Prng(seed);
     const pages = new FreePages(100);
@@ -45,7 +45,7 @@ test("FreePages equals sets of page numbers through random allocation, pending p
         }
         next = first + count;
         pageCount = Math.max(pageCount, next);
-        // Pages of several transactions are replaced as one run.
+        // Coalesce ranges, so that pages written by several transactions are replaced as one range.
         const last = used.at(-1);
         if (last !== undefined && last[0] + last[1] === first && random.chance(0.5)) last[1] += count;
         else used.push([first, count]);
@@ -74,7 +74,7 @@ test("FreePages equals sets of page numbers through random allocation, pending p
   }
 });
 
-test("FreePages takes the first pages that fit, and free ones at the end of the file before it grows", () => {
+test("FreePages allocates first fit, and uses free pages at the end of the file before it grows", () => {
   const pages = new FreePages(1000);
   pages.add(20, 70);
   assert.equal(pages.allocate(65), 20);
@@ -92,7 +92,7 @@ test("FreePages takes the first pages that fit, and free ones at the end of the 
   assert.deepEqual([pages.allocate(1), pages.allocate(1), pages.allocate(1)], [20, 500, 1008]);
 });
 
-test("a page that was there when the file was opened is kept for a reader, though nothing was written near it", () => {
+test("a page that existed when the file was opened is kept for a reader, even if nothing was written near it", () => {
   const free = new FreePages(100);
   free.pending.addReader(5);
   free.pending.add(6, [90, 1]);

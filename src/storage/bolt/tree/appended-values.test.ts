@@ -14,7 +14,7 @@ import { NodeContent } from "./node-content.ts";
 const VALUES = 50;
 const VALUE = new Uint8Array(50);
 
-/** Bytes written to the file per byte of value, and pages read, when each value has a commit of its own. */
+/** Commits each value separately. Returns the bytes written per byte of value, and the number of pages read. */
 async function commitEach(valueBytes: number): Promise<{ writtenPerByte: number; pagesRead: number }> {
   const disk = new MemoryDisk({ recording: true });
   const clock = new NodeClock();
@@ -35,18 +35,18 @@ async function commitEach(valueBytes: number): Promise<{ writtenPerByte: number;
   return { writtenPerByte: written / (VALUES * valueBytes), pagesRead };
 }
 
-test("a large value is written once, not again with each of the next ones, nor read for them", async () => {
+test("a large value is written once, and is neither rewritten nor read when later values are appended", async () => {
   const { writtenPerByte, pagesRead } = await commitEach(200_000);
   assert.ok(writtenPerByte < 1.4, `${writtenPerByte}`);
   assert.ok(pagesRead < 4 * VALUES, `${pagesRead} pages`);
 });
 
-test("values of some pages are written again once at most", async () => {
+test("values a few pages long are rewritten at most once", async () => {
   const { writtenPerByte } = await commitEach(20_000);
   assert.ok(writtenPerByte < 2.5, `${writtenPerByte}`);
 });
 
-test("very many changes behind the last leaf give a sound tree, also if 10,000 in a row delete nothing", async () => {
+test("very many changes after the last leaf give a valid tree, even if 10,000 in a row delete nothing", async () => {
   const disk = new MemoryDisk();
   const clock = new NodeClock();
   const backend = await BoltBackend.open({ fileSystem: disk, clock, logger: SILENT_LOGGER, path: "db" });
@@ -71,7 +71,7 @@ test("very many changes behind the last leaf give a sound tree, also if 10,000 i
   assert.deepEqual((await checkBoltFile(await disk.open("db", "read"), clock)).problems, []);
 });
 
-test("a new value for the last key of a full leaf replaces the old one, and is not appended behind it", async () => {
+test("a new value for the last key of a full leaf replaces the old one instead of being appended", async () => {
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   for (const from of [0, 9]) {
     put(backend, from, 10, "v".repeat(400));
@@ -89,7 +89,7 @@ test("a commit that appends thousands of pages keeps few of them in memory, also
     let last = NO_KEY;
     backend.scan(Bucket.Key, NO_KEY, undefined, (key) => void (last = key.slice()));
     if (changesLastLeaf) backend.delete(Bucket.Key, last);
-    // Of different lengths, as the separators then are.
+    // The keys have different lengths, so that the separator keys do too.
     const pairs = Array.from({ length: 60_000 }, (_, i): Pair => [utf8(`z${100_000 + i}${"k".repeat(i % 13)}`), VALUE]);
     backend.append(Bucket.Key, lazyEntries(pairs));
     backend.endBatch();

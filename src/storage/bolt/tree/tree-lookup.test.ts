@@ -1,4 +1,4 @@
-/** Look-ups that go on from the leaf of the last one, whose memory the cache may have other plans for. */
+/** Tests lookups that reuse the previous lookup's leaf, which the cache may be about to evict. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clock, options, put } from "../../../../test/support/disk-backend.ts";
@@ -13,7 +13,7 @@ for (const [which, before] of [
   ["the next", [0, 0, 1]],
 ] as const)
   for (const leaves of ["when room is needed", "before the look-up", "after the look-up"])
-    test(`the value of ${which} key stays valid in its turn if the leaf is to leave the cache ${leaves}`, async () => {
+    test(`the value of ${which} key stays valid in its event-loop iteration if its leaf is evicted ${leaves}`, async () => {
       const backend = await BoltBackend.open(options(new MemoryDisk(), { cacheBytes: 0 }));
       put(backend, 0, 1500, "v".repeat(60));
       await backend.commit();
@@ -25,12 +25,12 @@ for (const [which, before] of [
       await yieldTurn(clock);
       for (const i of before) get(i);
       if (leaves === "before the look-up") forgetAll();
-      // The cache counts turns only while it has a page to let go.
+      // The cache advances its turn counter only while it has a page to release, so give it one.
       else pager.cache.retire(pager.cache.allocate(pager, 0, pager.pageSize));
       await yieldTurn(clock);
       const value = get(2);
       if (leaves === "after the look-up") forgetAll();
-      // Other leaves, more than the cache has room for.
+      // Read more other leaves than the cache can hold.
       backend.scan(Bucket.Key, utf8("k0001"), undefined, () => undefined);
       assert.equal(utf8Text(value), `${"v".repeat(60)}2`);
       await backend.close();
