@@ -5,13 +5,13 @@ import { memberConfig } from "./member-config.ts";
 
 const SMALL = { memoryBytes: 256 << 20, heapBytes: 128 << 20 };
 
-test("in a small container pages of the database take an eighth of its memory, and what an embedding program says where it says so", () => {
+test("the page cache takes an eighth of a small container's memory, unless an embedding program sets its size", () => {
   const config = { ...DEFAULT_SERVER_CONFIG, initialCluster: "default=http://127.0.0.1:2380" };
   assert.equal(memberConfig(config, SMALL).backendCacheBytes, 32 << 20);
   assert.equal(memberConfig({ ...config, backendCacheBytes: 1 << 20 }, SMALL).backendCacheBytes, 1 << 20);
 });
 
-test("events and entries, whose objects are on the heap, follow a heap that is small beside the memory", () => {
+test("the limits for events and entries shrink if the heap is small compared to the memory", () => {
   const config = { ...DEFAULT_SERVER_CONFIG, initialCluster: "default=http://127.0.0.1:2380" };
   const bounds = (memory: number, heap: number): number[] => {
     const member = memberConfig(config, { memoryBytes: memory * 2 ** 20, heapBytes: heap * 2 ** 20 });
@@ -19,11 +19,11 @@ test("events and entries, whose objects are on the heap, follow a heap that is s
   };
   assert.deepEqual(bounds(65_536, 4096), [2 ** 20, 256]);
   assert.deepEqual(bounds(65_536, 128), [2 ** 15, 32]);
-  // V8's own choice is half of the memory. The limit that it tells is higher by the young generation.
+  // By default V8 gives the heap half of the memory. The limit that it reports also includes the young generation.
   assert.deepEqual(bounds(256, 320), [2 ** 15, 32]);
 });
 
-test("watches are told of progress ten times a second at most, and every ten minutes without a setting", () => {
+test("watches get progress notifications at most ten times a second, and every ten minutes by default", () => {
   const intervals = [-1, 0, 0.005, 100, 5000].map(
     (watchProgressNotifyIntervalMs) =>
       memberConfig({ ...DEFAULT_SERVER_CONFIG, watchProgressNotifyIntervalMs }, SMALL).watchProgressNotifyIntervalMs,
@@ -31,7 +31,7 @@ test("watches are told of progress ten times a second at most, and every ten min
   assert.deepEqual(intervals, [600_000, 600_000, 100, 100, 5000]);
 });
 
-test("silent clients are pinged once a second at most, and not at all without a timeout for their answer", () => {
+test("idle clients are pinged at most once a second, and never if the keepalive timeout is 0", () => {
   const interval = (grpcKeepaliveIntervalMs: number, grpcKeepaliveTimeoutMs: number): number =>
     memberConfig({ ...DEFAULT_SERVER_CONFIG, grpcKeepaliveIntervalMs, grpcKeepaliveTimeoutMs }, SMALL)
       .grpcKeepaliveIntervalMs;

@@ -4,7 +4,7 @@ import { clientMemoryLimits, garbageBytes, memoryBudget } from "./memory-budget.
 
 const MIB = 2 ** 20;
 
-test("from 2 GiB on, a member keeps the same, but for the entries around a snapshot and a single response", () => {
+test("from 2 GiB of memory on, the budget is constant, except for waiting proposals and the memory limit itself", () => {
   for (const memoryBytes of [2048 * MIB, 65_536 * MIB]) {
     assert.deepEqual(memoryBudget(memoryBytes), {
       backendCacheBytes: 256 * MIB,
@@ -20,7 +20,7 @@ test("from 2 GiB on, a member keeps the same, but for the entries around a snaps
   }
 });
 
-test("what a running member keeps is less than half of its memory, in whole bytes", () => {
+test("a running member's budgets are whole numbers of bytes, and total less than half of its memory", () => {
   for (const memoryBytes of [128 * MIB, 500_000_001, 2048 * MIB]) {
     const budget = memoryBudget(memoryBytes);
     const { backendCacheBytes, backendBatchBytes, watchTotalBytes, catchupBytes } = budget;
@@ -30,7 +30,7 @@ test("what a running member keeps is less than half of its memory, in whole byte
   }
 });
 
-test("garbage may be twice the heap and 64 MiB where there is room, and less in a small or full container", () => {
+test("the garbage allowance is twice the heap and at least 64 MiB if memory permits, and less in a small or full container", () => {
   const garbage = (memory: number, heap: number): number => garbageBytes(memory * MIB, heap * MIB) / MIB;
   assert.equal(garbage(24_000, 10), 64);
   assert.equal(garbage(24_000, 1000), 2000);
@@ -40,12 +40,12 @@ test("garbage may be twice the heap and 64 MiB where there is room, and less in 
   assert.equal(garbage(256, 20), 16);
 });
 
-test("requests that still arrive get two thirds of what is free, however small the heap", () => {
+test("requests that are being received may use two thirds of the free memory, however small the heap is", () => {
   const room = { memoryBytes: 512 * MIB, freeBytes: 400 * MIB, heapBytes: 64 * MIB, dataHeapBytes: 0 };
   assert.equal(clientMemoryLimits({ ...room, messageBytesMax: MIB }).arrivingBytesMax?.(100 * MIB), 200 * MIB);
 });
 
-test("clients get what the data leaves of the memory and of the heap, and room for the largest requests", () => {
+test("clients may use the memory and heap that the data leaves free, and the largest requests always fit", () => {
   const limits = (room: { free: number; heap: number; leases?: number; message?: number }, lasting = 0): number[] => {
     const { lastingBytesMax, transitBytesMax } = clientMemoryLimits({
       memoryBytes: 1024 * MIB,

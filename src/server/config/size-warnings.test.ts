@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { type LogFields, SILENT_LOGGER } from "../../io/logger.ts";
 import { warnOfSizes } from "./size-warnings.ts";
 
-test("warnOfSizes() says what etcd 3.7.1 says of a quota of 9 GB and requests of 100 MB, and nothing of the limits themselves", () => {
+test("warnOfSizes() logs the warnings of etcd 3.7.1 for a 9 GB quota and 100 MB requests, and none at the recommended limits", () => {
   const said: [string, LogFields | undefined][] = [];
   const logger = { ...SILENT_LOGGER, warn: (text: string, fields?: LogFields) => void said.push([text, fields]) };
   warnOfSizes({ maxRequestBytes: 10_485_760, quotaBackendBytes: 8_589_934_592 }, logger);

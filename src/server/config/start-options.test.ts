@@ -1,4 +1,4 @@
-/** What programs without types pass to `startEtcd()`. */
+/** Tests the validation of options that plain JavaScript programs pass to `startEtcd()`. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,7 +10,7 @@ async function startAndClose(options: object): Promise<void> {
   await (await startEtcd(options as StartEtcdOptions)).close();
 }
 
-test("startEtcd() does not take an empty dataDir for the working directory", async (t) => {
+test("startEtcd() does not treat an empty dataDir as the working directory", async (t) => {
   const before = process.cwd();
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-embedded-"));
   process.chdir(folder);
@@ -23,7 +23,7 @@ test("startEtcd() does not take an empty dataDir for the working directory", asy
   assert.deepEqual(readdirSync(folder), []);
 });
 
-test("startEtcd() names what it does not know, and what has the wrong type", async () => {
+test("startEtcd() names unknown options and options of the wrong type", async () => {
   const refusals: [object, RegExp][] = [
     [{ datadir: "data" }, /unknown option datadir$/],
     [{ config: { quotaBytes: 1 } }, /unknown option config.quotaBytes$/],
@@ -36,7 +36,7 @@ test("startEtcd() names what it does not know, and what has the wrong type", asy
     await assert.rejects(startAndClose(options), { name: "TypeError", message });
 });
 
-test("startEtcd() refuses a word that it would take for another one, and a log that it would not write", async () => {
+test("startEtcd() rejects invalid values of enumerations, and logging settings that it would ignore", async () => {
   const refusals: [object, RegExp][] = [
     [{ tlsMaxVersion: "TLSv1.2" }, /^config.tlsMaxVersion must be one of "", "TLS1.2", "TLS1.3", not "TLSv1.2"$/],
     [{ tlsMinVersion: "TLSv1.3" }, /^config.tlsMinVersion must be one of /],

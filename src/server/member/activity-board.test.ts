@@ -7,7 +7,7 @@ function board(): { board: ActivityBoard; pass: (ms: number) => void } {
   return { board: new ActivityBoard({ now: () => nowMs }), pass: (ms) => void (nowMs += ms) };
 }
 
-test("an obstacle counts from the first failure of a step, and ends with the step", () => {
+test("an obstacle is timed from a step's first failure, and is cleared when the step changes", () => {
   const { board: own, pass } = board();
   for (const obstacle of ["one", "another"]) {
     own.begin("joining", "it adds itself");
@@ -22,7 +22,7 @@ test("an obstacle counts from the first failure of a step, and ends with the ste
   assert.deepEqual(own.report(), { activity: undefined, servingSeconds: 0 });
 });
 
-test("a start without a leader is a wait once it lasts longer than an election", () => {
+test("a start without a leader is reported as waiting once that lasts longer than an election", () => {
   const { board: own, pass } = board();
   own.lackLeader("no connection to b");
   pass(1999);

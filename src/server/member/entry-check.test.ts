@@ -5,7 +5,7 @@ import { revisionKey } from "../../core/mvcc/revision-key.ts";
 import { StoredEntry } from "../../core/mvcc/stored-entry.ts";
 import { entryCheck } from "./entry-check.ts";
 
-test("entryCheck() names the limit for a revision that etcd's --bump-revision has taken beyond it", () => {
+test("entryCheck() names the revision limit if etcd's --bump-revision has exceeded it", () => {
   const check = entryCheck("db");
   check(Bucket.Key, StoredEntry.of(revisionKey(Number.MAX_SAFE_INTEGER, 0), new Uint8Array()));
   const bumped = Buffer.from("40000000000000025f0000000000000000", "hex");

@@ -18,7 +18,7 @@ const MEMBER = {
   state: {},
 };
 
-test("a member whose publication lies in the snapshot that it is given publishes itself again at once", async () => {
+test("a member publishes itself again at once if a received snapshot covers its publication", async () => {
   const clock = new SimulatedClock();
   const onApplied = new Set<(index: number) => void>();
   const answers: (() => void)[] = [];
@@ -39,7 +39,7 @@ test("a member whose publication lies in the snapshot that it is given publishes
   assert.equal(onApplied.size, 0);
 });
 
-test("a member that is refused at once, as while it installs a snapshot, says so no more often than one that times out", async (t) => {
+test("a publication that is rejected immediately logs no more warnings than one that times out", async (t) => {
   const clock = new HandClock();
   const warn = t.mock.fn();
   const request = () => Promise.reject(etcdError("RequestTooManyRequests"));
@@ -49,7 +49,7 @@ test("a member that is refused at once, as while it installs a snapshot, says so
   assert.equal(warn.mock.callCount(), 2);
 });
 
-test("a publication that is too large names the flag, and not the quorum", async (t) => {
+test("the warning for a publication that is too large names --max-request-bytes, not the quorum", async (t) => {
   const warn = t.mock.fn();
   const request = () => Promise.reject(etcdError("RequestTooLarge"));
   const host = { ...MEMBER, clock: new HandClock(), onApplied: new Set(), logger: { warn }, proposer: { request } };

@@ -4,7 +4,7 @@ import { HandClock } from "../../../test/support/fake-call.ts";
 import { BackendFatalError } from "../../storage/bolt/errors.ts";
 import { readingTurns } from "./reading-turns.ts";
 
-test("a turn that writes to a database which has just failed ends the member, not its process; a bug is still thrown", () => {
+test("a callback that writes to a failed database stops the member, not the process, and other errors are rethrown", () => {
   const machine = new HandClock();
   const failures: Error[] = [];
   const clock = readingTurns(machine, (error) => void failures.push(error));

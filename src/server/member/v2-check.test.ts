@@ -30,7 +30,7 @@ async function addV2Keys(dataDir: string): Promise<void> {
   await backend.close();
 }
 
-test("a start on v2 keys is refused with their number, each time, until --v2-deprecation allows it", async (t) => {
+test("every start with v2 keys is refused with the number of keys, until --v2-deprecation allows it", async (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), "v2-check-"));
   t.after(() => rmSync(dataDir, { recursive: true }));
   const first = await startEtcd({ dataDir, config: { snapshotCount: 2 } });

@@ -29,7 +29,7 @@ import { MemberEffects } from "./apply-effects.ts";
 import { type ApplyEffects, ApplyLoop } from "./apply-loop.ts";
 import { ClaimedEntries } from "./claimed-entries.ts";
 
-test("an entry that took long is the last of its turn, and the next one is applied at its own time: leases last from there on", () => {
+test("a slow entry ends its time slice, and the next entry is applied with a fresh lease time", () => {
   const clock = new HandClock();
   const timesMs: number[] = [];
   const loop = loopWith(clock, {}, ({ nowMs }) => {
@@ -44,7 +44,7 @@ test("an entry that took long is the last of its turn, and the next one is appli
   assert.deepEqual(timesMs, [0, 300, 600]);
 });
 
-test("an entry that goes on takes a turn at a time, is done before the next one, and counts from its first turn", () => {
+test("a multi-step entry takes one step per iteration, finishes before the next entry, and is timed from its first step", () => {
   const clock = new HandClock();
   const applied: string[] = [];
   let turns = 0;
@@ -68,7 +68,7 @@ test("an entry that goes on takes a turn at a time, is done before the next one,
   assert.ok(isDone);
 });
 
-test("quick steps of an entry share a turn until its time is up", () => {
+test("quick steps of an entry share one event-loop iteration until the time limit", () => {
   const clock = new HandClock();
   let steps = 0;
   const step = (): Partial<ApplyResult> => {
@@ -84,14 +84,14 @@ test("quick steps of an entry share a turn until its time is up", () => {
   assert.equal(loop.appliedIndex, 3);
 });
 
-test("an entry that sets a lower cluster version has a snapshot follow it: older releases do not know all entries before", () => {
+test("lowering the cluster version forces a snapshot, because older releases cannot read all earlier entries", () => {
   let forced = 0;
   const effects: Partial<ApplyEffects> = { snapshotForced: () => void forced++ };
   loopWith(new HandClock(), effects, ({ index }) => ({ forceSnapshot: index === 2 })).apply(threeEntries(), () => {});
   assert.equal(forced, 1);
 });
 
-test("the entries of its own WAL issue no token and raise no alarm; later ones, and those that replace them, do", () => {
+test("entries replayed from the WAL issue no token and raise no alarm, but new and overwriting entries do", () => {
   const login = encodeRaftRequest(RequestField.Authenticate, new Uint8Array(0), 1n);
   const [grant] = threeEntries();
   for (const [ownEnd, laterTerm] of [
@@ -116,7 +116,7 @@ test("the entries of its own WAL issue no token and raise no alarm; later ones, 
   }
 });
 
-test("while the database is behind nothing is applied", () => {
+test("nothing is applied while the database's commits are lagging", () => {
   const clock = new HandClock();
   const backend = Object.assign(new MemoryBackend(), { isBehind: true });
   const loop = loopWith(clock, {}, () => ({}), backend);
@@ -134,7 +134,7 @@ test("while the database is behind nothing is applied", () => {
   assert.equal(clock.timers, 0);
 });
 
-test("raft is told of a change of the members, but not when a snapshot that it holds already knows of it", () => {
+test("a membership change is applied to Raft, unless Raft's pending snapshot already includes it", () => {
   const told: bigint[] = [];
   const member = { logger: SILENT_LOGGER, state: { auth: {}, cluster: {} } } as unknown as MemberHost;
   const driver = {
@@ -150,7 +150,7 @@ test("raft is told of a change of the members, but not when a snapshot that it h
   assert.deepEqual(told, [11n]);
 });
 
-test("a leader takes over the leases at the first entry of its own term, not at that of an earlier one", () => {
+test("a leader promotes its lessor at the first entry of its own term, not of an earlier term", () => {
   let promotions = 0;
   const member = {
     isLeader: true,
@@ -169,7 +169,7 @@ test("a leader takes over the leases at the first entry of its own term, not at 
   assert.equal(promotions, 1);
 });
 
-test("watches are checked once when a right may have been taken away, not again at each later write", (t) => {
+test("watches are rechecked once after a permission may have been revoked, not at every later write", (t) => {
   const check = t.mock.fn();
   const auth = { withdrawals: 0 };
   const member = {
@@ -184,7 +184,7 @@ test("watches are checked once when a right may have been taken away, not again 
   assert.equal(check.mock.callCount(), 1);
 });
 
-test("entries that the database holds are passed over after a restart, and its consistent index never goes back", () => {
+test("entries that the database already has are skipped after a restart, and the consistent index never decreases", () => {
   const backend = new MemoryBackend();
   saveConsistentIndex(backend, 2, 1);
   const applied: number[] = [];
@@ -202,7 +202,7 @@ test("entries that the database holds are passed over after a restart, and its c
   assert.deepEqual(stored, ["2 in term 1", "2 in term 1", "3 in term 2"]);
 });
 
-test("a request is not answered by the entry of another member whose ID ends the same", () => {
+test("a request is not settled by another member's entry with the same request ID suffix", () => {
   const pending = new PendingRequests(1000, new OutcomeHistograms([1]));
   const answers: unknown[] = [];
   pending.add(7, 0, { settle: (response) => void answers.push(response) });
@@ -216,7 +216,7 @@ test("a request is not answered by the entry of another member whose ID ends the
   assert.deepEqual(answers, [Uint8Array.of(2)]);
 });
 
-test("a change of the members is answered by its own entry, after raft has heard that it is applied", () => {
+test("a membership change gets its response from its own entry, after Raft knows that it is applied", () => {
   const pending = new PendingRequests(1000, new OutcomeHistograms([1]));
   const told: string[] = [];
   pending.add(7, 0, { settle: () => void told.push("answer") });
@@ -230,7 +230,7 @@ test("a change of the members is answered by its own entry, after raft has heard
   assert.deepEqual(told, ["applied 1", "applied 2", "answer"]);
 });
 
-/** A member whose database claims three entries beyond its log, and whose request 7 waits. */
+/** A member whose consistent index is three entries beyond its WAL, and whose request 7 is pending. */
 function claimingLoop() {
   const pending = new PendingRequests(1000, new OutcomeHistograms([1]));
   pending.add(7, 0, { settle() {} });
@@ -250,7 +250,7 @@ function claimingLoop() {
   return { loop, backend, failures, apply };
 }
 
-test("of the entries that its database claims, only one that a request of the member waits for stops it, and for good", () => {
+test("the apply loop stops permanently if the database claims an entry of a pending request, and skips other claimed entries", () => {
   const { loop, failures, apply } = claimingLoop();
   apply(1, 2n, 7n);
   apply(2, 1n, 8n);
@@ -260,7 +260,7 @@ test("of the entries that its database claims, only one that a request of the me
   assert.deepEqual([loop.appliedIndex, failures.length], [2, 1]);
 });
 
-test("a database that the leader has sent may hold an entry that a request of the member waits for", () => {
+test("a database from the leader may contain the entry of a pending request", () => {
   const { loop, backend, failures, apply } = claimingLoop();
   const state = { backend, header: { raftTerm: 1 } } as unknown as MemberState;
   loop.restored(state, { index: 2, term: 1, confState: emptyConfState() });

@@ -10,24 +10,26 @@ const FOUND = {
   lastLogIndex: 8,
 };
 
-/** Which of the terms 4, 5 and 6 the entries 9 and 10 may have, for a database at entry 10. */
+/**
+ * Returns which of the terms 4, 5 and 6 are accepted for entries 9 and 10, given a database with consistent index 10.
+ */
 function fittingTerms(term: number, clusterVersion: Version | undefined): string[] {
   const claimed = new ClaimedEntries({ ...FOUND, consistent: { index: 10, term }, clusterVersion });
   return [9, 10].map((index) => [4, 5, 6].filter((at) => !claimed.refusal({ index, term: at }, () => false)).join());
 }
 
-test("a database holds its last entry in its term, and none of a later term before it", () => {
+test("the entry at the consistent index must have the database's term, and earlier entries must not have a later term", () => {
   assert.deepEqual(fittingTerms(5, version(3, 5)), ["4,5", "5"]);
 });
 
-test("the term of a database says nothing where etcd 3.4 may have written last, or in a first start", () => {
+test("the database's term is ignored if etcd 3.4 may have written last, and on a first start", () => {
   const all = ["4,5,6", "4,5,6"];
   assert.deepEqual(fittingTerms(0, version(3, 7)), all);
   assert.deepEqual(fittingTerms(5, version(3, 4)), all);
   assert.deepEqual(fittingTerms(5, undefined), all);
 });
 
-test("an entry is a member's own only behind the log that it has found: a clock that stands repeats request IDs", () => {
+test("only entries beyond the startup WAL are matched with pending requests, because a frozen clock repeats request IDs", () => {
   const claimed = new ClaimedEntries(FOUND);
   const refusalOf = (index: number) => claimed.refusal({ index, term: 5 }, () => true);
   assert.equal(refusalOf(8), undefined);

@@ -11,7 +11,9 @@ import { ConfChanges } from "./conf-changes.ts";
 
 const AFTER = { ...emptyConfState(), voters: [1n, 2n] };
 
-/** Raft has the voter 3, which the database has not. `told`: the indexes of the entries that raft hears of. */
+/**
+ * Raft has voter 3, but the database does not. The result includes the indexes of the entries that are applied to Raft.
+ */
 function setUp(): { changes: ConfChanges; backend: MemoryBackend; told: number[] } {
   const backend = new MemoryBackend();
   const told: number[] = [];
@@ -32,13 +34,13 @@ function setUp(): { changes: ConfChanges; backend: MemoryBackend; told: number[]
 
 const removal = ConfChange.create({ type: ConfChangeType.ConfChangeRemoveNode, nodeId: 3n });
 
-test("raft's configuration after a change is in the database, where etcd's tools look for it", () => {
+test("Raft's configuration is stored in the database after a change, where etcd's tools read it", () => {
   const { changes, backend } = setUp();
   changes.apply(removal, 1);
   assert.deepEqual(backend.get(Bucket.Meta, utf8("confState")), encodeConfStateJson(AFTER));
 });
 
-test("of the changes that the database has, raft hears only the one that it lacks", () => {
+test("a change that the database already has is applied to Raft only if Raft lacks it", () => {
   const { changes, told } = setUp();
   changes.follow({ ...removal, type: ConfChangeType.ConfChangeAddLearnerNode }, 1);
   changes.follow(removal, 2);

@@ -7,7 +7,7 @@ import { AlarmType } from "../../../proto/generated/rpc.ts";
 import type { MemberHost } from "../member-host.ts";
 import { noSpaceRefusal, toldAlarms } from "./no-space-alarm.ts";
 
-test("a member whose disk is full tells of that once, and not to who asks for corruption", () => {
+test("a member with a full disk lists one NOSPACE alarm for itself, but not in a query for CORRUPT alarms", () => {
   const alarms = new AlarmStore(new MemoryBackend());
   const member = { memberId: 1n, outOfSpace: true, state: { alarms } } as unknown as MemberHost;
   const alarmed = (type: AlarmType): bigint[] => toldAlarms(member, type).map(({ memberID }) => memberID);
@@ -18,7 +18,7 @@ test("a member whose disk is full tells of that once, and not to who asks for co
   assert.deepEqual(alarmed(AlarmType.NONE), [1n, 2n]);
 });
 
-test("a write that a full disk refuses proposes no alarm: that would outlive the shortage", async (t) => {
+test("a write rejected because of a full disk proposes no alarm, which would remain after space is freed", async (t) => {
   const propose = t.mock.fn();
   const state = { alarms: new AlarmStore(new MemoryBackend()), quota: {} };
   const member = { memberId: 1n, outOfSpace: true, state, logger: SILENT_LOGGER, proposer: { propose } };

@@ -12,7 +12,7 @@ for (const [changeMs, changesPerTurn] of [
   [2, 3],
   [100, 1],
 ] as const)
-  test(`a turn of a watcher that catches up ends after a few milliseconds, when a change takes ${changeMs}`, () => {
+  test(`an event scan for a lagging watcher stops after a few milliseconds when each change takes ${changeMs}`, () => {
     const store = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
     for (let i = 0; i < 30; i++) {
       store.beginWrite();

@@ -11,7 +11,7 @@ import type { OpenDatabase } from "../member-state.ts";
 import { bootstrapNew, bootstrapRestart } from "./bootstrap.ts";
 
 /**
- * How many members raft is to put into the log at a start with this flag, after a first start that has left it empty.
+ * Returns how many members Raft bootstraps with at a start with this flag, after a first start that left the WAL empty.
  */
 function foundersAfterCut(initialClusterState: "new" | "existing"): Promise<number> {
   const clock = new SimulatedClock();
@@ -37,7 +37,7 @@ function foundersAfterCut(initialClusterState: "new" | "existing"): Promise<numb
   return clock.runUntil(startTwice());
 }
 
-test("after a first start that was cut short, a member that joins is not taken for a founder", async () => {
+test("a joining member does not bootstrap a new cluster after an interrupted first start", async () => {
   assert.equal(await foundersAfterCut("new"), 2);
   assert.equal(await foundersAfterCut("existing"), 0);
 });

@@ -28,7 +28,7 @@ const entries = changes.map((change, i): Entry => {
 });
 const snapshot = { index: 10, confState: ConfState.create({ voters: [1n, 2n] }) };
 
-/** Members and removed ones that are left of 1, 2, 3 and 9, of which 1, 2 and 8 were removed once. */
+/** Corrects a database with members 1, 2, 3 and 9 and removed IDs 1, 2 and 8. Returns both lists afterwards. */
 function left(index: number, snapshot: MembersLog["snapshot"], entries: Entry[]): string {
   const backend = new MemoryBackend();
   for (const id of [1n, 2n, 8n]) saveMemberRemoval(backend, id);
@@ -41,25 +41,25 @@ function left(index: number, snapshot: MembersLog["snapshot"], entries: Entry[])
   return [loadMembers(backend).keys(), loadRemovedIds(backend)].map((ids) => sortedIds(ids).join()).join(" ");
 }
 
-test("members are those of the snapshot's configuration and of the entries behind it that the database has", () => {
+test("the members are corrected to the snapshot's configuration plus the later entries that the database has applied", () => {
   assert.equal(left(13, snapshot, entries), "1,3 2,8");
   assert.equal(left(11, snapshot, entries), "1,2,3 8");
   assert.equal(left(10, snapshot, []), "1,2 8");
   assert.equal(left(13, { index: 0, confState: undefined }, entries), "3 1,2,8");
 });
 
-test("nobody is dropped where the log does not say who was added", () => {
+test("no member is dropped if the log does not show which members were added", () => {
   assert.equal(left(14, snapshot, entries), "1,2,3,9 1,2,8");
   assert.equal(left(13, { index: 10, confState: undefined }, entries), "1,2,3,9 1,2,8");
 });
 
-test("nobody is dropped by a log without its first members: etcd applies them before its log has them, and goes on after a crash", () => {
+test("no member is dropped if the log lacks the initial members, which etcd applies before it writes them", () => {
   const firstOfLeader: Entry = { type: EntryType.EntryNormal, term: 1, index: 1, data: new Uint8Array(0) };
   const addition = { ...entries[0]!, index: 2 };
   assert.equal(left(2, { index: 0, confState: undefined }, [firstOfLeader, addition]), "1,2,3,9 1,2,8");
 });
 
-test("nobody is dropped by entries that a later leader has replaced: etcd applies the new ones before its log has them", () => {
+test("no member is dropped because of entries that a later leader overwrote, since etcd applies new entries before it writes them", () => {
   const isKept = (term: number, commit: number): boolean => {
     const backend = new MemoryBackend();
     for (const id of [1n, 9n]) saveMember(backend, createMember({ id }));
@@ -72,12 +72,12 @@ test("nobody is dropped by entries that a later leader has replaced: etcd applie
   };
   assert.equal(isKept(2, 10), true);
   assert.equal(isKept(1, 10), false);
-  // etcd 3.4 writes no term, and leaves one that it finds.
+  // etcd 3.4 writes no term, and leaves an existing term unchanged.
   assert.equal(isKept(0, 10), false);
   assert.equal(isKept(2, 13), false);
 });
 
-test("a correction is left out where it would leave no voter, or drop this member", () => {
+test("a correction is skipped if it would leave no voter or drop this member", () => {
   const votersLeft = (ids: bigint[], confState: Partial<ConfState>): bigint[] => {
     const backend = new MemoryBackend();
     for (const id of ids) saveMember(backend, createMember({ id }));
@@ -90,13 +90,14 @@ test("a correction is left out where it would leave no voter, or drop this membe
     );
     return confStateOf([...loadMembers(backend).values()]).voters;
   };
-  // etcd 3.7 takes a learner for a voter whose peer URLs 3.6.11 has changed, and lets the others be removed.
+  // etcd 3.7 treats a learner as a voter if 3.6.11 has updated its peer URLs, and allows the other voters to be
+  // removed.
   assert.deepEqual(votersLeft([1n], { voters: [2n], learners: [1n] }), [1n]);
   assert.deepEqual(votersLeft([1n, 3n], { voters: [2n, 3n], learners: [1n] }), [3n]);
   assert.deepEqual(votersLeft([1n, 3n], { voters: [2n, 3n] }), [1n, 3n]);
 });
 
-test("the configuration of a snapshot of etcd 3.4 comes from its file", async () => {
+test("the configuration of an etcd 3.4 snapshot is read from the snapshot file", async () => {
   const clock = new SimulatedClock();
   const disk = new SimulatedDisk({ clock, random: new SeededRandom(1) });
   const ofLog = { index: 10, term: 2, confState: undefined };

@@ -11,7 +11,10 @@ function changeEntry(type: ConfChangeType, nodeId: bigint): Entry {
   return { ...newEntry(ConfChange.encode({ type, nodeId })), type: EntryType.EntryConfChange };
 }
 
-/** What member 1 appends behind entry 10, if its database has these members and its log these entries besides. */
+/**
+ * Returns the changes that member 1 appends after entry 10, given the members in its database and the unapplied
+ * entries.
+ */
 function forced(ids: readonly bigint[], ...entries: Entry[]): [index: number, type: ConfChangeType, id: bigint][] {
   const members = new Map(ids.map((id) => [id, createMember({ id, peerURLs: [`http://m${id}:2380`] })]));
   const changes = forcedChanges({ members, entries, memberId: 1n, term: 3, commit: 10, peerUrls: ["http://m1:2380"] });
@@ -21,7 +24,7 @@ function forced(ids: readonly bigint[], ...entries: Entry[]): [index: number, ty
   });
 }
 
-test("voters and learners that only the log knows of are removed too, and nobody twice", () => {
+test("voters and learners that appear only in the log are removed too, and no member is removed twice", () => {
   const log = [
     changeEntry(ConfChangeAddLearnerNode, 5n),
     newEntry(Uint8Array.of(0xff)),
@@ -36,7 +39,7 @@ test("voters and learners that only the log knows of are removed too, and nobody
   ]);
 });
 
-test("a member that is none adds itself before it removes the last voter", () => {
+test("a member that is not in the cluster adds itself before it removes the last voter", () => {
   assert.deepEqual(forced([2n]), [
     [11, ConfChangeAddNode, 1n],
     [12, ConfChangeRemoveNode, 2n],

@@ -23,7 +23,7 @@ const entries = (...changes: (Omit<ConfChange, "id"> | undefined)[]): Entry[] =>
   }));
 const addedAsLearner = addChange(createMember({ id: OWN, isLearner: true }));
 
-test("a cluster of its own is for voters: not for learners, not for who was removed", () => {
+test("--force-new-cluster is allowed for a voter, but not for a learner or a removed member", () => {
   const refusal = (own: ReturnType<typeof database>, ...changes: Omit<ConfChange, "id">[]): string | undefined =>
     forceRefusal({ ...own, memberId: OWN, entries: entries(...changes) });
   assert.equal(refusal(database({ 10: false, 11: false })), undefined);
@@ -36,7 +36,7 @@ test("a cluster of its own is for voters: not for learners, not for who was remo
   assert.match(refusal(database({ 11: false }, [OWN]))!, /member a was removed/);
 });
 
-test("a member that its database does not know is added before the others go: a voter is left at every step", () => {
+test("a member that is missing from its database is added before the others are removed, so that a voter always remains", () => {
   const members = new Map([[OTHER, createMember({ id: OTHER })]]);
   const forced = forcedChanges({ members, entries: [], memberId: OWN, term: 3, commit: 7, peerUrls: ["http://a:1"] });
   assert.deepEqual(

@@ -1,11 +1,11 @@
-/** What a member's log tells of users, roles and permissions. */
+/** Tests the log lines for changes of users, roles and permissions. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "../../../client/index.ts";
 import { type LogFields, type Logger, SILENT_LOGGER } from "../../../io/logger.ts";
 import { startEtcd } from "../../index.ts";
 
-test("each change of users, roles and permissions is in the log, in etcd's words, and requests that change nothing are not", async () => {
+test("each change of users, roles and permissions is logged with etcd's message, and requests that change nothing are not logged", async () => {
   const said: string[] = [];
   const info = (message: string, fields: LogFields = {}): void => {
     if (/user|role|permission|authentication/.test(message)) said.push(`${message} ${JSON.stringify(fields)}`);

@@ -6,12 +6,12 @@ import { encodeRaftRequest, RequestField } from "../../../core/apply/raft-reques
 import { AuthUserGetRequest, PutRequest, TxnRequest } from "../../../proto/generated/rpc.ts";
 import { raftRequestSummary, requestSummary } from "./request-summary.ts";
 
-test("a request is shown as protobuf's text form has it: bytes that are not printable in octal, values by their size", () => {
+test("a summary uses protobuf's text format, with unprintable bytes in octal and values replaced by their size", () => {
   const put = PutRequest.create({ key: latin1Bytes('a b"c\\d\0\n\x7f\xff~'), value: new Uint8Array(3), lease: 7n });
   assert.equal(requestSummary(PutRequest, put), String.raw`key:"a b\"c\\d\000\012\177\377~" value_size:3 lease:7 `);
 });
 
-test("a summary is cut off after 64 KiB, and the rest of the request is not looked at", () => {
+test("a summary is truncated after 64 KiB, and the rest of the request is not read", () => {
   const op = { requestPut: { key: new Uint8Array(100) } };
   const txn = TxnRequest.decode(TxnRequest.encode({ success: Array(1000).fill(op) }));
   Object.defineProperty(txn.success[500], "requestPut", { get: assert.fail });
@@ -23,7 +23,7 @@ test("a summary is cut off after 64 KiB, and the rest of the request is not look
     assert.ok(summary.slice(65_536) === "...", `${summary.length} characters`);
 });
 
-test("of an entry with very many fields only the first are decoded, and its header", () => {
+test("only the first fields and the header of an entry with very many fields are decoded", () => {
   const summaryOf = (field: RequestField, request: Uint8Array): string =>
     raftRequestSummary(encodeRaftRequest(field, request, 7n, { username: "u", revision: 2 }));
   const many = (field: Uint8Array, count: number): Uint8Array => Buffer.alloc(count * field.length, field);

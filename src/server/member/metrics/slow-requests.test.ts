@@ -14,7 +14,7 @@ import {
 import type { MemberMetrics } from "./member-metrics.ts";
 import { SlowRequests } from "./slow-requests.ts";
 
-test("what is said of a slow call is counted without decoding the keys of its answer", () => {
+test("the statistics of a slow call are computed without decoding the keys in its response", () => {
   const said: unknown[] = [];
   const logger = { warn: (_: string, fields: object) => said.push(fields) } as unknown as Logger;
   const config = { warningApplyDurationMs: 100, warningUnaryRequestDurationMs: 300 };
@@ -36,7 +36,7 @@ test("what is said of a slow call is counted without decoding the keys of its an
   const txn = TxnRequest.encode({ success: [{ requestRange: { key } }, { requestRange: { key } }], failure: [] });
   assert.deepEqual(countsOf("Txn", txn, TxnResponse.encode({ succeeded: true })), [2, 0, 2]);
   assert.deepEqual(countsOf("Txn", txn, new Uint8Array(0)), [0, 0, 0]);
-  // Nor the operations of its request, beyond those that are shown.
+  // The request's operations are not decoded either, except for those that the summary shows.
   const long = concatBytes([Buffer.alloc(200_000, Uint8Array.of(0x1a, 0)), garbage(3)]);
   assert.deepEqual(countsOf("Txn", long, new Uint8Array(0)), [100_001, 0, 0]);
 });

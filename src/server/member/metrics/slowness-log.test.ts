@@ -6,7 +6,7 @@ import { type LogFields, SILENT_LOGGER } from "../../../io/logger.ts";
 import { cpuWaitReader } from "../../../io/node/cpu-wait.ts";
 import { SlownessLog } from "./slowness-log.ts";
 
-test("a warning that repeats is counted by cause, and its slowest line is kept", () => {
+test("repeats of a warning are counted by cause, and the slowest repeat is reported", () => {
   const clock = new HandClock();
   const lines: [string, LogFields | undefined][] = [];
   const logger = {

@@ -8,7 +8,7 @@ const entries = (kilobytes: number): Entry[] => [
   { type: EntryType.EntryNormal, term: 1, index: 1, data: new Uint8Array(kilobytes * 1000 - ENTRY_OVERHEAD_BYTES) },
 ];
 
-test("entries are refused beyond the bound, until enough is applied", () => {
+test("entries are rejected above the limit, until enough are applied", () => {
   const backlog = new Backlog(100_000, () => true);
   backlog.taken(entries(100));
   assert.equal(backlog.refuses(), false);
@@ -18,7 +18,7 @@ test("entries are refused beyond the bound, until enough is applied", () => {
   assert.equal(backlog.refuses(), false);
 });
 
-test("entries that will not be applied by themselves do not keep out the next ones", () => {
+test("entries that cannot be applied without further entries do not block those entries", () => {
   let hasWork = false;
   const backlog = new Backlog(100_000, () => hasWork);
   backlog.taken(entries(1000));
@@ -27,20 +27,20 @@ test("entries that will not be applied by themselves do not keep out the next on
   assert.equal(backlog.refuses(), false);
 });
 
-test("the log that a start applies makes no room for more", () => {
+test("applying the entries loaded at startup does not raise the limit", () => {
   const backlog = new Backlog(100_000, () => true);
   backlog.applied(entries(1000));
   backlog.taken(entries(101));
   assert.equal(backlog.refuses(), true);
 });
 
-test("many small entries count for more than their data", () => {
+test("small entries are counted with their memory overhead", () => {
   const backlog = new Backlog(100_000, () => true);
   backlog.taken(Array.from({ length: 1000 }, () => newEntry(new Uint8Array(30))));
   assert.equal(backlog.refuses(), true);
 });
 
-test("one byte beyond the bound is too much", () => {
+test("the backlog is full at one byte above the limit", () => {
   const backlog = new Backlog(99_999, () => true);
   backlog.taken(entries(100));
   assert.equal(backlog.refuses(), true);

@@ -27,7 +27,7 @@ test("segments are kept from the one with the lagging member's last entry on, an
   assert.equal(kept({ keptAnyway: 20 }), 10);
 });
 
-test("a segment goes once the log after it exceeds both the database and --snapshot-catchup-entries", () => {
+test("a segment is removed once the log after it exceeds both the database size and --snapshot-catchup-entries", () => {
   assert.deepEqual(
     [0, 399, 400].map((databaseBytes) => kept({ databaseBytes })),
     [2, 5, 6],
@@ -38,14 +38,14 @@ test("a segment goes once the log after it exceeds both the database and --snaps
   );
 });
 
-test("segments go until the disk has space for a second database and three segments", () => {
+test("segments are removed until the disk has space for a second database and three segments", () => {
   assert.deepEqual(
     [10_300, 10_299, 10_000, 0].map((freeDiskBytes) => kept({ freeDiskBytes })),
     [10, 9, 7, 2],
   );
 });
 
-test("bytesAfterSegmentOf() leaves out the preallocated last segment, and knows of purged entries", () => {
+test("bytesAfterSegmentOf() excludes the preallocated last segment, and returns undefined for a purged entry", () => {
   assert.deepEqual(
     [999, 1000, 7999, 8000, 9400].map((index) => bytesAfterSegmentOf(segments.slice(1), index)),
     [undefined, 700, 100, 0, 0],

@@ -45,7 +45,7 @@ test("a member connected to several others advances its election ticks once, by 
   assert.equal(clock.timers, 0);
 });
 
-test("without peers it stops looking after five seconds", () => {
+test("a member without connected peers stops polling after five seconds", () => {
   const { clock, advance, state } = member();
   advance.start();
   run(clock, 5000);
@@ -55,7 +55,7 @@ test("without peers it stops looking after five seconds", () => {
   assert.equal(state.ticks, 0);
 });
 
-test("neither a single member nor one that is told not to advances its ticks", () => {
+test("election ticks are not advanced for a single member, or if the flag is off", () => {
   for (const over of [{ memberCount: 1 }, { isWanted: false }]) {
     const { clock, advance, state } = member(over);
     state.active = 2;

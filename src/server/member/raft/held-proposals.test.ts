@@ -3,13 +3,13 @@ import { test } from "node:test";
 import { type Message, MessageType, newEntry, newMessage } from "../../../core/raft/types.ts";
 import { HeldProposals } from "./held-proposals.ts";
 
-test("proposals of others are let go when whoever proposed has given up, also while there is no leader to take them", () => {
+test("forwarded proposals expire once their proposer has given up, even while there is no leader", () => {
   const held = new HeldProposals(10_000);
   const late = newMessage(MessageType.MsgProp, 1n);
   held.add(newMessage(MessageType.MsgProp, 1n), 0);
   held.add(late, 4000);
   held.forgetOld(6000);
-  // Long before: what is still there would go on.
+  // Release at an early time, so that any proposal that is still buffered would be passed on.
   const taken: Message[] = [];
   held.release(0, () => false);
   held.release(0, (message) => taken.push(message) > 0);
@@ -20,7 +20,7 @@ test("proposals of others are let go when whoever proposed has given up, also wh
   assert.equal(held.isEmpty, true);
 });
 
-test("what is held is bounded by its size, not by its number", () => {
+test("buffered proposals are limited by their size, not by their number", () => {
   const held = new HeldProposals(10_000_000);
   const heldOf5000 = (bytes: number): number => {
     const message = { ...newMessage(MessageType.MsgProp, 1n), entries: [newEntry(new Uint8Array(bytes))] };

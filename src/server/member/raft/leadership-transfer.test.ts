@@ -6,9 +6,7 @@ import { SILENT_LOGGER } from "../../../io/logger.ts";
 import type { MemberHost } from "../member-host.ts";
 import { handOverLeadership, transferTo } from "./leadership-transfer.ts";
 
-/**
- * Member 1 leads the voters 2 to 5 and the learner 6. Raft gives each transfer up at once, unless `status` is changed.
- */
+/** Member 1 leads voters 2 to 5 and learner 6. Raft aborts each transfer at once, unless the test changes `status`. */
 function leader() {
   const members = [1n, 2n, 3n, 4n, 5n, 6n].map((id) => ({ id, match: id === 2n ? 8 : 9 }));
   const connectedSinceMs = new Map([2n, 4n, 3n, 6n].map((id, order) => [id, order]));
@@ -29,13 +27,13 @@ function leader() {
   return { member, host: member as unknown as MemberHost, asked, status, connectedSinceMs };
 }
 
-test("a leader that stops asks each connected voter once: those that are up to date first, and of them the one connected longest", async () => {
+test("a stopping leader tries each connected voter once, ordered by replication progress and then by connection time", async () => {
   const { member, host, asked } = leader();
   await member.clock.runUntil(handOverLeadership(host));
   assert.deepEqual(asked, [4n, 3n, 2n]);
 });
 
-test("a transfer is waited for until the next leader is known, or the transferee is gone", async () => {
+test("transferTo() waits until the next leader is known or the transferee disconnects", async () => {
   for (const isGone of [false, true]) {
     const { member, host, status, connectedSinceMs } = leader();
     const { clock } = member;

@@ -9,7 +9,7 @@ import type { MemberHost } from "../member-host.ts";
 import { Leadership } from "./leadership.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 
-/** Member 1, which leads and has not ticked for a minute. `read` happens while it asks the others. */
+/** Member 1, which leads and has not ticked for a minute. `read` runs in place of its linearizable read. */
 function stalledLeader(
   read: (member: { isLeader: boolean; clock: HandClock }) => void,
   raftLeader = 1n,
@@ -39,7 +39,7 @@ function stalledLeader(
   return { leadership, told };
 }
 
-test("a leader that stood still is not confirmed by a read that failed, nor by one that its successor answered", async () => {
+test("a paused leader is not confirmed by a failed read, or by a read that its successor served", async () => {
   const unanswered = stalledLeader(() => {
     throw etcdError("Timeout");
   });
@@ -48,14 +48,14 @@ test("a leader that stood still is not confirmed by a read that failed, nor by o
   assert.equal(await deposed.leadership.confirm(), false);
 });
 
-test("a leader that stood still waits for no read once Raft knows its successor", async () => {
+test("a paused leader does not wait for a read once Raft knows its successor", async () => {
   let reads = 0;
   const { leadership } = stalledLeader(() => void reads++, 2n);
   assert.equal(await leadership.confirm(), false);
   assert.equal(reads, 0);
 });
 
-test("a confirmation counts from when it was asked for: the leader may have stood still again before it heard the answer", async () => {
+test("a confirmation is dated from its request, because the leader may have been paused again before the response", async () => {
   for (const tookMs of [10, 60_000]) {
     const { leadership } = stalledLeader(({ clock }) => clock.advance(tookMs));
     await leadership.confirm();
@@ -63,13 +63,13 @@ test("a confirmation counts from when it was asked for: the leader may have stoo
   }
 });
 
-test("a leader that is followed by another gives up the leases, and asks that one for its reads", () => {
+test("a replaced leader demotes its lessor, and resends its reads to the new leader", () => {
   const { leadership, told } = stalledLeader(() => undefined);
   leadership.changed({ leader: 2n, isLeader: false });
   assert.deepEqual(told, ["lessor", "reads"]);
 });
 
-/** Member 1 of three, which has heard of this leader after ten seconds, and ticked then. */
+/** Member 1 of three, which learned of the given leader after ten seconds and ticked at that time. */
 function oneOfThree(leader: bigint, connectedSinceMs: Readonly<Record<string, number>> = {}) {
   const members = () => [1n, 2n, 3n].map((id) => ({ id }));
   const member = {
@@ -97,7 +97,7 @@ function oneOfThree(leader: bigint, connectedSinceMs: Readonly<Record<string, nu
   return { leadership, member };
 }
 
-test("a request that runs out of time is told whether an election or a lost connection may be why", () => {
+test("a timeout error says whether an election or a lost connection may be the cause", () => {
   for (const [leader, connectedSinceMs, startMs, kind] of [
     [1n, { 2: 0 }, 9000, "TimeoutDueToLeaderFail"],
     [1n, { 2: 0 }, 8000, "Timeout"],
@@ -110,7 +110,7 @@ test("a request that runs out of time is told whether an election or a lost conn
     assert.equal(oneOfThree(leader, connectedSinceMs).leadership.timeoutError(startMs).kind, kind);
 });
 
-test("a tick that is late by a heartbeat is counted in the metrics, and one that is later still is known to follow a pause", () => {
+test("a tick that is a heartbeat interval late is counted in the metrics, and a still later tick is treated as a pause", () => {
   const { leadership, member } = oneOfThree(1n);
   const tickAfter = (ms: number) => {
     member.clock.advance(ms);
@@ -119,7 +119,7 @@ test("a tick that is late by a heartbeat is counted in the metrics, and one that
   assert.deepEqual([200, 1, 99].map(tickAfter), ["true 0", "true 1", "false 2"]);
 });
 
-test("a leader is in doubt when it was removed, and after a standstill until the others have answered", async () => {
+test("a leader is in doubt after its removal, and after a pause until a quorum has responded", async () => {
   assert.deepEqual([oneOfThree(2n).leadership.isInDoubt, oneOfThree(4n).leadership.isInDoubt], [false, true]);
   const { leadership, member } = oneOfThree(1n);
   member.clock.advance(900);

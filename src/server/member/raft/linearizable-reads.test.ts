@@ -6,13 +6,13 @@ import type { RaftDriver } from "./raft-driver.ts";
 import { readContextId } from "./read-index.ts";
 import { RequestIdGenerator } from "./request-id.ts";
 
-/** Reads of a member whose raft node knows `own` as its read index, and whose state is at `applied`. */
+/** The reads of a member whose Raft node has `own` as its own read index, and whose applied index is `applied`. */
 function readsAt(at: { own: number; applied: number }): {
   reads: LinearizableReads;
   asked: Uint8Array[];
   served: string[];
   lines: string[];
-  /** Runs a turn of the driver, if one was asked for. */
+  /** Runs the driver once, if a run was scheduled. */
   turn: () => void;
 } {
   const asked: Uint8Array[] = [];
@@ -36,7 +36,7 @@ function readsAt(at: { own: number; applied: number }): {
   return { reads, asked, served, lines, turn };
 }
 
-test("where nobody else has to be asked, a read is served at once; not before what is committed is applied", () => {
+test("a sole voter serves a read at once, provided that all committed entries are applied", () => {
   const at = { own: 7, applied: 7 };
   const { reads, asked, served } = readsAt(at);
   reads.add((error) => served.push(error?.kind ?? "first"));
@@ -52,7 +52,7 @@ test("where nobody else has to be asked, a read is served at once; not before wh
   assert.deepEqual(served, ["first", "second"]);
 });
 
-test("with other voters every read waits for raft's answer; a stopped member serves none", () => {
+test("with other voters every read waits for Raft's response, and a stopped member serves no reads", () => {
   const { reads, asked, served } = readsAt({ own: -1, applied: 100 });
   reads.add((error) => served.push(error?.kind ?? "read"));
   assert.equal(served.length, 0);
@@ -63,7 +63,7 @@ test("with other voters every read waits for raft's answer; a stopped member ser
   assert.deepEqual(served, ["Stopped", "Stopped"]);
 });
 
-test("a leader that does not answer reads, and answers that come late, are told in etcd's lines", () => {
+test("missing and late ReadIndex responses are logged with etcd's messages", () => {
   const { reads, asked, served, lines } = readsAt({ own: -1, applied: 100 });
   reads.add((error) => served.push(error?.kind ?? "read"));
   reads.ask(0);
@@ -81,7 +81,7 @@ test("a leader that does not answer reads, and answers that come late, are told 
   ]);
 });
 
-test("raft is asked in the next turn, without a tick: for a new leader, at its first commit, and for the reads that waited for a round", () => {
+test("a ReadIndex request is sent without waiting for a tick after a leader change, a term's first commit, or the previous round", () => {
   const { reads, asked, turn } = readsAt({ own: -1, applied: 100 });
   const read = (): void => reads.add(() => undefined);
   const steps = [
@@ -99,7 +99,7 @@ test("raft is asked in the next turn, without a tick: for a new leader, at its f
   assert.deepEqual(requests, [1, 2, 3, 3, 4]);
 });
 
-test("a read that waits for its round when the member stops is refused", () => {
+test("a read that is still queued when the member stops is rejected", () => {
   const { reads, served } = readsAt({ own: -1, applied: 100 });
   reads.add((error) => served.push(error?.kind ?? "read"));
   reads.stop();

@@ -1,4 +1,4 @@
-/** The order of writes and answers is tested with the driver, in `raft-driver.test.ts`. */
+/** The order of writes and responses is tested together with the driver, in `raft-driver.test.ts`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
@@ -6,7 +6,10 @@ import { HandClock } from "../../../../test/support/fake-call.ts";
 import { emptyConfState, LOCAL_APPEND_THREAD, MessageType, newEntry, newMessage } from "../../../core/raft/types.ts";
 import { LogWrites } from "./log-writes.ts";
 
-/** Writes and installations end when the test says so. `told`: what came to memory, and the answers to raft. */
+/**
+ * The test decides when writes and installations finish. The result records the appends to memory and the responses to
+ * Raft.
+ */
 function world() {
   const clock = new HandClock();
   const told: string[] = [];
@@ -41,7 +44,7 @@ function world() {
   return { writes, clock, told, installations, append, saved };
 }
 
-test("a disk that is never idle, but ends one write after the other, does not stand still", async () => {
+test("a disk that is always busy but keeps finishing writes does not count as stalled", async () => {
   const { writes, clock, append, saved } = world();
   append(1);
   clock.advance(900);
@@ -60,7 +63,7 @@ test("a snapshot that becomes durable after the stop is not installed", async ()
   assert.deepEqual([told, installations], [[], []]);
 });
 
-test("raft hears of entries behind a second snapshot only when that one is installed too", async () => {
+test("Raft is notified of entries after a second snapshot only when that snapshot is installed too", async () => {
   const { told, installations, append, saved } = world();
   for (const index of [1, 2]) {
     append(index, "snapshot");

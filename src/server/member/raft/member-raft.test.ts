@@ -4,7 +4,7 @@ import type { Logger } from "../../../io/logger.ts";
 import { startEtcd } from "../../index.ts";
 import { SnapshotRetries } from "./member-raft.ts";
 
-test("a new single member stands for election once, when its bootstrap entries are applied (ADR 0003)", async () => {
+test("a new single member campaigns once, when its bootstrap entries are applied (ADR 0003)", async () => {
   const lines: string[] = [];
   const keep = (message: string): void => void lines.push(message);
   const logger: Logger = { debug: keep, info: keep, warn: keep, error: keep, with: () => logger };
@@ -17,7 +17,7 @@ test("a new single member stands for election once, when its bootstrap entries a
   assert.equal(lines.filter((line) => line.includes("is starting a new election")).length, 1);
 });
 
-test("pauses after failures double up to eight seconds, and begin anew when a snapshot has arrived", () => {
+test("the pause after a failed snapshot doubles up to eight seconds, and resets when a snapshot is delivered", () => {
   const retries = new SnapshotRetries();
   const pauseMs = (): number => {
     retries.failed(2n, 0);
@@ -30,7 +30,7 @@ test("pauses after failures double up to eight seconds, and begin anew when a sn
   assert.equal(pauseMs(), 0);
 });
 
-test("raft is not told of an old failure while the next snapshot is under way: it would send a third", () => {
+test("an old failure is not reported while the next snapshot is in flight, because Raft would send a third", () => {
   const retries = new SnapshotRetries();
   for (const to of [2n, 3n]) retries.failed(to, 0);
   retries.began(2n);

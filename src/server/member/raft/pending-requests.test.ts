@@ -6,7 +6,7 @@ import { OutcomeHistograms } from "../metrics/outcome-histograms.ts";
 import { type PendingRequest, PendingRequests } from "./pending-requests.ts";
 import { RequestIdGenerator } from "./request-id.ts";
 
-test("expire settles the oldest requests first and leaves the young ones", () => {
+test("expire() fails the oldest requests first, and keeps those that have not timed out", () => {
   const pending = new PendingRequests(100, new OutcomeHistograms([1]));
   const log: string[] = [];
   for (const [suffix, start] of [
@@ -27,7 +27,7 @@ test("expire settles the oldest requests first and leaves the young ones", () =>
   assert.equal(pending.size, 0);
 });
 
-test("requests of which nothing came are in the metrics with the time that their callers waited", () => {
+test("failed requests are recorded in the metrics with the time that their callers waited", () => {
   const seconds = new OutcomeHistograms<string>([1, 10]);
   const pending = new PendingRequests(7000, seconds);
   const request: PendingRequest = { settle: () => undefined };
@@ -41,14 +41,14 @@ test("requests of which nothing came are in the metrics with the time that their
   assert.deepEqual(observed, [["Put", false, 7]]);
 });
 
-test("a request that was taken out is never settled", () => {
+test("the table never settles a request that was removed with take()", () => {
   const pending = new PendingRequests(100, new OutcomeHistograms([1]));
   pending.add(1, 0, { settle: () => assert.fail("settled") });
   assert.equal(pending.take(1)?.id, 1);
   pending.close(etcdError("Stopped"));
 });
 
-test("nobody waits for a member that stops, whether they came before or after", () => {
+test("close() fails both pending requests and those added later", () => {
   const pending = new PendingRequests(100, new OutcomeHistograms([1]));
   const log: string[] = [];
   const request = (name: string): PendingRequest => ({
@@ -71,7 +71,7 @@ test("a request ID holds the member's low 16 bits and counts upward", () => {
   assert.equal(Number(a & 0xffffffffffffn), suffix);
 });
 
-test("a member that starts a millisecond later has none of the first 256 request IDs of its last life", () => {
+test("a member that restarts a millisecond later reuses none of the first 256 request IDs of its previous run", () => {
   const before = new RequestIdGenerator(1n, 1_700_000_000_000);
   const last = Math.max(...Array.from({ length: 256 }, () => before.next()));
   assert.ok(new RequestIdGenerator(1n, 1_700_000_000_001).next() > last);

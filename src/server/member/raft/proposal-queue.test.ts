@@ -5,7 +5,7 @@ import type { RawNode } from "../../../core/raft/raw-node.ts";
 import { ConfChangeType, type Entry, MessageType, newMessage } from "../../../core/raft/types.ts";
 import { ProposalQueue } from "./proposal-queue.ts";
 
-test("a request that is cancelled may propose another: none is lost or submitted twice", () => {
+test("the callback of a cancelled request may propose another, and no proposal is lost or submitted twice", () => {
   const submitted: number[] = [];
   const node = {
     proposeEntries(entries: Entry[]): void {
@@ -30,7 +30,7 @@ test("a request that is cancelled may propose another: none is lost or submitted
   assert.deepEqual(submitted, [4, 1, 3]);
 });
 
-test("who waits for what raft drops hears so at once, and a change that nobody waits for is not proposed", () => {
+test("a dropped proposal is reported at once, and an abandoned membership change is not proposed", () => {
   const told: string[] = [];
   const node = {
     proposeEntries: () => "dropped",
@@ -51,7 +51,7 @@ test("who waits for what raft drops hears so at once, and a change that nobody w
   assert.deepEqual(told, ["proposed 2", "dropped 2", "dropped 3"]);
 });
 
-test("proposals of others are let go as time passes, though no leader comes", () => {
+test("forwarded proposals expire even if no leader is elected", () => {
   const queue = new ProposalQueue({} as RawNode, { cancelIfUnwanted: () => false, dropped: () => undefined }, 1000);
   queue.hold(newMessage(MessageType.MsgProp, 1n), 0);
   assert.equal(queue.isEmpty, false);

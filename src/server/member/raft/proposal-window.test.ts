@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProposalWindow } from "./proposal-window.ts";
 
-/** A window for one proposal at a time, however it grows. */
+/** A window that fits one proposal at a time, even at its maximum size. */
 function windowOf(onCancel?: () => void) {
   const proposed: number[] = [];
   const pending = new Set<number>();
@@ -20,7 +20,7 @@ function windowOf(onCancel?: () => void) {
     pending.add(suffix);
     return window.add({ data: new Uint8Array(bytes), suffix, deadlineMs, connection }, 0);
   };
-  /** All that are in flight are applied, at each of these times. */
+  /** Applies all in-flight proposals at each of the given times. */
   const applyAt = (...timesMs: number[]): void => {
     for (const nowMs of timesMs) {
       for (const suffix of proposed) pending.delete(suffix);
@@ -30,7 +30,7 @@ function windowOf(onCancel?: () => void) {
   return { window, proposed, pending, unwanted, add, applyAt };
 }
 
-test("what waits is bounded, and one connection cannot take all that room", () => {
+test("the queue is limited, and one connection cannot fill all of it", () => {
   const { window, unwanted, add, applyAt } = windowOf();
   let suffix = 0;
   const taken = (connection: string): number => {
@@ -46,7 +46,7 @@ test("what waits is bounded, and one connection cannot take all that room", () =
   assert.equal(taken("a"), 1);
 });
 
-test("connections take turns", () => {
+test("connections are served round-robin", () => {
   const { proposed, add, applyAt } = windowOf();
   for (const suffix of [1, 2, 3, 4]) add(suffix);
   for (const suffix of [5, 6]) add(suffix, { connection: "b" });
@@ -54,7 +54,7 @@ test("connections take turns", () => {
   assert.deepEqual(proposed, [1, 2, 5, 3, 6, 4]);
 });
 
-test("proposals that can still succeed go before those that are late, of any connection", () => {
+test("proposals that can still meet their deadline go before late proposals of any connection", () => {
   const { proposed, add, applyAt } = windowOf();
   for (const suffix of [1, 2, 3]) add(suffix, { deadlineMs: 150 });
   add(4);
@@ -63,14 +63,14 @@ test("proposals that can still succeed go before those that are late, of any con
   assert.deepEqual(proposed, [1, 4, 5, 6, 3, 2]);
 });
 
-test("a proposal that seemed late after one slow write gets its place back", () => {
+test("a proposal that seemed late after one slow write regains its place in the queue", () => {
   const { proposed, add, applyAt } = windowOf();
   for (const suffix of [1, 2, 3, 4]) add(suffix, { deadlineMs: suffix === 2 ? 1500 : 7000 });
   applyAt(1000, 1010, 1020);
   assert.deepEqual(proposed, [1, 3, 2, 4]);
 });
 
-test("a proposal that was lost gives up its room after two seconds", () => {
+test("a lost proposal frees its space in the window after two seconds", () => {
   const { window, proposed, add } = windowOf();
   for (const suffix of [1, 2, 3]) add(suffix);
   window.tick(1999);
@@ -79,7 +79,7 @@ test("a proposal that was lost gives up its room after two seconds", () => {
   assert.deepEqual(proposed, [1, 2]);
 });
 
-test("what nobody wants is not proposed, and its end may add another proposal", () => {
+test("a cancelled proposal is not submitted, and its callback may add another proposal", () => {
   for (const endsAtTick of [true, false]) {
     const { window, proposed, pending, unwanted, add, applyAt } = windowOf(() => add(4));
     for (const suffix of [1, 2, 3]) add(suffix);

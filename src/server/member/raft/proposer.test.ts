@@ -13,7 +13,7 @@ import { Proposer } from "./proposer.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import { RequestIdGenerator } from "./request-id.ts";
 
-test("a request whose caller gave up before there was a leader ends then, and counts with the time that the caller waited", () => {
+test("a request that is cancelled before there is a leader fails then, and is recorded with the time that its caller waited", () => {
   const seconds = new OutcomeHistograms<string>([1, 10]);
   let nowMs = 0;
   let suffix = 0;
@@ -43,7 +43,7 @@ test("a request whose caller gave up before there was a leader ends then, and co
   assert.deepEqual(observed, [["Put", false, 0.5]]);
 });
 
-test("what is too large is refused, and what comes while too much waits to be applied; the end of a lease may go further", () => {
+test("requests are rejected if they are too large or too many entries are unapplied, with a higher limit for lease revocations", () => {
   let lag = 0;
   let proposed = 0;
   const proposer = new Proposer({
@@ -75,7 +75,7 @@ test("what is too large is refused, and what comes while too much waits to be ap
   assert.equal(proposed, 3);
 });
 
-test("a large write waits by its call's deadline and connection; checkpoints of leases keep their order", () => {
+test("a large write is queued by its call's deadline and connection, and lease checkpoints keep their order", () => {
   const pending = new PendingRequests(7000, new OutcomeHistograms<string>([1]));
   const inFlight: number[] = [];
   let nowMs = 0;
@@ -107,7 +107,7 @@ test("a large write waits by its call's deadline and connection; checkpoints of 
   assert.deepEqual(order, ["first", "checkpoint", "second", "other connection", "third", "late"]);
 });
 
-test("a large write that has no room to wait, and one that raft drops, are refused at once and are not pending any more", () => {
+test("a large write that finds the queue full, and a write that Raft drops, fail at once and are no longer pending", () => {
   let suffix = 0;
   const proposer = new Proposer({
     driver: { propose: (_data: Uint8Array, id: number) => void (suffix = id) } as unknown as RaftDriver,
@@ -130,7 +130,7 @@ test("a large write that has no room to wait, and one that raft drops, are refus
   assert.equal(proposer.pending, 1);
 });
 
-/** A proposer with windows of 3200 bytes, and what it has given to raft. */
+/** A proposer with windows of 3200 bytes, and the proposals that it has passed to Raft. */
 function proposerWith(options: Partial<ConstructorParameters<typeof Proposer>[0]>) {
   const proposed: number[] = [];
   const propose = (_what: unknown, suffix: number): void => void proposed.push(suffix);
@@ -151,7 +151,7 @@ function proposerWith(options: Partial<ConstructorParameters<typeof Proposer>[0]
   return { proposer, proposed, pending, clock };
 }
 
-test("writes that wait in either window go on when those before them are applied, or seem lost", () => {
+test("writes waiting in either window are submitted when earlier writes are applied or presumed lost", () => {
   for (const bytes of [50, 500])
     for (const isLost of [false, true]) {
       const { proposer, proposed, pending, clock } = proposerWith({});
@@ -169,21 +169,21 @@ test("writes that wait in either window go on when those before them are applied
     }
 });
 
-test("without the feature gate the end of a lease is refused as other requests are", async () => {
+test("without the feature gate, a lease revocation is rejected like any other request", async () => {
   const { proposer, proposed } = proposerWith({ applyLag: () => 5001 });
   const refused = proposer.request(RequestField.LeaseRevoke, new Uint8Array(1));
   assert.deepEqual(proposed, []);
   await assert.rejects(refused, { kind: "RequestTooManyRequests" });
 });
 
-test("a member that takes no writes takes no change of the membership either", async () => {
+test("a member that rejects writes also rejects membership changes", async () => {
   const { proposer, proposed } = proposerWith({ refusal: () => etcdError("Stopped") });
   const refused = proposer.changeMembership(newConfChange(ConfChangeType.ConfChangeRemoveNode, 2n, new Uint8Array(0)));
   assert.deepEqual(proposed, []);
   await assert.rejects(refused, { kind: "Stopped" });
 });
 
-test("a burst of large writes is proposed at once as far as the delay of small ones calls for", () => {
+test("the latency of small writes determines how much of a burst of large writes is proposed at once", () => {
   const burstAfter = (...writes: { bytes: number; tookMs: number }[]): number => {
     const windowLimits = { proposalWindowBytes: 32_000, waitingProposalBytes: 10_000_000 };
     const { proposer, proposed, pending, clock } = proposerWith({ requestBytesMax: 10_000, windowLimits });

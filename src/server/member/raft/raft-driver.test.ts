@@ -22,7 +22,7 @@ import { RaftDriver } from "./raft-driver.ts";
 
 const ENTRY = { type: 0 as const, term: 2, index: 6, data: new Uint8Array(1) };
 
-/** A node that has these messages ready, one after another. */
+/** A fake Raft node that returns these messages in successive Readys. */
 function nodeWith(messages: readonly Message[]): { node: RawNode; stepped: Message[]; waiting: Message[] } {
   const waiting = messages.slice();
   const stepped: Message[] = [];
@@ -39,7 +39,9 @@ function append(fields: Partial<Message>): Message {
   return { ...newMessage(MessageType.MsgStorageAppend, LOCAL_APPEND_THREAD), term: 2, vote: 1n, commit: 5, ...fields };
 }
 
-/** A driver whose turns are run by hand; `done` tells what it did with the log, raft's memory and the network. */
+/**
+ * A driver that the test runs by hand. `done` records its calls to the WAL, Raft's in-memory storage and the network.
+ */
 function driverOf(node: RawNode, log: RaftLogWriter, done: string[]) {
   const turns: (() => void)[] = [];
   const seen = { installed: (): void => undefined, isWanted: true, inMemory: [] as number[] };
@@ -76,7 +78,7 @@ function driverOf(node: RawNode, log: RaftLogWriter, done: string[]) {
   return { driver, seen, turn };
 }
 
-test("entries behind a received snapshot are saved, and vouched for, only once the snapshot is", async () => {
+test("entries after a received snapshot are saved and acknowledged only after the snapshot is saved", async () => {
   const snapshot = { data: new Uint8Array(0), metadata: { confState: emptyConfState(), index: 5, term: 2 } };
   const answer = newMessage(MessageType.MsgAppResp, 9n);
   const own = newMessage(MessageType.MsgStorageAppendResp, 1n);
@@ -121,7 +123,7 @@ test("entries behind a received snapshot are saved, and vouched for, only once t
   assert.deepEqual(stepped, [own]);
 });
 
-test("entries that waited for a received snapshot come to memory before later ones that became durable with them", async () => {
+test("entries that waited for a received snapshot reach the in-memory log before later entries that became durable with them", async () => {
   const snapshot = { data: new Uint8Array(0), metadata: { confState: emptyConfState(), index: 5, term: 2 } };
   const { node, waiting } = nodeWith([append({ snapshot }), append({ entries: [ENTRY] })]);
   const [saved, synced] = [settlement(), settlement()];
@@ -139,7 +141,7 @@ test("entries that waited for a received snapshot come to memory before later on
   assert.deepEqual(seen.inMemory, [6, 7]);
 });
 
-test("received snapshots are saved one after the other, and entries wait for the last of them", async () => {
+test("received snapshots are saved one at a time, and entries wait for the last of them", async () => {
   const snapshots = [4, 5].map((index) => ({
     data: new Uint8Array(0),
     metadata: { confState: emptyConfState(), index, term: 2 },
@@ -170,7 +172,7 @@ test("received snapshots are saved one after the other, and entries wait for the
   assert.equal(begun.at(-1), "entries");
 });
 
-test("an answer waits for an earlier term or vote that is not durable yet, though that had no answer of its own", async () => {
+test("a response waits for an earlier term or vote to become durable, even if that write had no response of its own", async () => {
   for (const state of [
     { term: 2, vote: NONE },
     { term: 1, vote: 9n },
@@ -190,7 +192,7 @@ test("an answer waits for an earlier term or vote that is not durable yet, thoug
   }
 });
 
-test("a log that has failed ends the member, though it is given no more than a commit index", async () => {
+test("a WAL failure stops the member, even if the write had only a commit index", async () => {
   const { node } = nodeWith([append({ term: 1, vote: NONE })]);
   const done: string[] = [];
   const log: RaftLogWriter = {
@@ -204,7 +206,7 @@ test("a log that has failed ends the member, though it is given no more than a c
   assert.deepEqual(done, ["fatal Error: EIO"]);
 });
 
-test("what is durable when the log returns is vouched for in the same turn, but never before what was saved earlier", async () => {
+test("a write that is durable on return is acknowledged in the same iteration, but never before an earlier write", async () => {
   const answers = [6, 7, 8].map((index) => ({ ...newMessage(MessageType.MsgStorageAppendResp, 1n), index }));
   const { node, stepped } = nodeWith(answers.map((answer) => append({ entries: [ENTRY], responses: [answer] })));
   let durable: () => void = () => undefined;
@@ -226,7 +228,7 @@ test("what is durable when the log returns is vouched for in the same turn, but 
   assert.deepEqual(stepped, answers);
 });
 
-test("raft hears once that its log is durable up to an entry, however many writes without entries follow", () => {
+test("Raft is notified only once that an entry is durable, however many writes without entries follow", () => {
   const answer = (fields: Partial<Message>): Message => ({
     ...newMessage(MessageType.MsgStorageAppendResp, 1n),
     term: 2,
@@ -250,7 +252,7 @@ test("raft hears once that its log is durable up to an entry, however many write
   assert.deepEqual(stepped, [answers[0], answers[2], answers[4], answers[5]]);
 });
 
-test("a message that breaks an invariant of raft ends the member, whoever delivered it", () => {
+test("a message that violates a Raft invariant stops the member instead of throwing to the caller", () => {
   const { node, stepped } = nodeWith([]);
   node.step = (message) => {
     if (message.type === MessageType.MsgHeartbeat) throw new AssertionError("tocommit(9) is out of range");
@@ -266,7 +268,7 @@ test("a message that breaks an invariant of raft ends the member, whoever delive
   assert.deepEqual(stepped, []);
 });
 
-/** A node that follows whom `elect` names, and what it was given to propose. */
+/** A fake Raft node that follows the leader passed to `elect`, and the proposals that it has received. */
 function follower() {
   const proposed: unknown[] = [];
   let isNews = false;
@@ -288,7 +290,7 @@ function follower() {
   return { node: node as unknown as RawNode, elect, proposed };
 }
 
-test("a proposal or change of the membership that nobody waits for any more is not kept until there is a leader", () => {
+test("an abandoned proposal or membership change is dropped while there is no leader", () => {
   const { node, elect, proposed } = follower();
   const log: RaftLogWriter = { append: () => undefined, saveSnapshot: () => assert.fail("no snapshot") };
   const { driver, seen, turn } = driverOf(node, log, []);
@@ -297,7 +299,7 @@ test("a proposal or change of the membership that nobody waits for any more is n
   driver.proposeConfChange(newConfChange(ConfChangeType.ConfChangeRemoveNode, 2n, new Uint8Array(0)), 2);
   turn();
   driver.tick();
-  // Only what is still there is asked about.
+  // From here on, anything that is still queued would be proposed.
   seen.isWanted = true;
   elect(2n);
   driver.schedule();
@@ -306,7 +308,7 @@ test("a proposal or change of the membership that nobody waits for any more is n
   assert.deepEqual(proposed, []);
 });
 
-test("a proposal goes to a leader only once the member, which may know that it is gone again, has heard of it", () => {
+test("a proposal is sent to a new leader only after the member was notified of that leader, which may already be gone", () => {
   const { node, elect, proposed } = follower();
   const log: RaftLogWriter = { append: () => undefined, saveSnapshot: () => assert.fail("no snapshot") };
   const { driver, turn } = driverOf(node, log, []);
@@ -318,7 +320,7 @@ test("a proposal goes to a leader only once the member, which may know that it i
   assert.deepEqual(proposed, [1]);
 });
 
-test("a backlog is applied over several turns, however quick each of its batches is", () => {
+test("a backlog is applied over several event-loop iterations, however fast each batch is", () => {
   const batch = { ...newMessage(MessageType.MsgStorageApply, LOCAL_APPLY_THREAD), entries: [ENTRY] };
   const { node, waiting } = nodeWith(Array.from({ length: 10 }, () => batch));
   const { driver, turn } = driverOf(node, {} as RaftLogWriter, []);
@@ -329,7 +331,7 @@ test("a backlog is applied over several turns, however quick each of its batches
   }
 });
 
-test("an acknowledgement that says nothing new leaves with the next tick", () => {
+test("a repeated acknowledgement is sent at the next tick", () => {
   const responses = [{ ...newMessage(MessageType.MsgAppResp, 9n), term: 2, index: 6 }];
   const { node } = follower();
   const { node: source, waiting } = nodeWith([]);
@@ -348,7 +350,7 @@ test("an acknowledgement that says nothing new leaves with the next tick", () =>
   assert.deepEqual(done, ["send 1", "send 1"]);
 });
 
-test("without a leader no tick counts while the log is written, but those that a starting member skips do", (t) => {
+test("without a leader, ticks are ignored while the WAL is writing, except for the extra ticks of a starting member", (t) => {
   const tick = t.mock.fn();
   const node = Object.assign(nodeWith([append({ entries: [ENTRY] })]).node, { leader: NONE, tick });
   const log: RaftLogWriter = { append: () => settlement().promise, saveSnapshot: () => assert.fail("no snapshot") };
@@ -361,7 +363,7 @@ test("without a leader no tick counts while the log is written, but those that a
   assert.equal(tick.mock.callCount(), 1);
 });
 
-test("with a leader the ticks count also while the log is written: heartbeats and the wait for them go on", (t) => {
+test("with a leader, ticks count while the WAL is writing, so heartbeats and their timeout continue", (t) => {
   const tick = t.mock.fn();
   const node = Object.assign(nodeWith([append({ entries: [ENTRY] })]).node, { leader: 1n, tick });
   const log: RaftLogWriter = { append: () => settlement().promise, saveSnapshot: () => assert.fail("no snapshot") };
@@ -372,7 +374,7 @@ test("with a leader the ticks count also while the log is written: heartbeats an
   assert.equal(tick.mock.callCount(), 1);
 });
 
-test("raft hears of a member that its messages do not reach", (t) => {
+test("an unreachable member is reported to Raft", (t) => {
   const reportUnreachable = t.mock.fn();
   const { driver } = driverOf(Object.assign(nodeWith([]).node, { reportUnreachable }), {} as RaftLogWriter, []);
   driver.reportUnreachable(2n);

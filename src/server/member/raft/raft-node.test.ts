@@ -6,7 +6,7 @@ import { SILENT_LOGGER } from "../../../io/logger.ts";
 import type { BootstrappedRaft } from "../bootstrap/bootstrap.ts";
 import { createRaftNode } from "./raft-node.ts";
 
-test("short entries on their way to a slow follower count with their objects, which the leader keeps until they have left", () => {
+test("small entries in flight to a slow follower are counted with their memory overhead", () => {
   const storage = new MemoryStorage();
   const confState = { voters: [1n], learners: [2n], votersOutgoing: [], learnersNext: [], autoLeave: false };
   storage.applySnapshot({ data: new Uint8Array(0), metadata: { confState, index: 1, term: 1 } });

@@ -32,7 +32,7 @@ function sent(outbox: RaftOutbox): string[] {
 }
 
 describe("RaftOutbox", () => {
-  it("joins appends that continue each other, each member's apart, and leaves the messages as they were", () => {
+  it("merges consecutive appends for each member separately, without modifying the original messages", () => {
     const outbox = new RaftOutbox();
     const first = append(A, 10, 2, 9);
     for (const each of [first, append(B, 10, 2, 9), append(A, 12, 1, 10), append(A, 13, 0, 12), append(B, 12, 0, 12)])
@@ -43,7 +43,7 @@ describe("RaftOutbox", () => {
     assert.deepEqual(sent(outbox), []);
   });
 
-  it("does not join appends across a gap, another term or a megabyte", () => {
+  it("does not merge appends across a gap or a term change, or beyond a megabyte", () => {
     const outbox = new RaftOutbox();
     outbox.add(append(A, 10, 2, 9));
     outbox.add(append(A, 13, 1, 9));
@@ -53,7 +53,7 @@ describe("RaftOutbox", () => {
     assert.equal(outbox.take().length, 5);
   });
 
-  it("keeps the newest acknowledgement, and every refusal", () => {
+  it("keeps the newest acknowledgement, and every rejection", () => {
     const outbox = new RaftOutbox();
     outbox.add(acknowledge(A, 10));
     outbox.add(acknowledge(A, 12));
@@ -84,7 +84,7 @@ describe("RaftOutbox", () => {
     ]);
   });
 
-  it("lets a repeated acknowledgement wait for company, a newer one or the next tick", () => {
+  it("defers a repeated acknowledgement until another message, a newer acknowledgement or the next tick", () => {
     const outbox = new RaftOutbox();
     const { MsgAppResp, MsgProp } = MessageType;
     const repeated = `${MsgAppResp} to 1: 10+0 commit 0`;

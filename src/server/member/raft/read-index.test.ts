@@ -14,7 +14,7 @@ function rounds(): { reads: ReadIndexRounds; results: (string | undefined)[]; ad
   };
 }
 
-test("reads of one turn share one round", () => {
+test("reads of one event-loop iteration share one round", () => {
   const { reads, results, add } = rounds();
   add();
   add();
@@ -42,7 +42,7 @@ test("a read that arrives during a round waits for the next round", () => {
   assert.deepEqual(results, ["served", "served"]);
 });
 
-test("an answer to an older round serves nobody", () => {
+test("a response to an older round releases no reads", () => {
   const { reads, results, add } = rounds();
   add();
   reads.takeRequest(0);
@@ -52,7 +52,7 @@ test("an answer to an older round serves nobody", () => {
   assert.equal(reads.counters.slowReadIndexes, 1);
 });
 
-test("a new leader is asked anew at once, unless the round was confirmed", () => {
+test("the request is resent at once to a new leader, unless the round already has its read index", () => {
   const { reads, results, add } = rounds();
   add();
   assert.equal(reads.takeRequest(0), 101);
@@ -66,7 +66,7 @@ test("a new leader is asked anew at once, unless the round was confirmed", () =>
   assert.equal(reads.counters.readIndexesFailed, 1);
 });
 
-test("the request is repeated every 500 ms, any of its answers counts, and it gives up after the timeout", () => {
+test("the request is resent every 500 ms, a response to any attempt counts, and the round fails after the timeout", () => {
   const { reads, results, add } = rounds();
   add();
   assert.equal(reads.takeRequest(0), 101);
@@ -90,7 +90,7 @@ test("the first commit of a term sends the request again", () => {
   assert.equal(reads.takeRequest(1), 102);
 });
 
-test("a round that waits for entries gives up after the timeout when there is no leader to send them, and so do the reads behind it", () => {
+test("without a leader, a round that waits for entries times out, and so do the reads queued after it", () => {
   const { reads, results, add } = rounds();
   add();
   reads.takeRequest(0);
@@ -106,7 +106,7 @@ test("a round that waits for entries gives up after the timeout when there is no
   assert.equal(reads.idle, true);
 });
 
-test("reads whose clients have gone are let go before their round ends", () => {
+test("cancelled reads are released before their round finishes", () => {
   const { reads } = rounds();
   const settled: string[] = [];
   const calls = ["a", "b", "c"].map((name) => ({ name, cancelled: false }));

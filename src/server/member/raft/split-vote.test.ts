@@ -4,7 +4,7 @@ import type { RawNode } from "../../../core/raft/raw-node.ts";
 import { MessageType, newMessage } from "../../../core/raft/types.ts";
 import { SplitVote } from "./split-vote.ts";
 
-test("a candidate that is refused stands again sooner, once in each time without a leader", (t) => {
+test("a rejected candidate campaigns again sooner, once per leaderless period", (t) => {
   const standAgainSoon = t.mock.fn(() => true);
   const splitVote = new SplitVote({ standAgainSoon } as unknown as RawNode);
   const timesAfter = (reject: boolean): number => {
@@ -16,7 +16,7 @@ test("a candidate that is refused stands again sooner, once in each time without
   assert.equal(timesAfter(true), 2);
 });
 
-test("a candidate waits twice as long as its own log has taken, in this time without a leader", (t) => {
+test("a candidate waits twice as long as its own WAL writes have taken in the current leaderless period", (t) => {
   const standAgainSoon = t.mock.fn((_graceTicks: number) => true);
   const splitVote = new SplitVote({ standAgainSoon } as unknown as RawNode);
   for (const ticks of [3, 1]) {

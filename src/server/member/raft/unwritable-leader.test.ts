@@ -8,8 +8,8 @@ import type { MemberHost } from "../member-host.ts";
 import { LateFollowers, UnwritableLeader } from "./unwritable-leader.ts";
 
 /**
- * Member 1, whose log stands still at entry 5, and whom it has asked to take over. The others have written all up to
- * `written`.
+ * Member 1, whose WAL is stalled at entry 5, and the members that it has asked to take over. The other members have
+ * written up to `written`.
  */
 function leaderWhen(written: number) {
   const members = [1n, 2n, 3n].map((id) => ({
@@ -42,11 +42,11 @@ function askedWhen(written: number): bigint[] {
   return asked;
 }
 
-test("a leader whose log stands still asks one member at a time, and none that has written no more than itself", () => {
+test("a leader with a stalled WAL tries one voter at a time, and only voters that have written more than the leader", () => {
   assert.deepEqual([askedWhen(6), askedWhen(5)], [[2n], []]);
 });
 
-test("a member that was slow itself is asked only when the leader's write has lasted for the request timeout", () => {
+test("a voter that was slow itself is tried only once the leader's stall has reached the request timeout", () => {
   const { leader, members, asked } = leaderWhen(6);
   const others = members.slice(1);
   for (const other of others) other.match = 5;
@@ -58,7 +58,7 @@ test("a member that was slow itself is asked only when the leader's write has la
   assert.deepEqual(asked, [2n]);
 });
 
-/** Of member 2, which is late after 500 ms. It has been sent entry 5, and has written up to `match`. */
+/** Tracks member 2, which counts as late after 500 ms. It has been sent entry 5, and has written up to `match`. */
 function followed() {
   const late = new LateFollowers(500);
   const run = (ms: number, match: number, isLeader = true): void => {
@@ -69,7 +69,7 @@ function followed() {
   return { run, wasLate: () => late.wasLate(2n, 7000) };
 }
 
-test("a follower that leaves an entry unanswered is late, and no longer when it has kept up for a while", () => {
+test("a follower that leaves an entry unacknowledged counts as late, until it has kept up for a while", () => {
   const { run, wasLate } = followed();
   run(500, 4);
   assert.equal(wasLate(), false);
@@ -80,7 +80,7 @@ test("a follower that leaves an entry unanswered is late, and no longer when it 
   assert.equal(wasLate(), false);
 });
 
-test("a follower is not late for the time in which another member led", () => {
+test("the time in which another member led does not make a follower late", () => {
   const { run, wasLate } = followed();
   run(100, 4);
   run(1000, 4, false);

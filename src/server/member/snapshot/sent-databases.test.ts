@@ -9,8 +9,8 @@ import { MemberMetrics } from "../metrics/member-metrics.ts";
 import { SentDatabases } from "./sent-databases.ts";
 
 /**
- * Member 1 of four, which stays the leader whomever it asks, and cannot read its database to the end. It sends that to
- * member 2.
+ * Member 1 of four, which cannot read its database to the end and sends it to member 2. It stays leader after every
+ * transfer attempt.
  */
 function damagedLeader() {
   const asked: bigint[] = [];
@@ -37,7 +37,7 @@ function damagedLeader() {
   return { asked, transfer, send: () => databases.send(newMessage(MessageType.MsgSnap, 2n)) };
 }
 
-test("a leader with a damaged database asks those first that it has not asked, three times until one is delivered", async () => {
+test("a leader with a damaged database prefers untried voters, and transfers at most three times until a database is delivered", async () => {
   const { asked, transfer, send } = damagedLeader();
   for (let i = 0; i < 5; i++) await send();
   assert.deepEqual(asked.splice(0), [3n, 4n, 3n]);
@@ -48,13 +48,13 @@ test("a leader with a damaged database asks those first that it has not asked, t
   assert.deepEqual(asked, [3n]);
 });
 
-test("a transfer that the follower broke off does not make the leader check its whole database", async () => {
+test("a transfer that the follower aborted does not make the leader check its whole database", async () => {
   const { asked, transfer, send } = damagedLeader();
   transfer.isExhausted = false;
   assert.deepEqual([await send(), asked], [false, []]);
 });
 
-test("a database is let go of though nothing of it was read: it would keep its pages from being used again", async () => {
+test("a pinned database is released even if none of it was read, so that its pages can be reused", async () => {
   const { transfer, send } = damagedLeader();
   transfer.isExhausted = false;
   await send();

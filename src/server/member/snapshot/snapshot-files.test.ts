@@ -15,7 +15,7 @@ import { SnapshotFiles } from "./snapshot-files.ts";
 
 const CONF_STATE = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
-/** Raft has taken the snapshots up to here. */
+/** Raft has accepted the snapshots up to this index. */
 const COMMIT_INDEX = 10;
 
 const snapshotAt = (index: number): Snapshot => ({
@@ -35,7 +35,7 @@ async function* chunks(): AsyncGenerator<Uint8Array> {
   yield leaderDisk.contents("db");
 }
 
-/** Runs with the files of a member that has just begun. */
+/** Runs a test with the files of a new member. */
 async function withFiles(
   use: (files: SnapshotFiles, wal: Wal, disk: SimulatedDisk) => Promise<void>,
   config = { maxSnapshots: 1, maxWals: 1 },
@@ -65,16 +65,16 @@ async function withFiles(
   await clock.runUntil(run());
 }
 
-/** Entries up to 10, each in a segment of its own. */
+/** Writes entries up to index 10, each in a segment of its own. */
 async function fillSegments(wal: Wal, disk: SimulatedDisk): Promise<void> {
   for (let index = 1; index <= 10; index++) {
-    // Time for the next segment to be prepared.
+    // Let the next segment be preallocated.
     for (let i = 0; i < 20; i++) await disk.stat(DIRS.wal);
     await wal.save({ term: 1, vote: 1n, commit: index }, [{ ...entryAt(index), data: new Uint8Array(3000) }]);
   }
 }
 
-/** How many snapshots there are, and how many segments. */
+/** Returns the number of snapshot files and the number of WAL segments. */
 async function fileCounts(disk: SimulatedDisk): Promise<number[]> {
   const names = [...(await disk.list(DIRS.snap)), ...(await disk.list(DIRS.wal))];
   return [".snap", ".wal"].map((end) => names.filter((name) => name.endsWith(end)).length);
@@ -84,7 +84,7 @@ for (const [limit, left] of [
   [0, [4, 10]],
   [3, [3, 3]],
 ] as const)
-  test(`with --max-snapshots and --max-wals of ${limit}, ${limit || "all"} files of each kind stay`, () =>
+  test(`with --max-snapshots and --max-wals of ${limit}, ${limit || "all"} files of each kind are kept`, () =>
     withFiles(
       async (files, wal, disk) => {
         await fillSegments(wal, disk);
@@ -100,7 +100,7 @@ for (const [maxWals, afterSnapshot, afterCut] of [
   [0, 10, 11],
   [4, 4, 4],
 ] as const)
-  test(`with --max-wals of ${maxWals}, the frequent purge acts only on a snapshot or a new segment`, (t) =>
+  test(`with --max-wals of ${maxWals}, purgeSegments() acts only after a snapshot or a new segment`, (t) =>
     withFiles(
       async (files, wal, disk) => {
         const segmentsAfterPurge = async () => {
@@ -121,7 +121,7 @@ for (const [maxWals, afterSnapshot, afterCut] of [
       { maxSnapshots: 1, maxWals },
     ));
 
-test("no segment goes for an own snapshot whose record has not reached the log", () =>
+test("no segment is removed for a local snapshot whose record has not reached the WAL", () =>
   withFiles(async (files, wal, disk) => {
     await fillSegments(wal, disk);
     disk.inject({ operations: ["write"], path: DIRS.wal, code: "EIO" });
@@ -130,7 +130,7 @@ test("no segment goes for an own snapshot whose record has not reached the log",
     await wal.close();
   }));
 
-test("a snapshot of the leader that is saved counts on the disk, and the segments before it may go", () =>
+test("a saved snapshot from the leader is valid on disk, and the segments before it may be removed", () =>
   withFiles(async (files, wal, disk) => {
     await fillSegments(wal, disk);
     await files.saveReceived(snapshotAt(20), { term: 1, vote: 1n, commit: 20 }, []);
@@ -141,7 +141,7 @@ test("a snapshot of the leader that is saved counts on the disk, and the segment
     await wal.close();
   }));
 
-test("an own snapshot that is saved late does not come behind a newer one of the leader in the log", () =>
+test("a local snapshot that is saved late is not recorded after a newer snapshot from the leader", () =>
   withFiles(async (files, wal, disk) => {
     await wal.save({ term: 1, vote: 1n, commit: 2 }, [entryAt(1), entryAt(2)]);
     await files.saveReceived(snapshotAt(10), { term: 1, vote: 1n, commit: 10 }, []);
@@ -154,11 +154,11 @@ test("an own snapshot that is saved late does not come behind a newer one of the
     assert.deepEqual(read.ok && read.contents.entries.map(({ index }) => index), [11]);
   }));
 
-test("a snapshot of the leader counts before the entries that came with it: a torn write leaves no gap", (t) =>
+test("a snapshot from the leader becomes valid before the entries that came with it, so a torn write leaves no gap", (t) =>
   withFiles(async (files, wal, disk) => {
     await wal.save({ term: 1, vote: 1n, commit: 2 }, [entryAt(1), entryAt(2)]);
     const save = wal.save.bind(wal);
-    // The first entry is the last record that gets to the disk.
+    // The first entry is the last record that reaches the disk.
     t.mock.method(wal, "save", (state: HardState, entries: Entry[]) =>
       entries.length === 0 ? save(state, []) : save(undefined, entries.slice(0, 1)),
     );
@@ -171,7 +171,7 @@ test("a snapshot of the leader counts before the entries that came with it: a to
     assert.equal(read.ok && read.contents.hardState?.commit, 10);
   }));
 
-test("a snapshot of the leader whose turn comes when the member has stopped leaves no file", () =>
+test("a queued snapshot from the leader leaves no file if the member has stopped", () =>
   withFiles(async (files, wal, disk) => {
     await files.close();
     await assert.rejects(files.saveReceived(snapshotAt(10), undefined, []));
@@ -179,7 +179,7 @@ test("a snapshot of the leader whose turn comes when the member has stopped leav
     await wal.close();
   }));
 
-test("received databases stay until they are in place, however many there are: a slow disk may hold up the first of them", () =>
+test("received databases are kept until they are installed, however many there are, since a slow disk may delay the first", () =>
   withFiles(async (files, wal, disk) => {
     for (const index of [5, 7, 9]) await files.databases.receive(index, chunks());
     await files.purge(3);
@@ -189,7 +189,7 @@ test("received databases stay until they are in place, however many there are: a
     await wal.close();
   }));
 
-test("received databases that an own snapshot has overtaken go, newer ones stay", () =>
+test("received databases older than a local snapshot are removed, and newer ones are kept", () =>
   withFiles(async (files, wal, disk) => {
     for (const index of [5, 9]) await files.databases.receive(index, chunks());
     await wal.save({ term: 1, vote: 1n, commit: 7 }, [1, 2, 3, 4, 5, 6, 7].map(entryAt));
@@ -199,7 +199,7 @@ test("received databases that an own snapshot has overtaken go, newer ones stay"
     await wal.close();
   }));
 
-test("no database is taken while the log waits for room: it would be installed behind that write", (t) =>
+test("a database is rejected while the WAL waits for disk space, because its installation would wait for that write", (t) =>
   withFiles(async (files, wal, disk) => {
     disk.inject({ operations: ["write"], path: DIRS.wal, code: "ENOSPC" });
     const saved = wal.save({ term: 1, vote: 1n, commit: 1 }, [entryAt(1)]);
@@ -213,7 +213,7 @@ test("no database is taken while the log waits for room: it would be installed b
     await wal.close();
   }));
 
-test("a database that raft did not take goes when the next one comes, but not one that raft has yet to hear of", () =>
+test("a database that Raft did not accept is removed when the next arrives, but not one that Raft has yet to see", () =>
   withFiles(async (files, wal, disk) => {
     disk.inject({ operations: ["syncDirectory"], path: DIRS.snap, stallMs: 100 });
     const slow = files.databases.receive(11, chunks());
@@ -225,7 +225,7 @@ test("a database that raft did not take goes when the next one comes, but not on
     await wal.close();
   }));
 
-test("the database of the snapshot that raft took last stays when the next one comes", () =>
+test("the database of the last snapshot that Raft accepted is kept when the next arrives", () =>
   withFiles(async (files, wal, disk) => {
     const indexes = [COMMIT_INDEX, COMMIT_INDEX + 1];
     for (const index of indexes) await files.databases.receive(index, chunks());

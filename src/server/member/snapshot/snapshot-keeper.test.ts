@@ -8,7 +8,7 @@ import { SILENT_LOGGER } from "../../../io/logger.ts";
 import type { MemberHost } from "../member-host.ts";
 import { SnapshotKeeper } from "./snapshot-keeper.ts";
 
-/** How many of 3000 applied entries are still in memory for a member of such a cluster. */
+/** Returns how many of 3000 applied entries are still in memory with the given settings. */
 function keptEntries(members: Partial<ConfState>, snapshotCatchupEntries: number, bytes = 1): number {
   const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false, ...members };
   const storage = new MemoryStorage();
@@ -40,12 +40,12 @@ test("a few hundred applied entries stay in memory, or fewer with a lower --snap
   }
 });
 
-test("of large entries at most 8 MiB and one entry stay in memory", () => {
+test("with large entries, at most 8 MiB plus one entry stay in memory", () => {
   const kept = keptEntries({ voters: [1n, 2n, 3n] }, 5000, 1 << 20);
   assert.ok(kept >= 3 && kept <= 9, `${kept}`);
 });
 
-test("a member goes on when a snapshot finds no room, or no folder", async () => {
+test("a member keeps running if a snapshot fails because the disk is full or the directory is missing", async () => {
   const failures: unknown[] = [];
   let error = new FileError("open", "snap", "ENOSPC");
   const storage = new MemoryStorage();
@@ -74,7 +74,7 @@ test("a member goes on when a snapshot finds no room, or no folder", async () =>
   assert.deepEqual(failures, []);
 });
 
-test("a snapshot is saved when the database has all that it stands for, whichever of its meta pages is read", async () => {
+test("a snapshot is saved only after both meta pages of the database cover its index", async () => {
   const done: string[] = [];
   const storage = new MemoryStorage();
   const host = {
@@ -103,7 +103,7 @@ test("a snapshot is saved when the database has all that it stands for, whicheve
   assert.deepEqual(done, ["committed twice", "saved"]);
 });
 
-test("a few large entries are enough for a snapshot on disk, also where the log is far ahead of what is applied: the next start has to hold them", async () => {
+test("a few large applied entries trigger a snapshot to disk, even if the WAL is far ahead of the applied index", async () => {
   const saved: number[] = [];
   const host = {
     appliedIndex: 0,
@@ -130,12 +130,12 @@ test("a few large entries are enough for a snapshot on disk, also where the log 
   };
   await apply(0, 600);
   assert.deepEqual(saved, [257, 514]);
-  // A start applies again what is behind the last snapshot.
+  // A restart reads the entries after the last snapshot again.
   await apply(514, 800);
   assert.deepEqual(saved.slice(2), [771]);
 });
 
-test("a snapshot is not saved before the one before it is", async () => {
+test("a snapshot is saved only after the previous snapshot is saved", async () => {
   const done: string[] = [];
   const save = async ({ metadata }: Snapshot): Promise<void> => {
     done.push(`begun ${metadata!.index}`);
@@ -164,7 +164,7 @@ test("a snapshot is not saved before the one before it is", async () => {
   assert.deepEqual(done, ["begun 1", "saved 1", "begun 2", "saved 2"]);
 });
 
-test("snapshots that could not be saved do not stand in the way of later ones", async () => {
+test("snapshots that failed to save do not block later ones", async () => {
   const saved: number[] = [];
   const save = async ({ metadata }: Snapshot): Promise<void> => {
     if (metadata!.index <= 2) throw new FileError("open", "snap", "ENOSPC");

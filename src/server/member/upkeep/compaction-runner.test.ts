@@ -16,7 +16,7 @@ import { BackendOutOfSpaceError } from "../../../storage/bolt/errors.ts";
 import { crc32c } from "../../../storage/crc32c.ts";
 import { type CompactedBackend, CompactionRunner } from "./compaction-runner.ts";
 
-/** By default 30 keys with 30 versions each, and a compaction that leaves one of each. */
+/** Sets up, by default, 30 keys with 30 versions each, and a compaction that leaves one version of each key. */
 function compactedStore(backend: Backend, puts = 900): { store: Store; job: CompactionJob } {
   const store = new Store({ backend, leases: new NoLeases(), crc32c });
   for (let i = 0; i < puts; i++) {
@@ -40,7 +40,7 @@ async function start(
   runner: CompactionRunner;
   store: Store;
   job: CompactionJob;
-  /** Until the runner waits for time to pass, or is done. */
+  /** Waits until the runner is waiting for a timer, or has finished. */
   settled: (done: Promise<unknown>) => Promise<void>;
 }> {
   const clock = new HandClock();
@@ -60,7 +60,7 @@ async function start(
   return { backend, clock, runner, store, job, settled };
 }
 
-test("stopping ends a compaction in its pause, however long that is", async () => {
+test("stop() interrupts a compaction's pause, however long the pause is", async () => {
   const { backend, clock, runner, job, settled } = await start(3_600_000);
   const done = runner.run(job, backend);
   const refused = assert.rejects(done, /compaction interrupted: the member stops/);
@@ -74,7 +74,7 @@ test("stopping ends a compaction in its pause, however long that is", async () =
   await backend.close();
 });
 
-test("a full batch has its pause also in a database of one page", async () => {
+test("a compaction pauses after a full batch even in a database of one page", async () => {
   const { backend, clock, runner, job, settled } = await start(3_600_000, { puts: 10 });
   const done = runner.run(job, backend);
   await settled(done);
@@ -84,7 +84,7 @@ test("a full batch has its pause also in a database of one page", async () => {
   await backend.close();
 });
 
-test("a compaction ends unfinished, also in its pause, when another database takes the place of its own", async () => {
+test("a compaction is aborted, even during a pause, when its database is replaced", async () => {
   const { backend, clock, runner, job, settled } = await start(3_600_000);
   const done = runner.run(job, backend);
   const refused = assert.rejects(done, /compaction interrupted/);
@@ -99,7 +99,7 @@ test("a compaction ends unfinished, also in its pause, when another database tak
   await backend.close();
 });
 
-test("a compaction that is stopped in the midst of a reader's entries is not marked as finished", async () => {
+test("a compaction that is stopped in the middle of a scan is not marked as finished", async () => {
   const { backend, runner, job, settled } = await start(10);
   const done = runner.run(job, backend);
   const refused = assert.rejects(done, /compaction interrupted/);
@@ -111,7 +111,7 @@ test("a compaction that is stopped in the midst of a reader's entries is not mar
   await backend.close();
 });
 
-test("a compaction waits on a timer while an older revision is held, and not at all once room was made on a full disk", async (t) => {
+test("a compaction waits on a timer while an older revision is held, and retries at once after space was freed on a full disk", async (t) => {
   const { backend, clock, runner, store, job, settled } = await start(10, { makeRoom: async () => true });
   store.hold(2);
   const done = runner.run(job, backend);
@@ -129,7 +129,7 @@ test("a compaction waits on a timer while an older revision is held, and not at 
   await backend.close();
 });
 
-test("on a full disk no more is deleted until there is room", async () => {
+test("on a full disk, a compaction deletes nothing more until there is space", async () => {
   const { backend, clock, runner, job, settled } = await start(10);
   let isFull = false;
   const small: CompactedBackend = {
@@ -156,7 +156,7 @@ test("on a full disk no more is deleted until there is room", async () => {
   await backend.close();
 });
 
-test("a compaction changes its reader now and then, and still sees each entry once", async () => {
+test("a compaction renews its reader periodically, and still sees each entry once", async () => {
   const { backend, clock, runner, job, settled } = await start(10);
   const twin = compactedStore(new MemoryBackend());
   while (compactionStep(twin.store, 1000) !== CompactionStep.Done);
@@ -183,7 +183,7 @@ test("a compaction changes its reader now and then, and still sees each entry on
   await backend.close();
 });
 
-test("compactions that are done as one are counted as one", async () => {
+test("compactions that are merged into one job are counted once", async () => {
   const { backend, clock, runner, store, job, settled } = await start(10);
   const runs = [runner.run(job, backend)];
   for (let i = 0; i < 5; i++) {
@@ -233,7 +233,7 @@ test("batches that delete little keep their pauses, and share their commits", as
   await backend.close();
 });
 
-test("beside busy writers, batches do not wait for commits of their own", async (t) => {
+test("under heavy writes, a compaction's batches do not force commits of their own", async (t) => {
   const { backend, clock, runner, store, job, settled } = await start(1);
   const commits = t.mock.method(backend, "commit").mock;
   const done = runner.run(job, backend);
@@ -252,7 +252,7 @@ test("beside busy writers, batches do not wait for commits of their own", async 
   assert.ok(pauses > 10 && commits.callCount() <= 2, `${pauses} pauses, ${commits.callCount()} commits`);
 });
 
-test("a turn compacts the index for a millisecond or two, also when forgetting a key is slow", async (t) => {
+test("a time slice of the index compaction takes a millisecond or two, even if removing a key is slow", async (t) => {
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   const store = new Store({ backend, leases: new NoLeases(), crc32c });
   const keys = Array.from({ length: 10_000 }, (_, i) => `k${String(i).padStart(4, "0")}`);
@@ -266,7 +266,7 @@ test("a turn compacts the index for a millisecond or two, also when forgetting a
   const job = store.scheduleCompaction(store.revision);
   backend.endBatch();
   const clock = new HandClock();
-  // 2 us for each key that has left the index.
+  // Each key that is removed from the index takes 2 microseconds.
   t.mock.method(clock, "now", () => (keys.length + 1 - store.index.size) / 500);
   const config = { compactionBatchLimit: 100_000, compactionSleepIntervalMs: 0 };
   const done = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom: async () => false }).run(

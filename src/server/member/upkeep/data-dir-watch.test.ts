@@ -1,4 +1,4 @@
-/** What counts as missing. What a member does then: test/sim/moved-data-dir.test.ts. */
+/** Tests which files count as missing. test/sim/moved-data-dir.test.ts tests what a member does then. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FileError, type FileSystem } from "../../../io/file-system.ts";
@@ -11,7 +11,7 @@ function watched() {
   const fileSystem = { stat: async (): Promise<object | undefined> => ({}) };
   const database = { isAtPath: async (): Promise<boolean | undefined> => undefined };
   const watch = new DataDirWatch({ fileSystem: fileSystem as unknown as FileSystem, logger: SILENT_LOGGER }, "db");
-  /** The path that writes are refused for. */
+  /** The missing path that the error for writes names. */
   const missing = async (isLogInPlace: () => Promise<boolean>): Promise<string | undefined> => {
     wal.tailFile.isAtPath = isLogInPlace;
     await watch.look(wal as unknown as Wal, database);
@@ -23,13 +23,13 @@ function watched() {
 const yes = async (): Promise<boolean> => true;
 const no = async (): Promise<boolean> => false;
 
-test("a file system is believed that the log is gone only if it has known it before", async () => {
+test("the WAL counts as missing only if the file system has recognized it before", async () => {
   const { missing } = watched();
   assert.deepEqual([await missing(no), await missing(yes), await missing(no)], [undefined, undefined, "0.wal"]);
   assert.equal(await missing(yes), undefined);
 });
 
-test("a segment that stopped being the last one during the look is not missed, the database is", async () => {
+test("a segment that stopped being the last during the check does not count as missing, but a missing database does", async () => {
   const { wal, fileSystem, missing } = watched();
   await missing(yes);
   const cut = (): Promise<boolean> => {
@@ -41,7 +41,7 @@ test("a segment that stopped being the last one during the look is not missed, t
   assert.equal(await missing(yes), "db");
 });
 
-test("a disk that fails changes nothing, and one that stands still is not asked again", async () => {
+test("a failing disk does not change the result, and a stalled disk is not checked again", async () => {
   const { missing } = watched();
   await missing(yes);
   assert.equal(await missing(() => Promise.reject(new FileError("stat", "0.wal", "EIO"))), undefined);
@@ -49,7 +49,7 @@ test("a disk that fails changes nothing, and one that stands still is not asked 
   assert.equal(await missing(no), undefined);
 });
 
-test("a database that was recognized once is missed when another file has its name, until it is back", async () => {
+test("a database that was recognized once counts as missing while another file has its name", async () => {
   const { database, missing } = watched();
   const verdicts: string[] = [];
   for (const isAtPath of [false, true, undefined, false, undefined, true]) {

@@ -13,7 +13,7 @@ function setUp(): { clock: SimulatedClock; logger: Logger; events: string[] } {
   return { clock: new SimulatedClock(), logger, events };
 }
 
-test("a periodic job never overlaps itself, goes on after a failure, and is quiet once stopped", async () => {
+test("a periodic job never overlaps itself, continues after a failure, and logs nothing once stopped", async () => {
   const { clock, logger, events } = setUp();
   const job = periodicJob({ clock, logger }, { periodMs: 100, failureMessage: "failed" }, async () => {
     events.push("run");

@@ -10,7 +10,7 @@ import { InternalRaftRequest } from "../../../proto/generated/raft-internal.ts";
 import type { MemberHost } from "../member-host.ts";
 import { VersionKeeper } from "./version-keeper.ts";
 
-test("the leader says in etcd's words which members do not answer, run a newer release or hold a downgrade up", async () => {
+test("the leader logs etcd's messages for members that do not respond, run a newer release or delay a downgrade", async () => {
   const told: unknown[] = [];
   const warn = (text: string, fields: LogFields = {}): void => void told.push([text, ...Object.values(fields)]);
   const cluster = {
@@ -47,7 +47,7 @@ test("the leader says in etcd's words which members do not answer, run a newer r
   ]);
 });
 
-test("only a leader asks for versions, and it ends no downgrade that was cancelled meanwhile, nor any while it stops", async (t) => {
+test("only a leader requests versions, and it completes no downgrade that was cancelled meanwhile or while it stops", async (t) => {
   const outcome = async (before: object, meanwhile: object): Promise<string[]> => {
     const cluster = {
       downgradeInfo: { enabled: true, targetVersion: "3.7.0" },
@@ -75,7 +75,7 @@ test("only a leader asks for versions, and it ends no downgrade that was cancell
     assert.deepEqual(await outcome({}, meanwhile), ["asked"]);
 });
 
-test("the cluster version does not rise over a member that was added while the others were asked", async () => {
+test("the cluster version is not raised if a member was added while the versions were being fetched", async () => {
   for (const added of [[], [3n]]) {
     const ids = [1n, 2n];
     const cluster = {
@@ -99,7 +99,7 @@ test("the cluster version does not rise over a member that was added while the o
   }
 });
 
-test("the storage version does not fall while the log has an entry that the older release cannot read", () => {
+test("the storage version is not lowered while the log has an entry that the older release cannot read", () => {
   const backend = new MemoryBackend();
   saveStorageVersion(backend, version(3, 7));
   const cluster = { version: version(3, 6), downgradeInfo: { enabled: true, targetVersion: "3.6.0" } };

@@ -59,7 +59,7 @@ test("a watcher whose queue overflowed gets every event, although a compaction f
   }
 });
 
-test("a compaction waits briefly for a client that does not read, and not for ever for a slow one", () => {
+test("a compaction waits briefly for a client that does not read, and for a limited time for a slow client", () => {
   const ends = [{ readMs: Number.POSITIVE_INFINITY }, { readMs: 500 }, { readMs: 500, isAwaited: true }]
     .map(compactAfterBurst)
     .map(({ waitedMs, isCancelled }) => [waitedMs, isCancelled]);
@@ -70,6 +70,6 @@ test("a compaction waits briefly for a client that does not read, and not for ev
   ]);
 });
 
-test("a watch that began in the past delays no compaction, and is cancelled as by etcd", () => {
+test("a watch that starts at a past revision delays no compaction, and is cancelled as in etcd", () => {
   assert.deepEqual(compactAfterBurst({ startsLate: true }), { waitedMs: 0, events: 0, bytes: 0, isCancelled: true });
 });
