@@ -12,7 +12,7 @@ function apply(store: AlarmStore, action: AlarmAction, memberID: bigint, alarm: 
   return `[${alarms.map((raised) => `${raised.memberID}:${raised.alarm}`).join(" ")}]`;
 }
 
-test("alarms are raised once a member and type, listed, and disarmed one by one", () => {
+test("alarms are raised once per member and type, listed, and disarmed one by one", () => {
   const store = new AlarmStore(new MemoryBackend());
   assert.equal(apply(store, GET, 0n, NONE), "[]");
   assert.equal(apply(store, ACTIVATE, 2n, NOSPACE), "[2:1]");
@@ -36,7 +36,7 @@ test("raising NONE and unknown actions do nothing", () => {
   assert.deepEqual(store.get(NONE), []);
 });
 
-test("alarms outlive the store, and disarmed ones do not", () => {
+test("raised alarms survive a restart, and disarmed ones do not", () => {
   const backend = new MemoryBackend();
   const store = new AlarmStore(backend);
   store.activate(2n ** 64n - 1n, CORRUPT);

@@ -1,6 +1,6 @@
 /**
- * Members apply the same entries alike, however many turns they take, whether somebody waits, and wherever they are
- * started anew.
+ * Members must apply the same entries identically, however many steps they take, whether or not a caller is waiting,
+ * and wherever they restart.
  */
 
 import assert from "node:assert/strict";
@@ -55,7 +55,7 @@ const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });
 
 interface Outcome {
   readonly outcome: string;
-  /** Undefined when nobody waits for it. */
+  /** The response, or undefined if no caller is waiting for it. */
   readonly answer: string | undefined;
 }
 
@@ -97,7 +97,7 @@ class Member {
     backend.endBatch();
   }
 
-  /** Undefined: it was not done when `between` wanted no further turn. */
+  /** Applies an entry. Returns undefined if `between` stopped it before its last step. */
   apply(payload: Uint8Array, wanted: boolean, index: number, between: () => boolean): Outcome | undefined {
     const request = new RaftRequestReader();
     request.read(payload);
@@ -156,7 +156,7 @@ function entryOf(dice: Dice, requests: RandomRequests, member: Member): [Request
   }
   if (kind < 62) return [RequestField.DeleteRange, DeleteRangeRequest.encode(requests.deletion())];
   if (kind < 65) {
-    // One at 0, which nobody asks for, would be forgotten by a restart, as etcd's is.
+    // Avoid a compaction at revision 0, which no client requests: a restart would forget it, as in etcd.
     const revision = Math.max(1, store.revision - dice.below(10));
     return [RequestField.Compaction, CompactionRequest.encode({ revision, physical: false })];
   }
@@ -188,7 +188,7 @@ function entryOf(dice: Dice, requests: RandomRequests, member: Member): [Request
     : [RequestField.AuthEnable, AuthEnableRequest.encode({})];
 }
 
-test("members that take one turn or many, and are started anew anywhere, end alike", async (t) => {
+test("members end in the same state whether they apply in one step or many, and wherever they restart", async (t) => {
   const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   const dice = new Dice(seed);
@@ -230,7 +230,7 @@ test("members that take one turn or many, and are started anew anywhere, end ali
       assert.equal(found.outcome, expected.outcome, where);
       if (found.answer !== undefined && expected.answer !== undefined)
         assert.equal(found.answer, expected.answer, where);
-      // What only the leader does with leases is not replicated.
+      // The leader's local lease operations must not affect the replicated state.
       if (dice.chance(2)) quick.lessor.promote(1000, index * 10, 1);
       if (dice.chance(30)) quick.lessor.orderSome();
       if (dice.chance(2)) quick.lessor.demote();

@@ -1,4 +1,4 @@
-/** What members must do alike, also those of a real etcd in the same cluster. */
+/** Behaviour that must be identical on all members, including real etcd members in the same cluster. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -81,7 +81,7 @@ function admitAlice(auth: AuthStore): void {
   auth.enable();
 }
 
-test("a compaction in the log is applied whoever proposed it: with authentication on, an etcd that compacts by itself names nobody", () => {
+test("a committed compaction is applied without a permission check, because etcd's automatic compactions carry no user", () => {
   const { auth, store, apply } = member(-1);
   auth.addUser(AuthUserAddRequest.create({ name: "root" }));
   auth.grantRole("root", "root");
@@ -94,7 +94,7 @@ test("a compaction in the log is applied whoever proposed it: with authenticatio
   assert.deepEqual([error, compaction?.revision, store.compactRevision], [undefined, 2, 2]);
 });
 
-test("what was let into the log is applied also beyond the quota, and its proposer is told that there is no room", () => {
+test("a committed write is applied even beyond the quota, and its proposer gets NoSpace", () => {
   const { store, apply } = member(1);
   const put = PutRequest.create({ key: utf8("k") });
   assert.equal(apply(RequestField.Put, PutRequest.encode(put)).error?.kind, "NoSpace");
@@ -106,7 +106,7 @@ test("what was let into the log is applied also beyond the quota, and its propos
   assert.equal(apply(RequestField.Txn, TxnRequest.encode(TxnRequest.create())).error, undefined);
 });
 
-test("a range in the log is passed over: nothing is read for anybody", () => {
+test("a range in the Raft log is skipped without reading anything", () => {
   const { apply } = member(-1);
   const { error, response } = apply(RequestField.Range, RangeRequest.encode({ key: utf8("k") }), "", true);
   assert.deepEqual([error, response], [undefined, undefined]);
@@ -114,7 +114,7 @@ test("a range in the log is passed over: nothing is read for anybody", () => {
 
 const putOf = (key: string) => ({ requestPut: { key: utf8(key) } });
 
-test("a transaction that is as deep as etcd admits takes its branches by the state before it, and writes in order", () => {
+test("a transaction at etcd's maximum depth chooses its branches by the state before it, and writes in order", () => {
   const { store, apply } = member(-1);
   const isMissing = { key: utf8("a"), version: 0 };
   const exists = { key: utf8("a"), version: 1 };
@@ -135,7 +135,7 @@ test("a transaction that is as deep as etcd admits takes its branches by the sta
   );
 });
 
-test("a transaction that is as deep as etcd admits needs permission for all its conditions and branches", () => {
+test("a transaction at etcd's maximum depth needs permission for all its compares and branches", () => {
   const { auth, apply } = member(-1);
   admitAlice(auth);
   for (const [innermost, refusal] of [
@@ -162,7 +162,7 @@ for (const [name, field, body, withoutSpace] of [
   ["a revocation", RequestField.LeaseRevoke, LeaseRevokeRequest.encode({ id: 1n }), undefined],
   ["a compaction", RequestField.Compaction, CompactionRequest.encode({ revision: 2 }), undefined],
 ] as const)
-  test(`${name} is refused in a corrupt cluster, and ${withoutSpace ? "also" : "not"} in one without space`, () => {
+  test(`${name} is rejected under a CORRUPT alarm, and ${withoutSpace ? "also" : "not"} under a NOSPACE alarm`, () => {
     const { alarms, lessor, store, apply } = member(-1);
     lessor.grant(1n, 5, 0);
     apply(RequestField.Put, PutRequest.encode({ ...A, lease: 1n }));
@@ -175,7 +175,7 @@ for (const [name, field, body, withoutSpace] of [
     assert.deepEqual([apply(field, body).error?.kind, state() !== before], [withoutSpace, withoutSpace === undefined]);
   });
 
-test("a write is refused when users or roles have changed since its proposal", () => {
+test("a write is rejected when users or roles have changed since it was proposed", () => {
   const { auth, apply } = member(-1);
   admitAlice(auth);
   const put = (revision: number) => apply(RequestField.Put, PutRequest.encode(A), "alice", false, revision).error?.kind;
@@ -186,7 +186,7 @@ for (const [name, field, bodyOf] of [
   ["deletion", RequestField.DeleteRange, (key: string) => DeleteRangeRequest.encode({ key: utf8(key) })],
   ["revocation", RequestField.LeaseRevoke, (_key: string, id: bigint) => LeaseRevokeRequest.encode({ id })],
 ] as const)
-  test(`a ${name} takes only keys that its user may write`, () => {
+  test(`a ${name} deletes only keys that its user may write`, () => {
     const { auth, lessor, store, apply } = member(-1);
     admitAlice(auth);
     for (const [key, lease, refusal, deleted] of [
@@ -201,14 +201,14 @@ for (const [name, field, bodyOf] of [
     }
   });
 
-test("a login makes the same token on a member where nobody waits for it", () => {
+test("a login creates the same token on a member where no caller is waiting for it", () => {
   const { auth, tokens, apply } = member(-1);
   admitAlice(auth);
   apply(RequestField.Authenticate, InternalAuthenticateRequest.encode({ name: "alice", simpleToken: "prefix" }));
   assert.deepEqual([...tokens.tokens], [["prefix.9", "alice"]]);
 });
 
-test("a transaction of several turns tells of the quota as a short one does, and ends with its refusal in a later turn", () => {
+test("a multi-step transaction reports the quota like a short one, and can fail in a later step", () => {
   const { store, apply } = member(1, { keysPerStep: 1 });
   const txn = (fields: Parameters<typeof TxnRequest.encode>[0]) => apply(RequestField.Txn, TxnRequest.encode(fields));
   assert.equal(txn({ success: ["a", "b", "c"].map(putOf) }).error?.kind, "NoSpace");
@@ -217,13 +217,13 @@ test("a transaction of several turns tells of the quota as a short one does, and
   assert.deepEqual([txn({ success: [{ requestDeleteRange: A }] }).error, store.revision], [undefined, 3]);
 });
 
-test("a write whose answer is too long is made, and its proposer is told why there is none", () => {
+test("a write whose response is too large is applied, and its proposer gets an error that says why", () => {
   const { store, apply } = member(-1, { responseBytesMax: 1 });
   const { error } = apply(RequestField.Txn, TxnRequest.encode({ success: [putOf("a")] }), "", true);
   assert.deepEqual([error?.code, store.revision], [GrpcCode.ResourceExhausted, 2]);
 });
 
-test("a lease is answered with the time that it got, and one entry checkpoints several", () => {
+test("a lease grant returns the TTL that was granted, and one entry can checkpoint several leases", () => {
   const { lessor, apply } = member(-1);
   for (const id of [1n, 2n]) {
     const { response } = apply(RequestField.LeaseGrant, LeaseGrantRequest.encode({ id, ttl: 1 }), "", true);
@@ -234,7 +234,7 @@ test("a lease is answered with the time that it got, and one entry checkpoints s
   for (const { id } of checkpoints) assert.equal(lessor.lookup(id)?.remainingTtlSeconds, 1);
 });
 
-test("only a falling cluster version asks for a snapshot, and no entry inherits the result of the one before", () => {
+test("only a lowered cluster version forces a snapshot, and no entry inherits the previous entry's result", () => {
   const { apply } = member(-1);
   const setVersion = (ver: string) => apply(RequestField.ClusterVersionSet, ClusterVersionSetRequest.encode({ ver }));
   apply(RequestField.Compaction, CompactionRequest.encode({ revision: 1 }));
@@ -243,7 +243,7 @@ test("only a falling cluster version asks for a snapshot, and no entry inherits 
   assert.deepEqual([response, compaction, forceSnapshot], [undefined, undefined, false]);
 });
 
-test("an entry that is unknown or malformed stops the member: going on would part it from the others", () => {
+test("an unknown or malformed entry stops the member, which would otherwise diverge from the cluster", () => {
   const { apply } = member(-1);
   assert.throws(() => apply(12 as RequestField, EMPTY_BYTES), /is known to this release/);
   assert.throws(() => apply(RequestField.Put, Uint8Array.of(10, 5)), { name: "ProtoError" });

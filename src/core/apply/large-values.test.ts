@@ -1,6 +1,6 @@
 /**
- * Writes that touch few keys with large values take steps, as those with many keys do, and have the same outcome as in
- * one step.
+ * Writes that touch a few keys with large values run in steps, like those with many keys, and have the same result as
+ * in one step.
  */
 
 import assert from "node:assert/strict";
@@ -24,12 +24,15 @@ import { encodeRaftRequest, RaftRequestReader, RequestField } from "./raft-reque
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `k${10 + i}`);
 const VALUE_BYTES = 300_000;
-/** Four make a megabyte. The last piece of a list shares its step with the first slice of a deletion. */
+/** Four values make a megabyte. The last chunk of a range shares its step with the first slice of a deletion. */
 const VALUES_PER_STEP = 4 + 1;
 const ALL = { key: utf8("k"), rangeEnd: utf8("l") };
 const LEASE = 7n;
 
-/** `valuesMax`: the most that a step has read, or has newly given to the watch hub, which may read their old values. */
+/**
+ * `valuesMax` is the largest number of values that one step read, or of events that it passed to the watch hub, which
+ * may read their previous values.
+ */
 function applied(payload: Uint8Array, keysPerStep: number) {
   const backend = new CountingBackend();
   const lessor = new Lessor({ backend, minTtlSeconds: 2, checkpointIntervalMs: 1000 });

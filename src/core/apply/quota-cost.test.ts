@@ -4,7 +4,7 @@ import { utf8 } from "../../base/bytes.ts";
 import { TxnRequest } from "../../proto/generated/rpc.ts";
 import { txnCostBytes } from "./quota-cost.ts";
 
-test("a transaction costs the keys and values of its dearer branch, and 256 bytes for each put", () => {
+test("a transaction costs the keys and values of its more expensive branch, plus 256 bytes per put", () => {
   const put = { requestPut: { key: utf8("key"), value: utf8("value") } };
   const txn = TxnRequest.decode(TxnRequest.encode({ success: [put], failure: [put, put] }));
   assert.equal(txnCostBytes(txn), 2 * (256 + 3 + 5));

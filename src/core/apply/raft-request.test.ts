@@ -8,7 +8,7 @@ import { AuthUserAddRequest, PutRequest } from "../../proto/generated/rpc.ts";
 import { allocate } from "../../proto/slab.ts";
 import { encodeRaftRequest, RaftRequestReader, RequestField } from "./raft-request.ts";
 
-test("a spliced request equals the generated encoding and reads back the same", () => {
+test("an embedded request equals the generated encoding and reads back the same", () => {
   fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 40 }),
@@ -35,7 +35,7 @@ test("a spliced request equals the generated encoding and reads back the same", 
   );
 });
 
-test("a request with room around it becomes the entry where it is, unless the names of its header are too long", () => {
+test("a request with free space around it is wrapped in place, unless the header's user name is too long", () => {
   const put = PutRequest.create({ key: utf8("big"), value: new Uint8Array(100_000).fill(7) });
   const encoded = PutRequest.encode(put);
   for (const username of ["", "root", "r".repeat(200)]) {
@@ -52,7 +52,7 @@ test("a request with room around it becomes the entry where it is, unless the na
   }
 });
 
-test("requests numbered above the header follow it, as Go writes them", () => {
+test("requests with a field number above the header's follow it, as Go writes them", () => {
   const authUserAdd = AuthUserAddRequest.create({ name: "alice", hashedPassword: "aGFzaA==" });
   const payload = encodeRaftRequest(RequestField.AuthUserAdd, AuthUserAddRequest.encode(authUserAdd), 7n, {
     username: "root",
@@ -70,7 +70,7 @@ test("the outer ID wins over the header's", () => {
   assert.equal(reader.idSuffix, 5);
 });
 
-test("a reader keeps nothing of the entry before: one without a user is not taken for root's", () => {
+test("a reader keeps no state from the previous entry, so an entry without a user is not attributed to root", () => {
   const reader = new RaftRequestReader();
   reader.read(Uint8Array.of(0x12, 0));
   reader.read(encodeRaftRequest(RequestField.Put, utf8("put"), 2n ** 64n - 1n, { username: "root", revision: 3 }));
@@ -78,7 +78,7 @@ test("a reader keeps nothing of the entry before: one without a user is not take
   assert.deepEqual(reader, new RaftRequestReader());
 });
 
-test("truncated payloads are refused and never read out of bounds", () => {
+test("truncated payloads are rejected and never read out of bounds", () => {
   const payload = encodeRaftRequest(
     RequestField.Put,
     PutRequest.encode({ key: utf8("key"), value: utf8("value") }),
@@ -95,12 +95,12 @@ test("truncated payloads are refused and never read out of bounds", () => {
       assert.equal((error as Error).name, "ProtoError");
       continue;
     }
-    // Cut between two fields: a shorter, valid message.
+    // A cut between two fields leaves a shorter, valid message.
     assert.ok(reader.end <= cut);
   }
 });
 
-test("entries, which stay in the log, keep no memory of the reads that came between them", () => {
+test("entries, which stay in the Raft log, do not keep alive the memory of reads received between them", () => {
   const buffers = new Set<ArrayBufferLike>();
   for (let id = 1n; id <= 100n; id++) {
     buffers.add(encodeRaftRequest(RequestField.Put, PutRequest.encode({ key: utf8("k") }), id).buffer);

@@ -15,7 +15,7 @@ function translated(payload: Uint8Array): Uint8Array | undefined {
   return translateV2Request(request, payload);
 }
 
-test("the version and the attributes that etcd 3.5 published say the same today, bare or wrapped", () => {
+test("the version and attributes that etcd 3.5 published translate to equivalent v3 requests, bare or wrapped", () => {
   const memberAttributes = { name: "m1", clientUrls: ["http://a:1"] };
   for (const [path, value, today] of [
     ["/0/version", "3.5.0", { clusterVersionSet: { ver: "3.5.0" } }],
@@ -27,7 +27,7 @@ test("the version and the attributes that etcd 3.5 published say the same today,
   }
 });
 
-test("other requests to the store of etcd 2 are passed over", () => {
+test("other requests to the etcd v2 store are skipped", () => {
   for (const request of [
     { method: "QGET", path: "/0/version" },
     { method: "PUT", path: "/1/0/members/1f/attributes", value: ATTRIBUTES },

@@ -1,4 +1,4 @@
-/** The claims of etcd's auth/store_test.go. */
+/** The cases of etcd's auth/store_test.go. */
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { MemoryBackend } from "../../../test/support/memory-backend.ts";
@@ -26,7 +26,7 @@ const as = (username: string, revision = store.revision) => ({ username, revisio
 const permissions = (role: string) =>
   store.rolePermissions(role)?.map((p) => `${p.permType} ${utf8Text(p.key)} ${utf8Text(p.rangeEnd)}`);
 
-/** Authentication on, users root and foo, role role-test. */
+/** Enables authentication, with the users root and foo and the role role-test. */
 beforeEach(() => {
   backend = new MemoryBackend();
   tokens = new MapTokenKeeper();
@@ -38,7 +38,7 @@ beforeEach(() => {
   assert.equal(userAdd("foo", "bar"), undefined);
 });
 
-/** Runs a change and tells how far it moved the revision. */
+/** Runs a change, and returns its error and how much it advanced the auth revision. */
 function moved(change: () => string | undefined): [string | undefined, number] {
   const before = store.revision;
   return [change(), store.revision - before];
@@ -73,7 +73,7 @@ test("enabling needs a user root with the role root, and is idempotent", () => {
   assert.equal(store.enabled, true);
 });
 
-test("disabling voids tokens and moves the revision once", () => {
+test("disabling authentication invalidates tokens and advances the revision once", () => {
   tokens.calls.length = 0;
   const disable = () => {
     store.disable();
@@ -85,7 +85,7 @@ test("disabling voids tokens and moves the revision once", () => {
   assert.equal(store.access.refuseAdmin(undefined), undefined, "everything is allowed");
 });
 
-test("each change moves the revision by one, a refused one does not, and a restart finds it", () => {
+test("each change advances the revision by one, a rejected change does not, and the revision survives a restart", () => {
   const steps: [() => string | undefined, string | undefined, number][] = [
     [() => userAdd("bar"), undefined, 1],
     [() => userAdd("bar"), "UserAlreadyExist", 0],
@@ -128,7 +128,7 @@ test("each change moves the revision by one, a refused one does not, and a resta
   }
 });
 
-test("user root and role root stay while authentication is on", () => {
+test("the user root and the role root cannot be deleted while authentication is on", () => {
   store.addRole("root");
   assert.equal(store.deleteUser("root"), "InvalidAuthMgmt");
   assert.equal(store.deleteRole("root"), "InvalidAuthMgmt");
@@ -139,7 +139,7 @@ test("user root and role root stay while authentication is on", () => {
   assert.equal(store.deleteUser("root"), undefined);
 });
 
-test("deleting a user and changing a password void the user's tokens", () => {
+test("deleting a user or changing a password invalidates the user's tokens", () => {
   assert.deepEqual(store.authenticate("foo", "prefix", 8), { token: "prefix.7" });
   assert.equal(tokens.tokens.get("prefix.7"), "foo");
   const change = AuthUserChangePasswordRequest.create({ name: "foo", hashedPassword: base64(utf8("new hash")) });
@@ -154,7 +154,7 @@ test("deleting a user and changing a password void the user's tokens", () => {
   assert.equal(store.changePassword(change), "UserNotFound");
 });
 
-test("logins are refused to strangers, users without password, and while authentication is off", () => {
+test("logins are rejected for unknown users, for users without a password, and while authentication is off", () => {
   userAdd("locked", "", true);
   assert.equal(store.authenticate("nobody", "p", 1), "AuthFailed");
   assert.equal(store.authenticate("locked", "p", 1), "AuthFailed");
@@ -165,7 +165,7 @@ test("logins are refused to strangers, users without password, and while authent
   assert.deepEqual(store.credential("foo"), { ok: false, refusal: "AuthNotEnabled" });
 });
 
-test("a password that stands in clear in an old log entry is hashed, a malformed hash is refused", () => {
+test("a plaintext password in an old log entry is hashed, and a malformed hash is rejected", () => {
   assert.equal(store.addUser(AuthUserAddRequest.create({ name: "old", password: "clear" })), undefined);
   const found = store.credential("old");
   assert.ok(found.ok);
@@ -188,7 +188,7 @@ test("roles of a user are sorted by bytes, whatever the order of grants", () => 
   assert.deepEqual(store.userRoles("foo"), ["a", "c", "\uffee", "\u{1f600}"]);
 });
 
-test("granting on the same range changes the type, revoking takes the exact range", () => {
+test("granting on the same range changes the permission's type, and revoking needs the exact range", () => {
   store.grantPermission("role-test", permission(WRITE, "m", "n"));
   store.grantPermission("role-test", permission(READ, "c"));
   store.grantPermission("role-test", permission(READWRITE, "m", "n"));
@@ -198,7 +198,7 @@ test("granting on the same range changes the type, revoking takes the exact rang
   assert.deepEqual(permissions("role-test"), ["0 c "]);
 });
 
-test("the role root has everything, and its granted permissions do not show", () => {
+test("the role root has all permissions, and those granted to it are not listed", () => {
   store.addRole("root");
   store.grantPermission("root", permission(READ, "x"));
   assert.deepEqual(permissions("root"), ["2  \0"]);
@@ -227,7 +227,7 @@ test("reads, writes and deletes are allowed by the union of the user's roles", (
   assert.equal(store.access.refuseRange(as("root"), utf8("anything"), utf8("\0")), undefined, "root may");
 });
 
-test("checks look at the revision first, then at the user", () => {
+test("permission checks test the auth revision first, then the user", () => {
   const key = utf8("k");
   const old = as("foo");
   userAdd("another");
@@ -244,7 +244,7 @@ test("checks look at the revision first, then at the user", () => {
   assert.equal(store.access.refuseStale({ username: "", revision: 0 }), undefined);
 });
 
-test("administration is for those who have the role root", () => {
+test("administration requires the role root", () => {
   assert.equal(store.access.refuseAdmin(as("root", 1)), undefined);
   assert.equal(store.access.refuseAdmin(as("rooti", 1)), "UserNotFound");
   assert.equal(store.access.refuseAdmin(as("", 1)), "UserEmpty");
@@ -259,7 +259,7 @@ test("administration is for those who have the role root", () => {
   assert.equal(store.hasRole("nobody", "root"), false);
 });
 
-test("recover takes over users, roles, revision and the switch of another backend", () => {
+test("recover() loads the users, roles, revision and enabled flag of another backend", () => {
   store.grantPermission("role-test", permission(READ, "k"));
   store.grantRole("foo", "role-test");
   const otherTokens = new MapTokenKeeper();
@@ -278,7 +278,7 @@ test("recover takes over users, roles, revision and the switch of another backen
   assert.deepEqual(new AuthStore(backend, otherTokens).roleNames(), ["later", "role-test"]);
 });
 
-test("recover ends the tokens of users who are gone or have another password since", () => {
+test("recover() invalidates the tokens of users who were deleted or changed password", () => {
   const heldTokens = new MapTokenKeeper();
   const other = new AuthStore(new MemoryBackend(), heldTokens);
   userAdd("gone");
@@ -300,7 +300,7 @@ test("a permission of a type that this version does not know grants nothing", ()
   assert.equal(store.access.refusePut(as("foo"), utf8("k")), "PermissionDenied");
 });
 
-test("no password reaches the backend but as a hash", () => {
+test("passwords reach the backend only as hashes", () => {
   userAdd("secretive", "swordfish");
   const texts: string[] = [];
   backend.scan(Bucket.AuthUsers, NONE, undefined, (key, value) => {
@@ -313,7 +313,7 @@ test("no password reaches the backend but as a hash", () => {
   );
 });
 
-test("every change that may take a right away is counted, and none that only gives one", () => {
+test("the store counts every change that may take a permission away, and none that only grants one", () => {
   const counts = (change: () => unknown): boolean => {
     const before = store.withdrawals;
     assert.equal(change(), undefined);

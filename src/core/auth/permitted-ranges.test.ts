@@ -1,4 +1,4 @@
-/** The claims of etcd's range_perm_cache_test.go, and a twin that looks at every key. */
+/** The cases of etcd's range_perm_cache_test.go, and a comparison with a reference that checks every key. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cpuMs } from "../../../test/support/cpu-time.ts";
@@ -44,12 +44,12 @@ test("a request is covered by the union of permissions", () => {
     ["k", "k\0", false],
     ["k", "k-k\0", true],
     ["k", "k-l", false],
-    // An empty key by nothing, an empty range by what covers its key.
+    // An empty key is never covered. An empty range is covered if its key is.
     [`${FROM_KEY}-${FROM_KEY}`, "", false],
     ["a-c", "b-a", true],
     ["a-c", "b-b", true],
     ["a-c", "d-a", false],
-    // As in etcd, by the shape of its tree of permissions.
+    // These results follow from the shape of etcd's permission tree.
     ["b-c m-p", "n-c", true],
     ["b-c m-p", "n-b", false],
     ["m-p b-c", "n-b", true],
@@ -64,7 +64,7 @@ test("a request is covered by the union of permissions", () => {
     assert.equal(mayRead(granted.split(" ").map(range), range(asked)), covered, `${granted} covers ${asked}`);
 });
 
-test("permissions of older files that cannot be granted give no key, but shape the tree as in etcd", () => {
+test("invalid permissions from older databases cover no key, but affect the tree's shape as in etcd", () => {
   const cases: [granted: string, asked: string, covered: boolean][] = [
     [`-z -${FROM_KEY}`, "n", false],
     [`-z -${FROM_KEY}`, "n-o", false],
@@ -79,7 +79,7 @@ test("permissions of older files that cannot be granted give no key, but shape t
     assert.equal(mayRead(granted.split(" ").map(range), range(asked)), covered, `${granted} covers ${asked}`);
 });
 
-test("permissions can be granted on keys and ranges that hold a key", () => {
+test("permissions can be granted on single keys and non-empty ranges", () => {
   const valid = ["a", "a-b", FROM_KEY, `a-${FROM_KEY}`, `${FROM_KEY}-${FROM_KEY}`];
   const invalid = ["a-a", "b-a", "-a", "", `-${FROM_KEY}`];
   for (const text of [...valid, ...invalid]) {
@@ -88,7 +88,7 @@ test("permissions can be granted on keys and ranges that hold a key", () => {
   }
 });
 
-// A small universe: keys over two letters, and one beyond all range ends that stands for "everything behind".
+// A small key space: keys over two letters, plus one key beyond all range ends that represents all later keys.
 const KEYS: readonly Uint8Array[] = keysUpTo(3);
 const BEYOND = Uint8Array.of(255, 255);
 
@@ -99,19 +99,19 @@ function keysUpTo(length: number): Uint8Array[] {
   return [...shorter, ...longest.flatMap((key) => [0, 97, 98].map((byte) => Uint8Array.of(...key, byte)))];
 }
 
-/** The twin: whether a key is in a range, by the words of the API. */
+/** Reference implementation: whether a key is in a range, as the API defines it. */
 function holds({ key, rangeEnd }: Range, candidate: Uint8Array): boolean {
   if (rangeEnd.length === 0) return compareBytes(candidate, key) === 0;
   if (compareBytes(candidate, key) < 0) return false;
   return (rangeEnd.length === 1 && rangeEnd[0] === 0) || compareBytes(candidate, rangeEnd) < 0;
 }
 
-test("PermittedRanges agree with looking at every key", () => {
+test("PermittedRanges agrees with a check of every key", () => {
   const key = fc.constantFrom(...KEYS);
   const anyRange = fc
     .record({ key, rangeEnd: fc.oneof(key, fc.constantFrom(new Uint8Array(0), Uint8Array.of(0))) })
     .filter((each) => isValidPermissionRange(each.key, each.rangeEnd));
-  // One byte longer than the keys: whatever a set covers and another does not shows on one of these.
+  // Probes up to one byte longer than the keys. If two sets of ranges differ, they differ on one of these.
   const candidates = [...keysUpTo(4), BEYOND];
   let covered = 0;
   fc.assert(
@@ -125,7 +125,7 @@ test("PermittedRanges agree with looking at every key", () => {
   assert.ok(covered > 100, "the random ranges must be covered often enough to mean something");
 });
 
-test("a user of two roles with 100,000 permissions each has its ranges at once", () => {
+test("the ranges of a user with two roles of 100,000 permissions each are built quickly", () => {
   const role = (kind: string): Permission[] =>
     Array.from({ length: 100_000 }, (_, i) =>
       Permission.create({ key: utf8(`${1_000_000 + i}${kind}`), permType: PermissionType.READ }),
@@ -134,11 +134,11 @@ test("a user of two roles with 100,000 permissions each has its ranges at once",
   const startMs = cpuMs();
   const { read } = new PermittedRanges(permissions);
   assert.ok(read.covers("1050000a") && read.covers("1050000b") && !read.covers("1050000c"));
-  // To make room in the middle for each of them takes a minute.
+  // Inserting each range into the middle of an array would take a minute.
   assert.ok(cpuMs() - startMs < 5000);
 });
 
-test("key intervals contain what one of them contains", () => {
+test("KeyIntervals covers a key exactly when one of its intervals does", () => {
   const name = fc.string({ unit: fc.constantFrom("a", "b", "c", "\0"), maxLength: 3 });
   const range = fc.tuple(
     name.map((text) => `a${text}`),

@@ -69,7 +69,7 @@ const range = (key: string, rangeEnd = "") => RangeRequest.create({ key: utf8(ke
 const put = (key: string, lease = 0n, prevKv = false) => PutRequest.create({ key: utf8(key), lease, prevKv });
 const remove = (key: string, prevKv = false) => DeleteRangeRequest.create({ key: utf8(key), prevKv });
 
-test("plain requests need the right of their kind", () => {
+test("reads need read permission, and writes need write permission", () => {
   assert.equal(refuseRange(store.access, foo(), range("ro")), undefined);
   assert.equal(refuseRange(store.access, foo(), range("wo")), "PermissionDenied");
   assert.equal(refuseRange(store.access, foo(), range("ro", "rz")), "PermissionDenied");
@@ -79,14 +79,14 @@ test("plain requests need the right of their kind", () => {
   assert.equal(refuseDeleteRange(store.access, foo(), remove("ro")), "PermissionDenied");
 });
 
-test("a write that asks for the previous value needs the right to read the key", () => {
+test("a write that asks for the previous value needs permission to read the key", () => {
   assert.equal(refusePut(store.access, foo(), keysOf, put("wo", 0n, true)), "PermissionDenied");
   assert.equal(refusePut(store.access, foo(), keysOf, put("rw", 0n, true)), undefined);
   assert.equal(refuseDeleteRange(store.access, foo(), remove("wo", true)), "PermissionDenied");
   assert.equal(refuseDeleteRange(store.access, foo(), remove("rw", true)), undefined);
 });
 
-test("a key may be attached to a lease by whoever may write all its keys", () => {
+test("attaching a key to a lease needs write permission on all of the lease's keys", () => {
   assert.equal(refusePut(store.access, foo(), keysOf, put("wo", 1n)), undefined);
   assert.equal(refusePut(store.access, foo(), keysOf, put("wo", 2n)), "PermissionDenied");
   assert.equal(refusePut(store.access, foo(), keysOf, put("wo", 4n)), undefined, "no keys yet");
@@ -98,7 +98,7 @@ test("a key may be attached to a lease by whoever may write all its keys", () =>
   assert.equal(refusePut(store.access, root(), keysOf, put("wo", 3n)), undefined);
 });
 
-test("a txn needs the rights of its compares and of both branches, nested ones included", () => {
+test("a txn needs permission for its compares and both branches, including nested ones", () => {
   const get = (key: string) => RequestOp.create({ requestRange: range(key) });
   const set = (key: string) => RequestOp.create({ requestPut: put(key) });
   const drop = (key: string, prevKv = false) => RequestOp.create({ requestDeleteRange: remove(key, prevKv) });
@@ -128,7 +128,7 @@ test("a txn needs the rights of its compares and of both branches, nested ones i
   assert.equal(judge({ success: [set("rw")] }, anonymous), "UserEmpty");
 });
 
-test("leases are for those who may use all their keys", () => {
+test("lease requests need permission on all of the lease's keys", () => {
   assert.equal(refuseLeaseWrite(store.access, foo(), keysOf, 1n), undefined);
   assert.equal(refuseLeaseWrite(store.access, foo(), keysOf, 2n), "PermissionDenied");
   assert.equal(refuseLeaseWrite(store.access, foo(), keysOf, 99n), undefined);
@@ -140,7 +140,7 @@ test("leases are for those who may use all their keys", () => {
   assert.equal(refusedRead(store, root(), keysOf, [3n]), undefined);
 });
 
-test("whether somebody may read the keys of leases is found in slices, with what changes meanwhile", () => {
+test("read permission on the keys of leases is checked in slices, and sees concurrent changes", () => {
   const leases = new Map([
     [1n, leaseKeys("rw", "ro")],
     [2n, leaseKeys("rw", "ro", "rw")],
@@ -178,7 +178,7 @@ test("without authentication everything is allowed", () => {
   assert.equal(refusedRead(store, undefined, keysOf, [3n]), undefined);
 });
 
-test("the keys of a lease are looked at once for a whole transaction", () => {
+test("the keys of a lease are checked once per transaction", () => {
   const asked: bigint[] = [];
   const noting = (lease: bigint) => {
     asked.push(lease);
@@ -192,7 +192,7 @@ test("the keys of a lease are looked at once for a whole transaction", () => {
   assert.equal(refuseTxn(store.access, foo(), noting, TxnRequest.create({ success: puts })), "PermissionDenied");
 });
 
-test("of a lease whose keys a user may write only those are looked at that came since, until rights change", () => {
+test("once a user may write a lease's keys, only newly attached keys are checked until permissions change", () => {
   let looks = 0;
   const refusePutOnly = store.access.refusePut.bind(store.access);
   store.access.refusePut = (who, key) => {
@@ -228,7 +228,7 @@ test("of a lease whose keys a user may write only those are looked at that came 
   looksOf(foo(), "PermissionDenied");
 });
 
-test("that one user may write the keys of a lease says nothing about the next", () => {
+test("one user's cached permission on a lease does not apply to another user", () => {
   store.addUser(AuthUserAddRequest.create({ name: "bar", options: { noPassword: true } }));
   const keys = leaseKeys("rw");
   const refusal = (username: string) =>
@@ -237,8 +237,8 @@ test("that one user may write the keys of a lease says nothing about the next", 
 });
 
 /**
- * With users "ann" and "ben" who may write from "k" to "l", and a lease of 100 such keys. Tells the result of a check
- * and how many keys it looked at.
+ * Sets up the users "ann" and "ben", who may write from "k" to "l", and a lease with 100 such keys. A check returns its
+ * result and the number of keys that it examined.
  */
 function sharedLease(t: TestContext): { keys: LeaseKeys; check: (username: string) => string } {
   store.grantPermission(
@@ -259,7 +259,7 @@ function sharedLease(t: TestContext): { keys: LeaseKeys; check: (username: strin
   return { keys, check };
 }
 
-test("users who take turns with a lease are each asked only about the keys that came since their own last check", (t) => {
+test("users who alternate on a lease are each checked only for the keys attached since their own last check", (t) => {
   const { keys, check } = sharedLease(t);
   assert.deepEqual(["ann", "ben", "ann", "ben"].map(check), ["allowed 100", "allowed 100", "allowed 0", "allowed 0"]);
   keys.add("k100");
@@ -270,7 +270,7 @@ test("users who take turns with a lease are each asked only about the keys that 
   assert.deepEqual(["ann", "ben"].map(check), ["allowed 102", "PermissionDenied 1"]);
 });
 
-test("a user who was refused a lease for one of its keys is asked about that key first, while it is there", (t) => {
+test("a user who was denied a lease because of one key is checked for that key first, while it is attached", (t) => {
   const { keys, check } = sharedLease(t);
   keys.add("secret");
   keys.add("secret too");

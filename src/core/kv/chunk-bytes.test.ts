@@ -5,7 +5,7 @@ import { KeyValue } from "../../proto/generated/kv.ts";
 import { RangeResponse } from "../../proto/generated/rpc.ts";
 import { ChunkBytes } from "./chunk-bytes.ts";
 
-test("a KeyValue, its tag and its length may end anywhere around the end of a block, and blocks are used again", () => {
+test("ChunkBytes encodes a KeyValue whose tag, length or body crosses a block boundary, and reuses its blocks", () => {
   let blocks = 0;
   const memory = new SpareMemory((length) => {
     blocks++;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { SpareMemory } from "../../base/memory/spare-memory.ts";
 import { Column } from "./column.ts";
 
-test("columns hold what was pushed and set, across chunks", () => {
+test("a Column returns the values that were pushed and set, across chunks", () => {
   const memory = new SpareMemory();
   const column = new Column(64, memory);
   const narrow = new Column(32, memory);
@@ -25,7 +25,7 @@ test("columns hold what was pushed and set, across chunks", () => {
   }
 });
 
-test("the memory of a cleared column serves one of either width, once, and the cleared one cannot read it", (t) => {
+test("a cleared Column's memory is reused once by a column of either width, and the cleared Column cannot read it", (t) => {
   const make = t.mock.fn((length: number) => new Uint8Array(length));
   const memory = new SpareMemory(make);
   const first = new Column(64, memory);

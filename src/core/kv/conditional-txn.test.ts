@@ -15,11 +15,14 @@ const all = { key: utf8("k"), rangeEnd: utf8("l") };
 
 interface Case {
   readonly isLastRewritten: boolean;
-  /** Of the future, unless given. */
+  /** The revision that the failure branch reads. Defaults to a future revision. */
   readonly otherRevision?: number;
 }
 
-/** Lists ten keys if none was written twice, and else asks for another revision. The condition takes several slices. */
+/**
+ * Plans a transaction that lists ten keys if no key was overwritten, and otherwise reads `otherRevision`. Its compare
+ * takes several slices.
+ */
 function planned({ isLastRewritten, otherRevision = 99 }: Case): { store: Store; large: ConditionalTxn } {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c });
   store.beginWrite();
@@ -50,24 +53,24 @@ function answer(given: Case): TxnResponse {
   }
 }
 
-test("a revision that does not exist is no error in the branch that is not taken", () => {
+test("an invalid revision in the branch that is not taken causes no error", () => {
   const { succeeded, responses } = answer({ isLastRewritten: false });
   assert.deepEqual([succeeded, responses[0]?.responseRange?.kvs.length], [true, 10]);
 });
 
-test("it is the answer when the last key of the condition leads to its branch", () => {
+test("an invalid revision fails the transaction when the compare's last key selects that branch", () => {
   assert.throws(() => answer({ isLastRewritten: true }), { kind: "FutureRev" });
   assert.throws(() => answer({ isLastRewritten: true, otherRevision: -2 }), { kind: "Compacted" });
 });
 
-test("a transaction that is given up before its branch is known holds back no compaction", () => {
+test("a transaction that is closed before its branch is known no longer blocks compaction", () => {
   const { store, large } = planned({ isLastRewritten: true, otherRevision: 2 });
   assert.deepEqual([large.prepare(store.backend), store.isHeldBelow(Number.POSITIVE_INFINITY)], [false, true]);
   large.close();
   assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
 });
 
-test("until its branch is known, a transaction counts for the memory of every range of both branches", () => {
+test("until its branch is known, a transaction's memory includes every range of both branches", () => {
   const { store } = planned({ isLastRewritten: false });
   const heldBytes = (successes: number, failures: number): number => {
     const ranges = (length: number) => Array.from({ length }, () => ({ requestRange: all }));

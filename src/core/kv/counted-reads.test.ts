@@ -18,7 +18,7 @@ const compare = { key, target: CompareTarget.VERSION, result: CompareResult.GREA
 const put = { requestPut: { key, value: key } };
 const range = { requestRange: { key } };
 
-test("conditions and old values count as ranges, and reads of more than one as a transaction, as in etcd", () => {
+test("metrics count compares and previous values as ranges, and several reads as a transaction, as in etcd", () => {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c });
   const txn = (init: Init<TxnRequest>) => (): unknown => {
     const request = TxnRequest.decode(TxnRequest.encode(init));

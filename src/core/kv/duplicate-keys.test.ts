@@ -22,7 +22,7 @@ function writes({ requestPut, requestDeleteRange }: RequestOp, key: string): boo
     : key === first;
 }
 
-/** The rule, pair by pair. */
+/** Reference implementation: compares all pairs of operations. */
 function naive(ops: readonly RequestOp[]): boolean {
   return ops.some((op, i) => {
     const isExempt = (other: RequestOp, j: number) => j === i || (j > i && op.requestTxn && other.requestTxn);
@@ -40,7 +40,7 @@ function anyOps(depth: number): fc.Arbitrary<RequestOp[]> {
   return fc.array(fc.oneof(...kinds), { maxLength: 3 });
 }
 
-test("duplicate keys are those that a comparison of all pairs finds", () => {
+test("hasDuplicateKey() agrees with a comparison of all pairs", () => {
   let duplicates = 0;
   fc.assert(
     fc.property(anyOps(3), (ops) => {
@@ -53,7 +53,7 @@ test("duplicate keys are those that a comparison of all pairs finds", () => {
   assert.ok(duplicates > 1000, `${duplicates}`);
 });
 
-test("the writes of a nested transaction are not looked at again for each level above it", (t) => {
+test("hasDuplicateKey() does not revisit a nested transaction's writes at each level above it", (t) => {
   const { mock } = t.mock.method(CoveredKeys.prototype, "count");
   let ops = Array.from({ length: 200 }, (_, i) => deletion(`d${i}`));
   for (let level = 0; level < 50; level++) ops = [level % 2 === 0 ? txn(ops, [put("p")]) : txn([put("p")], ops)];

@@ -8,7 +8,7 @@ import { Compare, RangeRequest, RequestOp, TxnRequest } from "../../proto/genera
 import { Store } from "../mvcc/store.ts";
 import { hasShortAnswer, readsFewKeys } from "./few-keys.ts";
 
-/** A hundred small values from "k" on, and a large one. */
+/** A store with a hundred small values under the prefix "k", and one large value. */
 function filledStore(): Store {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c });
   store.beginWrite();
@@ -24,7 +24,7 @@ const large = RangeRequest.create({ key: utf8("large") });
 const opsOf = (...ranges: RangeRequest[]): RequestOp[] =>
   ranges.map((requestRange) => RequestOp.create({ requestRange }));
 
-test("a transaction reads few keys if its conditions and both branches together do", () => {
+test("a transaction reads few keys only if its compares and both branches together do", () => {
   const store = filledStore();
   const isFew = (txn: Partial<TxnRequest>): boolean => readsFewKeys(store, TxnRequest.create(txn));
   assert.equal(
@@ -36,7 +36,7 @@ test("a transaction reads few keys if its conditions and both branches together 
   assert.equal(isFew({ compare: [Compare.create({ key: hundred.key, rangeEnd: hundred.rangeEnd })] }), false);
 });
 
-test("an answer is short unless it may have a large value or many small ones", () => {
+test("a response counts as short unless it may contain a large value or many small ones", () => {
   const store = filledStore();
   const requests: [request: RangeRequest | TxnRequest, isShort: boolean][] = [
     [one, true],

@@ -25,7 +25,7 @@ function leasedStore(): Store {
   return new Store({ backend, leases, crc32c });
 }
 
-/** In one revision. */
+/** Puts all keys in one revision. */
 function put(store: Store, keys: readonly string[], leaseOf: (i: number) => bigint): void {
   store.beginWrite();
   for (const [i, key] of keys.entries()) store.put(key, utf8(key), utf8("v"), leaseOf(i));
@@ -44,7 +44,7 @@ function finish(range: LargeRange, reader: Parameters<LargeRange["prepare"]>[0])
 
 const leasesOf = ({ kvs }: Pick<RangeResponse, "kvs">): string[] => kvs.map((kv) => `${latin1(kv.key)} ${kv.lease}`);
 
-test("keys alone have the leases of a plain range: at once, in slices and streamed, at any revision and in any order", () => {
+test("a keys-only range returns the same leases as a plain range: small, sliced or streamed, at any revision and in any order", () => {
   const store = leasedStore();
   put(store, KEYS, (i) => LEASES[i % 4]!);
   put(store, KEYS.slice(500, 1000), (i) => LEASES[i % 3]!);
@@ -68,7 +68,7 @@ test("keys alone have the leases of a plain range: at once, in slices and stream
   assert.equal(store.isHeldBelow(5), false);
 });
 
-test("a long list has the leases of its revision, and holds that revision, while its keys change", () => {
+test("a large keys-only range holds its revision and returns that revision's leases while its keys change", () => {
   const store = leasedStore();
   put(store, KEYS, () => 7n);
   const range = new LargeRange(store, RangeRequest.create({ ...all, keysOnly: true }), 2);
@@ -78,7 +78,7 @@ test("a long list has the leases of its revision, and holds that revision, while
   assert.deepEqual(new Set(finish(range, store.backend).kvs.map(({ lease }) => lease)), new Set([7n]));
 });
 
-test("a staged write sees the leases of its own puts, and other readers the old ones", () => {
+test("a staged write sees the leases of its own puts, while other readers see the old leases", () => {
   const store = leasedStore();
   put(store, ["k"], () => 7n);
   const write = new StagedWrite(store);
@@ -88,7 +88,7 @@ test("a staged write sees the leases of its own puts, and other readers the old 
   assert.deepEqual(leasesOf(atOnce(store, request)), ["k 7"]);
 });
 
-test("a list without leases reads no value, looks up no lease, and holds no memory for them", (t) => {
+test("a keys-only range without leases reads no value, looks up no lease, and allocates no memory for leases", (t) => {
   const store = leasedStore();
   put(store, KEYS, () => 0n);
   const request = RangeRequest.create({ ...all, keysOnly: true });

@@ -1,7 +1,7 @@
 /**
- * The whole store and the execution of requests against a naive twin: 100,000 random operations, every response
- * compared byte for byte and every event field for field. Replay: SEED=<number> node --import tsx --test
- * src/core/kv/kv-model.test.ts
+ * Compares the store and request execution with a naive reference model over 100,000 random operations. Every response
+ * must match byte for byte, and every event field for field.
+ * Replay: SEED=<number> node --import tsx --test src/core/kv/kv-model.test.ts
  */
 
 import assert from "node:assert/strict";
@@ -49,7 +49,7 @@ import { ResponseHeaderEncoder } from "./response-header.ts";
 import { isTxnReadonly, TxnInSteps } from "./txn.ts";
 
 const OPERATIONS = fuzzRounds(100_000);
-/** The twin replays all of history for each read: it starts afresh before that gets slow. */
+/** The model replays the whole history for each read, so the test starts a new store before that gets slow. */
 const OPERATIONS_PER_STORE = 400;
 
 class Run {
@@ -73,7 +73,7 @@ class Run {
     this.store = new Store({ backend: this.backend, leases: this.leases, crc32c });
   }
 
-  /** Runs both; either both answer the same or both refuse the same. */
+  /** Runs an operation on the model and on the store. Both must return the same response or the same error. */
   compareOutcomes<M, R>(
     name: string,
     expected: () => M,
@@ -148,7 +148,7 @@ class Run {
         this.leases.keys.set(lease, new Set());
       }
     } else if (kind < 96) {
-      // Not 0: etcd accepts that once and forgets it if it restarts before it is done.
+      // Avoid revision 0: etcd accepts that compaction once, and forgets it if it restarts before finishing.
       const target = 1 + dice.below(model.revision + 1);
       this.compareOutcomes(
         "compact",
@@ -160,16 +160,16 @@ class Run {
     this.backend.endBatch();
     assert.equal(store.revision, model.revision);
     assert.equal(store.compactRevision, model.compactRevision);
-    // A little compaction between any two operations.
+    // Sometimes run a compaction step between two operations.
     if (dice.chance(30)) compactionStep(store, 1 + dice.below(20));
   }
 
-  /** Few, so that a write takes several turns; mostly as many as there are. */
+  /** Usually enough for a write to take one step, and sometimes so few that it takes several. */
   keysPerStep(): number {
     return this.dice.chance(70) ? 1000 : 1 + this.dice.below(4);
   }
 
-  /** All that others can see of the newest state. */
+  /** Everything that other readers can see of the newest state. */
   visible(): unknown {
     const { store, leases } = this;
     const all = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
@@ -181,7 +181,7 @@ class Run {
     };
   }
 
-  /** Between any two turns, a little compaction or a reader. */
+  /** Runs a write step by step, with compaction steps and reads in between. */
   inSteps(write: WriteInSteps, header: ResponseHeaderEncoder | undefined): Applied {
     let turns = 1;
     const before = this.visible();
@@ -222,7 +222,8 @@ class Run {
   }
 
   /**
-   * The past from the last compaction on, as a watcher that catches up reads it; and the version before each change.
+   * Checks the events since the last compaction, as a watcher that catches up reads them, and each one's previous
+   * value.
    */
   checkHistory(): void {
     const { dice, model } = this;
@@ -233,8 +234,8 @@ class Run {
     const expected = model.changes.filter(
       ({ main, kv }) => main >= from && main <= to && (wanted === undefined || latin1(kv.key) === latin1(wanted)),
     );
-    // At the compacted revision itself changes that a later one hid may be gone; a deletion before a put stays (ADR
-    // 0011).
+    // At the compacted revision itself, changes that a later one overwrote may be gone. A deletion before a put stays
+    // (ADR 0011).
     const events: WatchEvent[] = [];
     const position = { revision: from, subRevision: 0 };
     const visitor = {
@@ -263,7 +264,7 @@ class Run {
   async hash(revision: number): Promise<KeyValueHash> {
     const job = this.store.startHash(revision);
     const reader = await this.backend.pin();
-    // Neither puts nor compactions disturb it.
+    // Puts and compactions between the steps must not affect the hash.
     while (!job.prepare(1 + this.dice.below(200))) if (this.dice.chance(20)) this.step();
     reader.scan(Bucket.Key, EMPTY_BYTES, job.end, (key, value) => {
       job.add(key, value);
@@ -274,7 +275,7 @@ class Run {
     return job.result;
   }
 
-  /** Whatever the deletion of compacted entries has done so far, the hash is the same. */
+  /** Checks that the hash is the same however far the deletion of compacted entries has got. */
   async checkHash(): Promise<void> {
     const { dice, model } = this;
     const low = Math.max(1, model.compactRevision);
@@ -295,7 +296,7 @@ class Run {
     assert.equal(fault, undefined);
   }
 
-  /** A restart: perhaps in the middle of a compaction. */
+  /** Simulates a restart, possibly in the middle of a compaction. */
   async reopen(): Promise<void> {
     await this.backend.commit();
     this.backend = this.backend.crash();
@@ -328,12 +329,12 @@ function outcome<T>(action: () => T): { value?: T; error?: string } {
   }
 }
 
-test(`${OPERATIONS} random operations answer as the naive twin does, over compactions and restarts`, async (t) => {
+test(`${OPERATIONS} random operations give the same responses as the reference model, across compactions and restarts`, async (t) => {
   const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   const dice = new Dice(seed);
   const counts = new Map<string, number>();
-  // No list here is so long that a write would leave it unread.
+  // No range here is large enough for a write to defer reading its values, so force that at random.
   t.mock.getter(LargeRange.prototype, "heldBytes", () => (dice.chance(50) ? 0 : 1e6));
   for (let done = 0; done < OPERATIONS; ) {
     const run = new Run(dice, counts);
@@ -351,7 +352,7 @@ test(`${OPERATIONS} random operations answer as the naive twin does, over compac
     }
     run.finishCompactions();
   }
-  // The dice reach every refusal and every kind of success; a test of nothing but errors would prove little.
+  // The random operations must reach every error and every kind of success. A run with only errors would prove little.
   const reached = ["range ok", "range Compacted", "range FutureRev", "put ok", "put KeyNotFound", "put LeaseNotFound"];
   reached.push("txn ok", "txn LeaseNotFound", "txn FutureRev", "txn Compacted", "compact ok", "txn check DuplicateKey");
   reached.push("TxnInSteps in one turn", "TxnInSteps in many turns", "LongDeleteRange in many turns", "unread lists");

@@ -1,4 +1,4 @@
-/** What a large range reads, holds and gives at a time. That its bytes are right: large-range.test.ts. */
+/** Limits on what a large range reads, keeps in memory and returns per step. `large-range.test.ts` checks its bytes. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { getHeapStatistics } from "node:v8";
@@ -18,7 +18,7 @@ import { ResponseHeaderEncoder } from "./response-header.ts";
 const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });
 const ALL = { key: utf8("k"), rangeEnd: utf8("l") };
 
-/** 3000 keys with short values, of which the least and the greatest are near the end. */
+/** A store of 3000 keys with short values. The smallest and the greatest value are near the end. */
 function shortStore(): Store {
   const short = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
   short.beginWrite();
@@ -42,13 +42,13 @@ function prepared(fields: Partial<RangeRequest>): LargeRange {
 const pieceOf = (large: LargeRange, bytesMax?: number): RangeResponse =>
   RangeResponse.decode(large.nextPiece(short.backend, header, bytesMax)!);
 
-test("a count and keys alone need nothing but the index, unless they are ordered by value", () => {
+test("count-only and keys-only ranges need only the index, unless they are sorted by value", () => {
   const requests = [{ countOnly: true }, { keysOnly: true }, { keysOnly: true, sortTarget: SortTarget.VALUE }, {}];
   const fromIndex = requests.map((fields) => rangeOf(fields).isFromIndex);
   assert.deepEqual(fromIndex, [true, true, false, false]);
 });
 
-test("the first in an order is found without sorting, wherever it is among several slices; of equals it is the least key", (t) => {
+test("a limit of 1 finds the first key without sorting, in whichever slice it is, and ties go to the smallest key", (t) => {
   const sorts = t.mock.method(SlicedSort.prototype, "step").mock;
   const reads = t.mock.method(short.backend, "get").mock;
   for (const [sortTarget, sortOrder, first] of [
@@ -65,7 +65,7 @@ test("the first in an order is found without sorting, wherever it is among sever
   assert.equal(sorts.callCount(), 0);
 });
 
-test("a limit of exactly all keys leaves no more", () => {
+test("a limit equal to the number of keys does not set `more`", () => {
   const moreBy = (limit: number): boolean => {
     const large = prepared({ limit });
     pieceOf(large);
@@ -74,14 +74,14 @@ test("a limit of exactly all keys leaves no more", () => {
   assert.deepEqual([2999, 3000].map(moreBy), [true, false]);
 });
 
-test("a piece has 2000 KeyValues at most, and one at least", () => {
+test("a response chunk has between 1 and 2000 KeyValues", () => {
   assert.deepEqual(
     [1e6, 1].map((bytesMax) => pieceOf(prepared({}), bytesMax).kvs.length),
     [2000, 1],
   );
 });
 
-test("a slice reads no more values than its keys and bytes allow", (t) => {
+test("a slice reads no more values than its key and byte limits allow", (t) => {
   const reads = t.mock.method(short.backend, "get").mock;
   for (const bound of [{ keys: 3 }, { bytes: 10 }]) {
     const large = rangeOf({ sortTarget: SortTarget.VALUE }, { keys: 100, bytes: 1e6, entries: 500, ...bound });
@@ -91,7 +91,7 @@ test("a slice reads no more values than its keys and bytes allow", (t) => {
   }
 });
 
-test("sizes of old versions are looked up a slice's keys at a time, and fewer if the disk is waited for", (t) => {
+test("sizes of old versions are looked up one slice of keys at a time, and fewer on a slow disk", (t) => {
   const store = shortStore();
   const { backend, revision } = store;
   store.deleteKeys(Array.from({ length: 300 }, (_, i) => `k${1000 + i}`));
@@ -110,7 +110,7 @@ test("sizes of old versions are looked up a slice's keys at a time, and fewer if
   }
 });
 
-test("an order by value counts for its records, and then for the order alone", () => {
+test("a sort by value is charged for its records while sorting, and only for the order afterwards", () => {
   const plainBytes = prepared({}).heldBytes;
   const large = rangeOf({ sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND });
   let mostBytes = 0;
@@ -119,14 +119,14 @@ test("an order by value counts for its records, and then for the order alone", (
   assert.deepEqual(perKey, [37, 4]);
 });
 
-test("a range that is closed gives up its columns", () => {
+test("closing a range frees its columns", () => {
   const large = prepared({});
   const { heldBytes } = large;
   large.close();
   assert.ok(large.heldBytes < heldBytes / 10, `${large.heldBytes} of ${heldBytes}`);
 });
 
-test("what ranges note of their keys does not count towards V8's next collection, and serves the next ones", () => {
+test("a range's per-key metadata does not count towards V8's next garbage collection, and later ranges reuse its memory", () => {
   const open = (): LargeRange[] => Array.from({ length: 50 }, () => prepared({}));
   collectGarbage();
   const buffersBefore = process.memoryUsage().arrayBuffers;

@@ -1,4 +1,4 @@
-/** Ranges in slices against the same range executed at once: equal bytes, whatever the slices. */
+/** Compares ranges run in slices with the same ranges run synchronously. The bytes must be equal for any slice size. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
@@ -110,7 +110,7 @@ const REQUESTS: Readonly<Record<string, Partial<RangeRequest>>> = {
 };
 
 for (const [name, fields] of Object.entries(REQUESTS)) {
-  test(`a large range in pieces equals the range at once: ${name}`, async () => {
+  test(`a large range encoded in chunks equals the same range run synchronously: ${name}`, async () => {
     const request = RangeRequest.create({ ...ALL, ...fields });
     assert.equal(
       latin1(await inPieces(store, request)),
@@ -148,7 +148,7 @@ test("a large range is not disturbed by writes and compactions while it is read"
   assert.equal(RangeResponse.decode(got).header!.revision, revision);
 });
 
-test("small ranges are answered at once", () => {
+test("small ranges are executed immediately", () => {
   for (const fields of [{ limit: 500 }, { countOnly: true }, { limit: 1, revision: OLD }]) {
     const request = RangeRequest.create({ ...ALL, ...fields });
     const { result } = planRange(store, request);
@@ -157,7 +157,7 @@ test("small ranges are answered at once", () => {
   assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
 });
 
-test("a range that begins with more deleted keys than are looked at in one go still finds those behind them", async () => {
+test("a range that starts with more deleted keys than one slice examines still finds the keys after them", async () => {
   const cleared = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
   const putMany = (s: Store): void => {
     for (let i = 0; i < 20_001; i++) s.put(`a${i}`, utf8(`a${i}`), EMPTY_BYTES, 0n);
@@ -166,7 +166,7 @@ test("a range that begins with more deleted keys than are looked at in one go st
   write(cleared, putMany);
   write(cleared, (s) => void s.deleteRange("a", "b"));
   const { revision } = cleared;
-  // They would be passed over in whole blocks if nothing had come there since.
+  // Put the keys again. Otherwise the scan would skip the deleted keys in whole blocks.
   write(cleared, putMany);
   const request = RangeRequest.create({ ...ALL, revision });
   const expected = encodeRangeResponse(executeRange(cleared, request), header);
@@ -174,7 +174,7 @@ test("a range that begins with more deleted keys than are looked at in one go st
   assert.equal(latin1(await inPieces(cleared, request)), latin1(expected));
 });
 
-test("few keys with large values are a large range, at old revisions too", async () => {
+test("a few keys with large values make a large range, at old revisions too", async () => {
   const wide = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
   for (let round = 0; round < 2; round++) {
     for (let i = 0; i < 20; i++) {
@@ -188,7 +188,7 @@ test("few keys with large values are a large range, at old revisions too", async
   assert.equal(wide.isHeldBelow(Number.POSITIVE_INFINITY), false);
 });
 
-/** etcd's loop, on whole ranges. */
+/** Reference implementation: etcd's chunking loop, which runs one whole range per chunk. */
 function naiveStream(request: RangeRequest, targetBytes: number): RangeResponse[] {
   const total = request.limit === 0 ? Number.MAX_SAFE_INTEGER : request.limit;
   const chunks: RangeResponse[] = [];
@@ -232,7 +232,7 @@ const STREAMS: Readonly<Record<string, Partial<RangeRequest>>> = {
 };
 
 for (const [name, fields] of Object.entries(STREAMS)) {
-  test(`RangeStream gives etcd's chunks: ${name}`, () => {
+  test(`RangeStream returns the same chunks as etcd: ${name}`, () => {
     for (const targetBytes of [1, 3000, 20_000, 1_572_864]) {
       const request = RangeRequest.create({ ...ALL, ...fields });
       const stream = new RangeStream(store, request, targetBytes);
@@ -251,7 +251,7 @@ for (const [name, fields] of Object.entries(STREAMS)) {
   });
 }
 
-test("RangeStream of a count is one chunk with the count", () => {
+test("a count-only RangeStream returns one chunk with the count", () => {
   const stream = new RangeStream(store, RangeRequest.create({ ...ALL, countOnly: true }), 1000);
   const { rangeResponse } = RangeStreamResponse.decode(stream.step(header)!);
   assert.ok(stream.isDone);
@@ -259,7 +259,7 @@ test("RangeStream of a count is one chunk with the count", () => {
   assert.deepEqual(rangeResponse!.kvs, []);
 });
 
-test("RangeStream without an explicit revision shows the state at its start; a compaction past it ends it", () => {
+test("a RangeStream without an explicit revision reads the state at its start, and fails if that revision is compacted", () => {
   const busy = filledStore();
   const { count } = executeRange(busy, RangeRequest.create(ALL));
   const stream = new RangeStream(busy, RangeRequest.create(ALL), 20_000);
@@ -302,7 +302,7 @@ test("a large range of the newest revision delays no compaction, and is not dist
   assert.equal(latin1(got), latin1(expected));
 });
 
-/** Each value is in a page of its own, which takes the disk a millisecond. */
+/** Simulates a slow disk: each value is in its own page, and reading one takes a millisecond. */
 class ColdBackend extends MemoryBackend {
   override get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     this.waitedMs++;
@@ -310,7 +310,7 @@ class ColdBackend extends MemoryBackend {
   }
 }
 
-test("a few hundred keys that the disk is waited for are read in slices, not in one turn", () => {
+test("a few hundred keys on a slow disk are read in slices, not in one event-loop iteration", () => {
   const cold = new Store({ backend: new ColdBackend(), leases: new NoLeases(), crc32c });
   for (let i = 0; i < 300; i++) write(cold, (s) => void s.put(latin1(keyOf(i)), keyOf(i), utf8("value"), 0n));
   const before = cold.backend.waitedMs;
@@ -321,7 +321,7 @@ test("a few hundred keys that the disk is waited for are read in slices, not in 
   for (const small of [{ limit: 3 }, { keysOnly: true }, { countOnly: true }])
     assert.ok(planRange(cold, RangeRequest.create({ ...ALL, ...small })).result !== undefined);
 
-  // Sizes of old versions are known from their bytes only.
+  // The size of an old version is known only by reading it.
   const { revision } = cold;
   for (let i = 0; i < 300; i++) write(cold, (s) => void s.put(latin1(keyOf(i)), keyOf(i), utf8("newer"), 0n));
   for (const sortOrder of [SortOrder.NONE, SortOrder.ASCEND]) {
@@ -346,7 +346,7 @@ test("a few hundred keys that the disk is waited for are read in slices, not in 
   assert.equal(keys, 300);
 });
 
-test("a turn of a write waits for a slow disk no longer than a few milliseconds: for values in its conditions, and for old ones that it answers with", () => {
+test("one step of a write waits only a few milliseconds for a slow disk, for compared values and for previous values", () => {
   const store = new Store({ backend: new ColdBackend(), leases: new NoLeases(), crc32c });
   for (let i = 0; i < 300; i++) write(store, (s) => void s.put(latin1(keyOf(i)), keyOf(i), utf8("value"), 0n));
   const compare = [Compare.create({ ...ALL, target: CompareTarget.VALUE, value: utf8("value") })];
@@ -368,9 +368,9 @@ test("a turn of a write waits for a slow disk no longer than a few milliseconds:
   }
 });
 
-test("a long range in a transaction that writes waits for a slow disk no longer than a few milliseconds at a time", () => {
+test("a large range in a write transaction waits only a few milliseconds at a time for a slow disk", () => {
   const store = new Store({ backend: new ColdBackend(), leases: new NoLeases(), crc32c });
-  // A longer list would be left unread.
+  // With more keys, the write would defer reading the values.
   for (let i = 0; i < 800; i++) write(store, (s) => void s.put(latin1(keyOf(i)), keyOf(i), new Uint8Array(200), 0n));
   const success = [RequestOp.create({ requestRange: RangeRequest.create(ALL) })];
   const txn = new TxnInSteps(store, TxnRequest.create({ success }), true, 500);
@@ -382,7 +382,7 @@ test("a long range in a transaction that writes waits for a slow disk no longer 
   assert.equal(store.backend.waitedMs, 800);
 });
 
-test("long values that differ at their end only are sorted, a few at a time and without being held", () => {
+test("long values that differ only at their end are sorted a few at a time, without being kept in memory", () => {
   const wide = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
   for (let i = 0; i < 100; i++) {
     const value = new Uint8Array(200_000).fill(200 - i, -1);

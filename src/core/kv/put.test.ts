@@ -9,13 +9,13 @@ import { PutRequest } from "../../proto/generated/rpc.ts";
 import { Store } from "../mvcc/store.ts";
 import { applyPut } from "./put.ts";
 
-test("a put that keeps the lease of a key whose lease is gone leaves it without one", () => {
+test("a put with ignore_lease on a key whose lease is gone leaves the key without a lease", () => {
   const leases = new MapLeases();
   const store = new Store({ backend: new MemoryBackend(), leases, crc32c });
   leases.keys.set(7n, new Set());
   const key = utf8("k");
   applyPut(store, PutRequest.create({ key, lease: 7n }), undefined);
-  // As a restart finds it in a database that lost the lease alone.
+  // Simulate a restart from a database that lost the lease but kept its key.
   leases.keys.delete(7n);
   leases.forget("k");
   applyPut(store, PutRequest.create({ key, value: key, ignoreLease: true }), undefined);

@@ -33,7 +33,7 @@ function storeWith(entries: readonly (readonly [string, string])[]): Store {
   return store;
 }
 
-test("a sort target without an order sorts what fits one chunk, as a plain range does", () => {
+test("a sort target without a sort order sorts a single chunk like a plain range", () => {
   const store = storeWith([
     ["a", "3"],
     ["b", "1"],
@@ -45,7 +45,7 @@ test("a sort target without an order sorts what fits one chunk, as a plain range
   assert.deepEqual(streamed(store, { ...all, sortTarget: SortTarget.MOD }), [["a", "b", "c"]]);
 });
 
-test("chunks follow the keys even when each is sorted: none is left out or repeated", () => {
+test("chunks advance in key order even when each is sorted, so no key is omitted or repeated", () => {
   const keys = Array.from({ length: 57 }, (_, i) => `k${String(i).padStart(2, "0")}`);
   const store = storeWith(keys.map((key, i) => [key, String(999 - i)]));
   const chunks = streamed(store, { key: utf8("k"), rangeEnd: utf8("l"), sortTarget: SortTarget.VALUE });
@@ -54,12 +54,12 @@ test("chunks follow the keys even when each is sorted: none is left out or repea
   assert.deepEqual(chunks.flat().sort(), keys);
 });
 
-test("a stretch of deleted keys behind a chunk takes slices too", () => {
+test("a run of deleted keys after a chunk is scanned in slices too", () => {
   const keys = Array.from({ length: 1010 }, (_, i) => `k${String(i).padStart(4, "0")}`);
   const store = storeWith(keys.map((key) => [key, ""]));
   store.deleteKeys(keys.slice(10));
   const { revision } = store;
-  // They would be passed over in whole blocks if nothing had come there since.
+  // Put the keys again. Otherwise the scan would skip the deleted keys in whole blocks.
   store.beginWrite();
   for (const key of keys) store.put(key, utf8(key), utf8(""), 0n);
   store.endWrite();
@@ -73,7 +73,7 @@ test("a stretch of deleted keys behind a chunk takes slices too", () => {
   assert.equal(slices, 11);
 });
 
-test("keys alone have their lease, as in a plain range", () => {
+test("a keys-only RangeStream includes leases, like a plain range", () => {
   const leases = new MapLeases();
   leases.keys.set(7n, new Set());
   const store = new Store({ backend: new MemoryBackend(), leases, crc32c });
@@ -91,7 +91,7 @@ test("keys alone have their lease, as in a plain range", () => {
 });
 
 for (const [name, fields, expected] of [
-  ["behind a limit", { limit: 1 }, { kvs: 1, more: true }],
+  ["after a limit", { limit: 1 }, { kvs: 1, more: true }],
   ["of a request for the count alone", { countOnly: true }, { kvs: 0, more: false }],
 ] as const) {
   test(`the keys ${name} are counted in slices, and a compaction waits for that`, () => {
@@ -117,7 +117,7 @@ for (const [name, fields, expected] of [
   });
 }
 
-test("a chunk below half the target doubles the keys of the next, one above twice the target halves them, down to one", () => {
+test("a chunk below half the target size doubles the next chunk's keys, and one above twice the target halves them, down to one", () => {
   assert.deepEqual(
     [49, 50, 202, 203].map((bytes) => adjustedChunkKeys(11, bytes, 101)),
     [22, 11, 11, 5],
@@ -125,7 +125,7 @@ test("a chunk below half the target doubles the keys of the next, one above twic
   assert.equal(adjustedChunkKeys(1, 203, 101), 1);
 });
 
-test("each chunk counts as a range, a negative limit gives all in one, and a single key none of those behind it", () => {
+test("each chunk counts as a range, a negative limit returns one chunk, and a single-key request returns no later keys", () => {
   const store = storeWith(Array.from({ length: 40 }, (_, i) => [`k${i}`, ""]));
   const lengths = (init: Partial<RangeRequest>): number[] => streamed(store, init).map(({ length }) => length);
   const all = { key: utf8("k"), rangeEnd: utf8("l") };
@@ -137,20 +137,20 @@ test("each chunk counts as a range, a negative limit gives all in one, and a sin
   assert.equal(RangeStreamResponse.decode(counted).rangeResponse!.count, 1);
 });
 
-test("a slice ends at its keys or its bytes, and what waits to be sorted counts as held until it is sent", () => {
+test("a slice ends at its key or byte limit, and KeyValues waiting to be sorted count as memory until they are sent", () => {
   const store = storeWith(Array.from({ length: 11 }, (_, i) => [`k${i}`, "v".repeat(1000)]));
   const request = RangeRequest.create({ key: utf8("k"), rangeEnd: utf8("l"), sortTarget: SortTarget.VALUE });
   const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });
   for (const bound of [{ keys: 3 }, { bytes: 2500 }]) {
     const stream = new RangeStream(store, request, 1000, { keys: 100, bytes: 1e6, entries: 100, ...bound });
     const held: number[] = [];
-    // A key that waits has its KeyValue, its value once more, and their arrays.
+    // A buffered key costs its KeyValue, a second copy of its value, and their typed arrays.
     while (stream.step(header) === undefined) held.push(Math.round(stream.heldBytes / (2020 + HELD_KV_BYTES)));
     assert.deepEqual([held, stream.heldBytes], [[3, 6, 9], 0]);
   }
 });
 
-test("a stream that is closed twice lets go of its revision once", () => {
+test("a stream that is closed twice releases its revision once", () => {
   const store = storeWith(Array.from({ length: 5 }, (_, i) => [`k${i}`, ""]));
   const request = RangeRequest.create({ key: utf8("k"), rangeEnd: utf8("l"), limit: 1 });
   const stream = new RangeStream(store, request, 1000);
@@ -160,7 +160,7 @@ test("a stream that is closed twice lets go of its revision once", () => {
   assert.deepEqual([stream.isDone, store.isHeldBelow(Number.POSITIVE_INFINITY)], [true, true]);
 });
 
-test("a chunk ends early once it holds too much, and no key is lost", () => {
+test("a chunk ends early once it exceeds its memory limit, and no key is lost", () => {
   const entries = Array.from({ length: 300 }, (_, i) => [`k${1000 + i}`, i < 150 ? "" : "v".repeat(50_000)] as const);
   const store = storeWith(entries);
   for (const request of [{ limit: -1 }, {}, { limit: 290 }, { limit: -1, sortTarget: SortTarget.MOD }]) {

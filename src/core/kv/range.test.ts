@@ -16,7 +16,7 @@ import { planRange } from "./range-plan.ts";
 
 const byCreation = { limit: 1, sortTarget: SortTarget.CREATE };
 
-test("the first and the last of a line are found without sorting it; of equals it is the first key", () => {
+test("the first and last key in a sort order are found without sorting, and ties go to the first key", () => {
   let looks = 0;
   const line = Array.from({ length: 1000 }, (_, i) => {
     const [index, key] = [new KeyIndex(), String(i).padStart(3, "0")];
@@ -24,7 +24,7 @@ test("the first and the last of a line are found without sorting it; of equals i
     const hit = new RangeHit(index.get(key)!, new FoundRevision());
     const get = (): number => {
       looks++;
-      // Each twice, in no order.
+      // Each number occurs twice, in scrambled order.
       return (i * 7) % 500;
     };
     return Object.defineProperty(hit, "created", { get });
@@ -38,7 +38,7 @@ test("the first and the last of a line are found without sorting it; of equals i
   assert.ok(looks < 4000, `${looks} looks`);
 });
 
-test("a range reads the values that it is answered with, and no others", () => {
+test("a range reads only the values that it returns", () => {
   let reads = 0;
   class CountedBackend extends MemoryBackend {
     override get(...args: Parameters<MemoryBackend["get"]>): Uint8Array | undefined {
@@ -52,7 +52,7 @@ test("a range reads the values that it is answered with, and no others", () => {
     for (let i = 100; i < 1100; i++) store.put(`k${i}`, utf8(`k${i}`), new Uint8Array(2000), 0n);
     store.endWrite();
   }
-  /** Keys and reads. */
+  /** Runs a range, and returns its keys and the number of backend reads. */
   const answer = (request: Init<RangeRequest>): [string, number] => {
     reads = 0;
     const all = { key: utf8("k"), rangeEnd: utf8("l") };
@@ -65,6 +65,6 @@ test("a range reads the values that it is answered with, and no others", () => {
   assert.deepEqual(answer({ limit: 1, sortOrder: SortOrder.DESCEND }), ["k999", 1]);
   assert.deepEqual(answer({ limit: 2 }), ["k100,k1000", 2]);
   assert.equal(answer({ keysOnly: true })[1], 0);
-  // Only the stored bytes tell the lease of a version that has been replaced.
+  // The lease of an overwritten version can only be read from its stored bytes.
   assert.equal(answer({ keysOnly: true, revision: 2, limit: 10 })[1], 10);
 });

@@ -1,4 +1,4 @@
-/** The refusals of etcd server/etcdserver/api/v3rpc/key.go. */
+/** The validation errors of etcd server/etcdserver/api/v3rpc/key.go. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
@@ -37,7 +37,7 @@ function refusal(check: () => void): string {
 
 const key = utf8("k");
 
-test("a range needs a key and a known order", () => {
+test("a range needs a key and a known sort order", () => {
   const check = (fields: Partial<RangeRequest>): string =>
     refusal(() => checkRangeRequest(RangeRequest.create(fields)));
   assert.equal(check({ key }), "ok");
@@ -47,7 +47,7 @@ test("a range needs a key and a known order", () => {
   for (const unknown of [5, -1]) assert.equal(check({ key, sortTarget: unknown as SortTarget }), "InvalidSortOption");
 });
 
-test("a streamed range has neither an order nor filters", () => {
+test("RangeStream rejects custom sort orders and revision filters", () => {
   const check = (fields: Partial<RangeRequest>): string =>
     refusal(() => checkRangeStreamRequest(RangeRequest.create(fields)));
   assert.equal(check({ key, sortOrder: 1 }), "ok");
@@ -60,7 +60,7 @@ test("a streamed range has neither an order nor filters", () => {
   );
 });
 
-test("a put has a key, and no value or lease together with ignoring it", () => {
+test("a put needs a key, and cannot both set and ignore its value or lease", () => {
   const check = (fields: Partial<PutRequest>): string => refusal(() => checkPutRequest(PutRequest.create(fields)));
   assert.equal(check({ key, value: key, lease: 1n }), "ok");
   assert.equal(check({ value: key }), "EmptyKey");
@@ -74,7 +74,7 @@ test("a put has a key, and no value or lease together with ignoring it", () => {
   );
 });
 
-test("the check on the bytes of a put equals the check of the decoded put", () => {
+test("validating an encoded put gives the same result as validating the decoded put", () => {
   const puts = fc.record({
     key: fc.uint8Array({ maxLength: 3 }),
     value: fc.uint8Array({ maxLength: 200 }),
@@ -86,7 +86,7 @@ test("the check on the bytes of a put equals the check of the decoded put", () =
   fc.assert(
     fc.property(puts, fc.boolean(), (fields, extra) => {
       const request = PutRequest.create(fields);
-      // Some field that is not known yet.
+      // Append an unknown field.
       const tail = extra ? [0x7a, 0x02, 0x01, 0x01] : [];
       const bytes = new Uint8Array([0xff, ...PutRequest.encode(request), ...tail, 0xff]);
       const fault = putRequestFault(bytes, 1, bytes.length - 1) ?? "ok";
@@ -113,7 +113,7 @@ function checkOps(success: RequestOp[], failure: RequestOp[] = [], txnOpsMax = 1
   return refusal(() => checkTxnRequest(TxnRequest.create({ success, failure }), txnOpsMax));
 }
 
-test("a transaction checks its operations, at every depth", () => {
+test("a transaction's operations are validated at every depth", () => {
   assert.equal(checkOps([]), "ok");
   assert.equal(checkOps([RequestOp.create()]), "KeyNotFound");
   assert.equal(checkOps([], [get("")]), "EmptyKey");
@@ -140,7 +140,7 @@ test("nested transactions share the limit of operations with their parents", () 
   );
 });
 
-test("a key is put once and not deleted in one execution", () => {
+test("a transaction cannot put a key twice, or both put and delete it", () => {
   const duplicate = "DuplicateKey";
   assert.equal(checkOps([put("a"), put("b")]), "ok");
   assert.equal(checkOps([put("a"), put("a")]), duplicate);
@@ -160,7 +160,7 @@ test("a key is put once and not deleted in one execution", () => {
   assert.equal(checkOps([txn([txn([put("a")])]), put("a")]), duplicate);
 });
 
-test("as in etcd a nested deletion forbids later siblings' puts only, and an unbounded one nothing", () => {
+test("as in etcd, a nested deletion conflicts only with later siblings' puts, and an unbounded deletion with nothing", () => {
   assert.equal(checkOps([txn([del("a")]), txn([put("a")])]), "DuplicateKey");
   assert.equal(checkOps([txn([put("a")]), txn([del("a")])]), "ok");
   assert.equal(checkOps([del("a", new Uint8Array(1)), put("b")]), "ok");

@@ -18,7 +18,7 @@ const txnOf = (success: Ops): TxnRequest => TxnRequest.decode(TxnRequest.encode(
 const keyOf = (i: number): Uint8Array => utf8(`k${100 + i}`);
 const ALL = { key: utf8("\0"), rangeEnd: utf8("\0") };
 
-/** The estimate, and the length of the response that the transaction then gets. */
+/** Returns the estimate and the actual size of the transaction's response. */
 function compare(ops: Ops, bytesMax = Number.POSITIVE_INFINITY): { estimate: number; actual: number; steps: number } {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c });
   store.beginWrite();
@@ -33,7 +33,7 @@ function compare(ops: Ops, bytesMax = Number.POSITIVE_INFINITY): { estimate: num
   }
 }
 
-test("the estimate is close for old values and lists, and counts a key that is deleted twice once", () => {
+test("the estimate is close for previous values and ranges, and counts a key that is deleted twice only once", () => {
   const deletion = { requestDeleteRange: { ...ALL, prevKv: true } };
   for (const ops of [
     [deletion],
@@ -46,14 +46,14 @@ test("the estimate is close for old values and lists, and counts a key that is d
   }
 });
 
-test("the estimate takes steps, and stops when the limit is exceeded", () => {
+test("the estimate runs in steps, and stops when the limit is exceeded", () => {
   const ops = [{ requestDeleteRange: { ...ALL, prevKv: true } }];
   assert.ok(compare(ops).steps >= 10);
   const { estimate, steps } = compare(ops, 30_000);
   assert.ok(estimate > 30_000 && steps === 2, `${estimate} after ${steps} steps`);
 });
 
-test("the estimate is never above the response", () => {
+test("the estimate never exceeds the response's size", () => {
   for (let seed = 1; seed <= 300; seed++) {
     const prng = new Prng(seed);
     const ops = Array.from({ length: 1 + prng.integer(4) }, (): Ops[number] => {

@@ -6,7 +6,7 @@ import { putRevisionHeader, ResponseHeaderEncoder, revisionHeaderSize } from "./
 
 const REVISIONS = [0, 1, 127, 128, 1_000_000, 2 ** 32, Number.MAX_SAFE_INTEGER];
 
-test("headers equal those of the generated codec", () => {
+test("encoded headers equal those of the generated codec", () => {
   for (const clusterId of [0n, 1n, 0xcdf8_1818_e32a_35aan, 2n ** 64n - 1n]) {
     for (const memberId of [0n, 5n, 2n ** 64n - 1n]) {
       const encoder = new ResponseHeaderEncoder({ clusterId, memberId });

@@ -26,7 +26,7 @@ const TOO_LONG = {
 };
 const header = new ResponseHeaderEncoder({ clusterId: 1n, memberId: 2n });
 
-/** As if each of its keys had a megabyte. */
+/** A backend that returns a megabyte for every key. */
 class Heavy extends MemoryBackend {
   readonly #stored: Uint8Array = new Uint8Array(1_000_000);
 
@@ -52,7 +52,7 @@ function checkApplied({ response, events, error }: Applied, changes: number): vo
   assert.match(error.message, TOO_LONG.message);
 }
 
-test("writes whose answers are too long for a message are made, and their callers told", () => {
+test("a write whose response exceeds the message limit is applied, and its caller gets an error", () => {
   const store = heavyStore();
   const success = [{ requestPut: { key: utf8("x"), value: utf8("y") } }, { requestRange: ALL }];
   checkApplied(applyTxn(store, TxnRequest.decode(TxnRequest.encode({ success })), header), 1);
@@ -60,11 +60,11 @@ test("writes whose answers are too long for a message are made, and their caller
   checkApplied(applyDeleteRange(store, DeleteRangeRequest.create({ ...ALL, prevKv: true }), header), KEYS);
 });
 
-test("reads whose answers are too long for a message are refused", () => {
+test("a read whose response exceeds the message limit is rejected", () => {
   const store = heavyStore();
-  // The index knows how long the newest versions are; older ones are looked up.
+  // The index knows the sizes of the newest versions. Older ones are read from the backend.
   const requestRange = RangeRequest.create({ ...ALL, revision: store.revision - 1 });
-  // Each of them alone fits.
+  // Each half fits on its own.
   const half = { requestRange: { ...requestRange, limit: KEYS / 2 } };
   for (const success of [[{ requestRange }], [half, half]])
     assert.throws(() => answerReadonlyTxn(store, TxnRequest.decode(TxnRequest.encode({ success })), header), TOO_LONG);
@@ -83,7 +83,7 @@ test("a staged transaction encodes no more ranges than fit into one message toge
   checkApplied(write.finish(header), 1);
 });
 
-test("a staged write keeps no more for its response than the store allows, whichever operations ask, and is made all the same", (t) => {
+test("a staged write keeps its response within the store's memory limit for any operation, and is still applied", (t) => {
   const { mock: added } = t.mock.method(EncodedPieces.prototype, "add");
   const keys = Array.from({ length: 100 }, (_, i) => utf8(`k${i}`));
   const cases: [changes: number, ops: Parameters<typeof TxnRequest.encode>[0]["success"]][] = [
@@ -119,7 +119,7 @@ test("a staged write keeps no more for its response than the store allows, which
   }
 });
 
-test("values that an order by them only passes over do not count for the response of a write", () => {
+test("values that are read only for sorting do not count towards a write's response limit", () => {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c, responseBytesMax: 100_000 });
   store.beginWrite();
   for (let i = 0; i < 100; i++) store.put(`k${i}`, utf8(`k${i}`), new Uint8Array(10_000).fill(100 - i), 0n);
@@ -132,7 +132,7 @@ test("values that an order by them only passes over do not count for the respons
   assert.deepEqual([error, Math.round(response!.length / 10_000)], [undefined, 2]);
 });
 
-test("a write gives up a list whose keys cannot be sorted in memory, and is made all the same", (t) => {
+test("a write abandons a range whose keys cannot be sorted in memory, and is still applied", (t) => {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c, responseBytesMax: 100_000 });
   store.beginWrite();
   for (let i = 0; i < 1000; i++) store.put(`k${i}`, utf8(`k${i}`), utf8("v"), 0n);
@@ -148,7 +148,7 @@ test("a write gives up a list whose keys cannot be sorted in memory, and is made
   assert.match(String(error?.message), /larger than max \(\d+ vs\. 100000\)/);
 });
 
-test("a response may be exactly as long as the store allows, and that of a deletion is no longer", () => {
+test("a response may be exactly as large as the store's limit, and a deletion's response may not exceed it", () => {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c, responseBytesMax: 100 });
   const room = new ResponseRoom(store);
   assert.deepEqual([room.take(100), room.take(1), refuseWriteResponse(store, 100)], [true, false, undefined]);

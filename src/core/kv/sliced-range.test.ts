@@ -1,6 +1,6 @@
 /**
- * Ranges in the smallest slices against the same ranges at once: random requests over stretches of deleted keys, with
- * writes and compactions between any two slices. Replay: SEED=<number>.
+ * Compares ranges run in tiny slices with the same ranges run synchronously. The requests are random and cover runs of
+ * deleted keys, with writes and compactions between any two slices. Replay: SEED=<number>.
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -41,9 +41,9 @@ const TO_END = new Uint8Array(1);
 class Run {
   readonly random: Prng;
   readonly store: Store;
-  /** More than one block of the index. */
+  /** Number of keys, enough to fill more than one index block. */
   readonly keys: number;
-  /** Transactions whose way was found in slices. */
+  /** Number of transactions whose compares were evaluated in slices. */
   conditional: number;
 
   constructor(random: Prng) {
@@ -73,7 +73,7 @@ class Run {
     this.store.backend.endBatch();
   }
 
-  /** What may happen between two slices. */
+  /** Makes random changes, as may happen between two slices. */
   disturb(): void {
     const { random, store, keys } = this;
     if (random.chance(0.5)) {
@@ -130,7 +130,7 @@ class Run {
     request.maxCreateRevision = bound();
   }
 
-  /** True when it took slices. */
+  /** Checks one range. Returns true if it ran in slices. */
   async range(request: RangeRequest): Promise<boolean> {
     const { store } = this;
     const expected = latin1(encodeRangeResponse(executeRange(store, request), header));
@@ -161,7 +161,7 @@ class Run {
     return latin1(message);
   }
 
-  /** True when it took slices. */
+  /** Checks one transaction. Returns true if it ran in slices. */
   async txn(): Promise<boolean> {
     const { store, random, keys } = this;
     const opsOf = (length: number) =>
@@ -171,7 +171,7 @@ class Run {
         if (random.chance(0.2)) requestRange.rangeEnd = EMPTY_BYTES;
         return { requestRange };
       });
-    // Holds as chance has it.
+    // Random compares, which may succeed or fail.
     const compare = Array.from({ length: random.integer(4) }, () => {
       const from = random.integer(keys);
       const rangeEnd = random.chance(0.5) ? utf8(this.key(from + 1 + random.integer(keys))) : EMPTY_BYTES;
@@ -195,7 +195,7 @@ class Run {
     return response === undefined;
   }
 
-  /** False when a compaction ended it. */
+  /** Checks one RangeStream. Returns false if a compaction aborted it. */
   stream(request: RangeRequest): boolean {
     const { store, random } = this;
     const expected = RangeResponse.decode(encodeRangeResponse(executeRange(store, request), header));
@@ -204,7 +204,7 @@ class Run {
     let last: RangeResponse | undefined;
     const atRevision = request.revision || expected.header!.revision;
     while (!stream.isDone) {
-      // While it counts the keys behind its last chunk it holds its revision, and comes to its end.
+      // While counting the keys after its last chunk, the stream holds its revision, so it runs to completion.
       if (store.compactRevision > atRevision && !store.isHeldBelow(atRevision + 1)) {
         assert.throws(
           () => stream.step(header),
@@ -225,7 +225,7 @@ class Run {
   }
 }
 
-test("a range in slices gives what it gives at once, whatever is deleted, written or compacted meanwhile", async (t) => {
+test("a range run in slices returns the same as one run synchronously, despite concurrent deletions, writes and compactions", async (t) => {
   const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   const random = new Prng(seed);
@@ -244,7 +244,7 @@ test("a range in slices gives what it gives at once, whatever is deleted, writte
   for (const times of Object.values(reached)) assert.ok(times > 200, JSON.stringify(reached));
 });
 
-test("no turn of a transaction of large ranges and conditions on them reads more than a slice", async () => {
+test("no step of a transaction with large ranges and compares reads more than one slice", async () => {
   let reads = 0;
   class CountedBackend extends MemoryBackend {
     override get(...key: Parameters<MemoryBackend["get"]>): Uint8Array | undefined {

@@ -76,7 +76,7 @@ const cases = {
 } as const;
 
 for (const [name, success] of Object.entries(cases))
-  test(`ranges of many keys in a transaction answer in many turns as in one: ${name}`, () => {
+  test(`large ranges in a transaction return the same response in many steps as in one: ${name}`, () => {
     const request = TxnRequest.decode(TxnRequest.encode({ success: [...success] }));
     const twin = filledStore().store;
     const expected = applyTxn(twin, request, header());
@@ -108,7 +108,7 @@ const heavy = {
 };
 
 for (const [name, success] of Object.entries(heavy))
-  test(`no turn of a transaction reads more keys than it may, and the store does not stay held: ${name}`, () => {
+  test(`no step of a transaction exceeds its key budget, and no revision stays held: ${name}`, () => {
     const { store, backend } = filledStore();
     const request = TxnRequest.decode(TxnRequest.encode({ success }));
     const write = new TxnInSteps(store, request, true, 20);
@@ -127,7 +127,7 @@ for (const [name, success] of Object.entries(heavy))
   });
 
 for (const [name, more] of Object.entries({ "a count": { countOnly: true }, "a short page": { limit: 1 } }))
-  test(`${name} of an older revision takes several turns when many keys have gone since`, () => {
+  test(`${name} at an older revision takes several steps when many keys have been deleted since`, () => {
     const [store, twin] = [0, 1].map(() => {
       const filled = filledStore().store;
       filled.deleteKeys(Array.from({ length: 1500 }, (_, i) => `${"abc"[i % 3]}${Math.floor(i / 3)}`).slice(3));
@@ -143,7 +143,7 @@ for (const [name, more] of Object.entries({ "a count": { countOnly: true }, "a s
   });
 
 for (const [name, op] of Object.entries({ range: range("a", "d"), deletion: deletion("a", "d") }))
-  test(`a ${name} of few keys among many deleted ones takes several turns`, () => {
+  test(`a ${name} of few keys among many deleted ones takes several steps`, () => {
     const [store, twin] = [0, 1].map(() => {
       const filled = filledStore().store;
       const keys = Array.from({ length: 1500 }, (_, i) => `${"abc"[i % 3]}${Math.floor(i / 3)}`).sort();
@@ -158,7 +158,7 @@ for (const [name, op] of Object.entries({ range: range("a", "d"), deletion: dele
     assert.deepEqual(inOnePiece(write.finish(header()).response!), applyTxn(twin!, request, header()).response);
   });
 
-test("many gets of a large value that the transaction itself puts take several turns", () => {
+test("many gets of a large value that the transaction itself puts take several steps", () => {
   const gets = Array.from({ length: 100 }, () => range("x", ""));
   const success = [{ requestPut: { key: utf8("x"), value: new Uint8Array(100_000) } }, ...gets];
   const write = new TxnInSteps(filledStore().store, TxnRequest.decode(TxnRequest.encode({ success })), true, 500);
@@ -166,8 +166,8 @@ test("many gets of a large value that the transaction itself puts take several t
 });
 
 /**
- * The most reads of the backend in one step, and the number of steps. Checks response and counts against a transaction
- * of one turn.
+ * Returns the maximum number of backend reads in one step, and the number of steps. Checks the response and the
+ * counters against the same transaction run in one step.
  */
 function stepsOf(init: Parameters<typeof TxnRequest.encode>[0], valueBytes: number): { reads: number; steps: number } {
   const request = TxnRequest.decode(TxnRequest.encode(init));
@@ -183,7 +183,7 @@ function stepsOf(init: Parameters<typeof TxnRequest.encode>[0], valueBytes: numb
   return { reads: Math.max(...reads), steps: reads.length };
 }
 
-test("conditions on single keys share the steps by the size of their values, and each is looked at once", () => {
+test("single-key compares are divided into steps by value size, and each is evaluated once", () => {
   const differs = { target: CompareTarget.VALUE, result: CompareResult.NOT_EQUAL, value: utf8("x") };
   const compare = hundred.map((key) => ({ key, ...differs }));
   assert.deepEqual(stepsOf({ compare, success: [put("x")] }, 10), { reads: 20, steps: 5 });
@@ -194,7 +194,7 @@ test("conditions on single keys share the steps by the size of their values, and
   assert.ok(stepsOf({ compare: [compare[0]!, onRange], success: [put("x")] }, 10).steps > 10);
 });
 
-test("puts share the steps by the size of the values that they replace", () => {
+test("puts are divided into steps by the size of the values that they replace", () => {
   const success = heavy["puts that return old values"];
   assert.deepEqual(stepsOf({ success }, 10), { reads: 20, steps: 6 });
   assert.deepEqual(stepsOf({ success }, 9000), { reads: 4, steps: 26 });

@@ -18,7 +18,7 @@ const deletion = (key: string, rangeEnd: string) => ({
   requestDeleteRange: { key: utf8(key), rangeEnd: utf8(rangeEnd) },
 });
 
-/** With 2000 keys under each of these letters. */
+/** A store with 2000 keys under each of the given letters. */
 function filledStore(leases: MapLeases, letters: string, backend: MemoryBackend = new MemoryBackend()): Store {
   const store = new Store({ backend, leases, crc32c });
   store.beginWrite();
@@ -28,7 +28,7 @@ function filledStore(leases: MapLeases, letters: string, backend: MemoryBackend 
   return store;
 }
 
-test("no turn of a transaction deletes more keys than it may, wherever its deletions stand", () => {
+test("no step of a transaction deletes more keys than its budget, wherever the deletions are in the transaction", () => {
   let work = 0;
   const store = filledStore(new CountedLeases(() => work++), "abc");
   const inner = { success: [deletion("a5", ""), deletion("b", "c")] };
@@ -47,7 +47,7 @@ test("no turn of a transaction deletes more keys than it may, wherever its delet
   assert.equal(store.index.liveKeys, 2);
 });
 
-test("short deletions in front of a long one reach the backend together with it", () => {
+test("small deletions before a large one reach the backend together with it", () => {
   let copied = 0;
   class CountingBackend extends MemoryBackend {
     override append(bucket: Bucket, entries: SortedEntries): void {
@@ -64,7 +64,7 @@ test("short deletions in front of a long one reach the backend together with it"
   assert.equal(copied, 1);
 });
 
-test("a range in front of a long deletion finds the keys, and an unbounded deletion takes what was put before it", () => {
+test("a range before a large deletion finds the keys, and an unbounded deletion removes what was put before it", () => {
   const count = { requestRange: { key: utf8("a"), rangeEnd: utf8("b"), countOnly: true } };
   for (const [success, counted, left] of [
     [[put("x"), count, deletion("a", "b")], 2000, 1],
@@ -81,7 +81,7 @@ test("a range in front of a long deletion finds the keys, and an unbounded delet
   }
 });
 
-test("a deletion of many keys takes those that an earlier nested transaction put", () => {
+test("a large deletion removes keys that an earlier nested transaction put", () => {
   for (const key of ["a", "a5"]) {
     const store = filledStore(new MapLeases(), "a");
     const success = [{ requestTxn: { success: [put(key)] } }, { requestTxn: { success: [deletion("a", "b")] } }];
@@ -95,7 +95,7 @@ test("a deletion of many keys takes those that an earlier nested transaction put
   }
 });
 
-test("a key that is put with another lease and then deleted is left on neither", () => {
+test("a key that is put with another lease and then deleted is attached to neither lease", () => {
   const leases = new MapLeases();
   const store = filledStore(leases, "a");
   for (const lease of [1n, 2n]) leases.keys.set(lease, new Set());

@@ -18,7 +18,7 @@ function isRefused(txn: TxnRequest, opsMax: number): boolean {
   return false;
 }
 
-test("the bytes of a transaction tell whether it has too many operations, nested ones included", () => {
+test("hasTooManyOps() counts the operations of an encoded transaction, including nested ones", () => {
   const compares = (n: number): Compare[] => Array.from({ length: n }, () => Compare.create({ key }));
   const nest = (txn: TxnRequest): RequestOp => RequestOp.create({ requestTxn: txn });
   const get = RequestOp.create({ requestRange: { key } as never });
@@ -38,9 +38,9 @@ test("the bytes of a transaction tell whether it has too many operations, nested
   assert.equal(hasTooManyOps(new Uint8Array([0x0a, 0x05]), 1), false);
 });
 
-test("unknown fields are no operations", () => {
+test("unknown fields do not count as operations", () => {
   const compare = TxnRequest.encode(TxnRequest.create({ compare: [Compare.create({ key })] }));
-  // Field 9 with bytes, and the number of the conditions with a varint.
+  // An unknown field 9 of type bytes, and the compare field's number with the wrong wire type (varint).
   for (const unknown of [Uint8Array.of(0x4a, 0), Uint8Array.of(0x08, 0)]) {
     assert.equal(hasTooManyOps(concatBytes([unknown, compare, unknown]), 1), false);
     assert.equal(hasTooManyOps(concatBytes([compare, unknown, compare]), 1), true);

@@ -1,4 +1,4 @@
-/** What decides how a transaction of ranges is served. What transactions answer: kv-model.test.ts. */
+/** Tests how a read-only transaction is planned. `kv-model.test.ts` checks the responses of transactions. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NoLeases } from "../../../test/support/map-leases.ts";
@@ -15,7 +15,7 @@ import { isTxnSerializable, planReadonlyTxn, type ReadonlyTxnPlan } from "./txn.
 const range = (more: Partial<RangeRequest> = {}): RequestOp =>
   RequestOp.create({ requestRange: RangeRequest.create({ key: utf8("k"), rangeEnd: utf8("l"), ...more }) });
 
-/** On 300 keys with values of 100 bytes. */
+/** Plans a transaction on a store of 300 keys with 100-byte values. */
 function plan(success: RequestOp[], slice: Partial<RangeSlice> = {}): ReadonlyTxnPlan {
   const store = new Store({ backend: new MemoryBackend(), leases: new NoLeases(), crc32c });
   store.beginWrite();
@@ -32,7 +32,7 @@ test("one linearizable range, in either branch, makes the whole transaction line
   assert.ok(!isTxnSerializable(TxnRequest.create({ success: [local], failure: [local, range()] })));
 });
 
-test("the ranges of a small transaction share the keys and bytes of one slice, and an empty one counts as a key", () => {
+test("the ranges of a small transaction share one slice's key and byte limits, and an empty range counts as one key", () => {
   for (const slice of [{ keys: 500 }, { bytes: 50_000 }]) {
     assert.equal(plan([range()], slice).large, undefined);
     assert.notEqual(plan([range(), range()], slice).large, undefined);
@@ -41,7 +41,7 @@ test("the ranges of a small transaction share the keys and bytes of one slice, a
   assert.notEqual(plan([empty, empty, empty], { keys: 2 }).large, undefined);
 });
 
-test("a range with a limit is large when there are too many keys behind it to count them at once", () => {
+test("a range with a limit is large if too many keys follow the limit to count them in one step", () => {
   assert.notEqual(plan([range({ limit: 1 })], { entries: 5 }).large, undefined);
 });
 

@@ -5,7 +5,9 @@ import { ValueSort } from "./value-sort.ts";
 
 const SLICE = { keys: 100, bytes: 256 * 1024, entries: 500 };
 
-/** Checks the order against that of an array. A view is overwritten after its step. */
+/**
+ * Sorts the values and checks the order against a plain array sort. Each value's view is overwritten after its step.
+ */
 function checkedSort(values: readonly Buffer[], sign: 1 | -1 = 1, wanted = values.length) {
   const costs = { reads: 0, heldBytes: 0, slicesWithoutReads: 0 };
   const lent: Buffer[] = [];
@@ -26,8 +28,8 @@ function checkedSort(values: readonly Buffer[], sign: 1 | -1 = 1, wanted = value
 const valuesOf = (count: number, textOf: (i: number) => string): Buffer[] =>
   Array.from({ length: count }, (_, i) => Buffer.from(textOf(i)));
 
-test("values are sorted wherever they differ or end, and equal ones keep their order", () => {
-  // Around the ends of the first two windows.
+test("values are sorted correctly wherever they differ or end, and equal values keep their order", () => {
+  // Lengths around the sizes of the first two sort windows.
   const length = fc.constantFrom(1, 15, 16, 17, 63, 64, 65, 1024);
   const run = fc.tuple(length, fc.constantFrom(0, 1, 255)).map(([bytes, byte]) => Buffer.alloc(bytes, byte));
   const value = fc.array(run, { maxLength: 4 }).map((runs) => Buffer.concat(runs));
@@ -38,7 +40,7 @@ test("values are sorted wherever they differ or end, and equal ones keep their o
   fc.assert(sorts, { numRuns: 300 });
 });
 
-test("values that are equal, or differ at their end only, are read once and not held", () => {
+test("values that are equal, or differ only at their end, are read once and not kept in memory", () => {
   for (const endOf of [() => "", (i: number) => (i * 7919) % 1000]) {
     const { reads, heldBytes } = checkedSort(valuesOf(1000, (i) => "x".repeat(5000) + endOf(i)));
     assert.equal(reads, 1000);
@@ -46,17 +48,17 @@ test("values that are equal, or differ at their end only, are read once and not 
   }
 });
 
-test("ties are read again only where they reach into the limit", () => {
+test("tied values are read again only if they fall within the limit", () => {
   const values = valuesOf(1000, (i) => `${i % 10}${"x".repeat(100)}${i}`);
-  // The pivot has settled the first hundred.
+  // The first round already puts the first hundred values in their final order.
   assert.deepEqual(
     [100, 101, 200, 1000].map((wanted) => checkedSort(values, 1, wanted).reads),
     [1000, 1100, 1100, 1900],
   );
 });
 
-test("values of which each pivot settles only itself take few rounds", () => {
-  // The nearer to the middle, the shorter.
+test("values crafted so that each pivot resolves only itself still take few rounds", () => {
+  // Values get shorter towards the middle, where the pivot is taken from.
   const values = valuesOf(1000, (i) => "x".repeat(10 * Math.abs(4 * i - 1999)));
   const { reads, heldBytes } = checkedSort(values);
   assert.ok(reads > 3000 && reads < 8000, `${reads}`);

@@ -32,7 +32,7 @@ function overwrite(store: Store, round: number): void {
   store.endWrite();
 }
 
-/** At revision 3. */
+/** Returns a filled store at revision 3. */
 function filled(responseBytesMax = Number.POSITIVE_INFINITY): { store: Store; backend: CountingBackend } {
   const backend = new CountingBackend();
   const store = new Store({ backend, leases: new MapLeases(), crc32c, responseBytesMax });
@@ -74,7 +74,7 @@ const CASES: Record<string, Ops> = {
 for (const [name, success] of Object.entries(CASES)) {
   const expected = inOnePiece(applyTxn(filled().store, txnOf(success), header).response!);
 
-  test(`a long list of a write shows its place in the transaction, whatever is written and compacted behind it: ${name}`, async () => {
+  test(`a large range in a write returns the state at its position in the transaction, despite later writes and compactions: ${name}`, async () => {
     const { store, backend } = filled();
     const answer = answerOf(store, success);
     overwrite(store, 3);
@@ -93,7 +93,7 @@ for (const [name, success] of Object.entries(CASES)) {
     assert.ok(equalBytes(concatBytes(pieces), expected));
   });
 
-  test(`it can be read without a pinned reader until the revision that it names is compacted away: ${name}`, () => {
+  test(`a write's response can be read without a pinned reader until its atRevision is compacted away: ${name}`, () => {
     const { store, backend } = filled();
     const answer = answerOf(store, success);
     store.scheduleCompaction(answer.atRevision);
@@ -104,7 +104,7 @@ for (const [name, success] of Object.entries(CASES)) {
   });
 }
 
-test("a write neither reads nor holds the values of a long list", () => {
+test("a write neither reads nor buffers the values of a large range", () => {
   const { store, backend } = filled(300_000);
   backend.reads = 0;
   const answer = answerOf(store, [put("x"), list()]);
@@ -112,13 +112,13 @@ test("a write neither reads nor holds the values of a long list", () => {
   assert.ok(answer.messageBytes() > KEYS * VALUE_BYTES && answer.heldBytes < 300_000);
 });
 
-test("a list whose bytes are fewer than its notes is encoded at once", () => {
+test("a range result that is smaller than its per-key metadata is encoded immediately", () => {
   const { response } = staged(filled().store, [put("x"), list({ keysOnly: true }), list({ limit: 10 })]);
   assert.ok(response instanceof EncodedPieces);
   assert.deepEqual(response.unreadLists, []);
 });
 
-test("the notes of a write's lists count towards its limit, and are given back when it is refused its answer", (t) => {
+test("the per-key metadata of a write's ranges counts towards its limit, and is freed when the response is rejected", (t) => {
   const { mock: closed } = t.mock.method(LargeRange.prototype, "close");
   const { response, events, error } = staged(filled(300_000).store, [
     put("x"),
@@ -129,7 +129,7 @@ test("the notes of a write's lists count towards its limit, and are given back w
   assert.match(String(error?.message), /larger than max \(2\d{6} vs\. 300000\)/);
 });
 
-test("an answer that is closed before it was sent gives back its lists and its hold", (t) => {
+test("a response that is closed before being sent frees its ranges and releases its revision", (t) => {
   const { store } = filled();
   const answer = answerOf(store, [put("x"), list(), list()]);
   const { mock: closed } = t.mock.method(LargeRange.prototype, "close");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { DueHeap, DueTimer } from "./due-heap.ts";
 
-test("DueHeap gives the timers in order through any moves and removals", () => {
+test("DueHeap returns the timers in order after any sequence of reschedules and removals", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(20), fc.integer({ min: -1, max: 30 })), { maxLength: 200 }), (moves) => {
       const heap = new DueHeap<number>();

@@ -1,4 +1,4 @@
-/** The two tables of the lessor against a Map. */
+/** Compares the lessor's two tables, KeySet and KeyLeases, with a Map. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { SeededRandom } from "../../../test/sim/random.ts";
@@ -45,7 +45,7 @@ function compare(random: SeededRandom, keyOf: (i: number) => string, keys: numbe
 }
 
 for (const [shape, keyOf] of Object.entries(KEY_SHAPES)) {
-  test(`a KeySet and KeyLeases hold the same ${shape} keys as a Map; walks and snapshots survive changes`, () => {
+  test(`a KeySet and KeyLeases hold the same ${shape} keys as a Map, and iterators and snapshots survive changes`, () => {
     const property = fc.property(fc.noShrink(fc.integer()), (seed) => {
       for (const keys of [10, 30, 1500]) compare(new SeededRandom(seed), keyOf, keys);
     });
@@ -53,7 +53,7 @@ for (const [shape, keyOf] of Object.entries(KEY_SHAPES)) {
   });
 }
 
-test("mergedKeys() gives the keys of both sets in order", () => {
+test("mergedKeys() returns the keys of both sets in order", () => {
   const keys = ["a", "b", "c", "d", "e"];
   for (let mask = 0; mask < 32; mask++) {
     const part = (bit: number): string[] => keys.filter((_, i) => ((mask >> i) & 1) === bit);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseClock } from "./lease-clock.ts";
 
-test("a gap of up to a second counts in full, and a longer one as half a second", () => {
+test("the lease clock counts a gap of up to a second in full, and a longer gap as half a second", () => {
   const clock = new LeaseClock();
   assert.deepEqual(
     [9000, 10_000, 11_001, 11_101, 71_101].map((nowMs) => clock.at(nowMs)),

@@ -4,7 +4,7 @@ import { LeaseKeys } from "./lease-keys.ts";
 
 const alice = { username: "alice", revision: 5 };
 
-/** With the keys "a" and "b", which alice was found to be allowed at revision 5 of users and roles. */
+/** A lease with the keys "a" and "b", which alice was checked to be allowed to write at auth revision 5. */
 function checkedKeys(): LeaseKeys {
   const keys = new LeaseKeys();
   keys.add("a");
@@ -13,7 +13,7 @@ function checkedKeys(): LeaseKeys {
   return keys;
 }
 
-test("only keys that came since a user's last check, and are still there, are to be checked", () => {
+test("only keys attached since a user's last check, and still attached, need checking", () => {
   const keys = checkedKeys();
   keys.add("c");
   keys.add("d");
@@ -23,14 +23,14 @@ test("only keys that came since a user's last check, and are still there, are to
   assert.deepEqual([...keys.toCheck(alice, 5)], []);
 });
 
-test("all are checked for another user, for older credentials, and after a change of users or roles", () => {
+test("all keys need checking for another user, for older credentials, and after a change of users or roles", () => {
   const keys = checkedKeys();
   assert.deepEqual([...keys.toCheck({ username: "bob", revision: 5 }, 5)], ["a", "b"]);
   assert.deepEqual([...keys.toCheck({ ...alice, revision: 4 }, 5)], ["a", "b"]);
   assert.deepEqual([...keys.toCheck({ ...alice, revision: 6 }, 6)], ["a", "b"]);
 });
 
-test("when more keys have come and gone than there are, the check is forgotten, and no key escapes the next one", () => {
+test("the cache is dropped when more keys were attached and detached than the lease has, and the next check covers all keys", () => {
   const keys = checkedKeys();
   keys.add("secret");
   for (let i = 0; i < 10; i++) {
@@ -40,14 +40,14 @@ test("when more keys have come and gone than there are, the check is forgotten, 
   assert.deepEqual([...keys.toCheck(alice, 5)], ["a", "b", "secret"]);
 });
 
-test("a key that came before another user's first check is still to be checked for the first user", () => {
+test("a key attached before a second user's first check still needs checking for the first user", () => {
   const keys = checkedKeys();
   keys.add("secret");
   keys.markWritable({ username: "bob", revision: 5 }, 5);
   assert.deepEqual([...keys.toCheck(alice, 5)], ["secret"]);
 });
 
-test("the key that a user was refused comes first, and stands for no other", () => {
+test("the key that a user was denied is checked first, and the other keys are still checked", () => {
   const keys = checkedKeys();
   const bob = { username: "bob", revision: 5 };
   keys.markRefused(bob, 5, "b");

@@ -13,11 +13,11 @@ import {
   measureLeaseKeys,
 } from "./lease-time.ts";
 
-/** With bytes above 0x7f and lengths of one and two bytes. */
+/** Keys with bytes above 0x7f, and with length prefixes of one and two bytes. */
 const KEYS = Array.from({ length: 20_000 }, (_, i) => `${(i * 7919) % 20_000}\xff`.padEnd(i % 200, "x"));
 
 for (const keys of [[], ["a"], KEYS])
-  test(`a time to live with ${keys.length} keys made in slices is what the message's own codec writes`, () => {
+  test(`a time-to-live response with ${keys.length} keys encoded in slices equals the generated codec's output`, () => {
     const time = { id: -3n, ttl: -1, grantedTTL: 60 };
     const message = { ...time, keys: keys.map(latin1Bytes) };
     const header = ResponseHeader.create({ clusterId: 1n, revision: 300 });
@@ -34,6 +34,6 @@ test("measureLeaseKeys() stops at the first key beyond the limit", () => {
   assert.equal(wholeJob(measureLeaseKeys(["aa", "bb", "cc", "dd"], 8)), 12);
 });
 
-test("an answer of a peer without a lease inside is none", () => {
+test("a peer's response without a LeaseTimeToLiveResponse decodes to undefined", () => {
   assert.equal(decodeInternalLeaseTime(new Uint8Array(0)), undefined);
 });

@@ -1,4 +1,4 @@
-/** The lessor against a naive twin, in random steps. */
+/** Compares the lessor with a naive reference through random steps. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "../../../test/support/fast-check.ts";
@@ -23,7 +23,7 @@ const step = fc.oneof(
   fc.record({ do: fc.constant("reopen" as const) }),
 );
 
-test("the lessor agrees with a list that is searched from the front each time", () => {
+test("the lessor agrees with a naive list of leases", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const backend = new MemoryBackend();

@@ -20,14 +20,16 @@ function promote(lessor: Lessor, extendMs: number, nowMs: number): void {
 
 const listed = (lessor: Lessor, perSlice = 1000): Lease[] => wholeJob(lessor.list(perSlice));
 
-/** Commands as in testdata; `at ms` sets the clock, `wait id` waits for the revocation of an expired lease. */
+/**
+ * Runs the commands in testdata. `at ms` sets the clock, and `wait id` waits for the revocation of an expired lease.
+ */
 class World {
   readonly backend = new MemoryBackend();
   #checkpointIntervalMs = Number.POSITIVE_INFINITY;
   #lessor: Lessor;
   #nowMs = 0;
   #log: string[] = [];
-  /** Of renewals, oldest first; `checkpoint id remaining=0` applies one. */
+  /** The checkpoint clearings that renewals have proposed, oldest first. `checkpoint id remaining=0` applies one. */
   readonly #clearings: CheckpointClearing[] = [];
 
   constructor() {
@@ -139,13 +141,13 @@ class World {
 
 const folder = join(fileURLToPath(import.meta.url), "..", "testdata");
 for (const file of readdirSync(folder)) {
-  test(`the lessor does what testdata/${file} says`, () => {
+  test(`the lessor matches testdata/${file}`, () => {
     const world = new World();
     runScript(join(folder, file), (command) => world.run(command));
   });
 }
 
-test("a renewal gives the whole time to live also where checkpoints were switched off since the last one", () => {
+test("a renewal gives the full TTL even if checkpoints were disabled after the last checkpoint", () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2 });
   lessor.grant(1n, 600, 0);
   lessor.checkpoint(1n, 10, 0);
@@ -157,7 +159,7 @@ test("a renewal gives the whole time to live also where checkpoints were switche
   assert.deepEqual(lessor.tick(601_000), [1n]);
 });
 
-test("a renewal does not take back the time that a promotion added, in which the last leader may have renewed too", () => {
+test("a renewal keeps the extension that a promotion added, during which the previous leader may have renewed too", () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2 });
   lessor.grant(1n, 4, 0);
   promote(lessor, 1000, 0);
@@ -166,7 +168,7 @@ test("a renewal does not take back the time that a promotion added, in which the
   assert.deepEqual(lessor.tick(5000), [1n]);
 });
 
-test("leases are stored under the bytes that etcd uses", () => {
+test("leases are stored under the same keys and values as in etcd", () => {
   const backend = new MemoryBackend();
   const lessor = new Lessor({ backend, minTtlSeconds: 2 });
   lessor.grant(0x0102030405060708n, 300, 0);
@@ -183,7 +185,7 @@ test("leases are stored under the bytes that etcd uses", () => {
   assert.equal(latin1(new Uint8Array([0xff])), "\xff");
 });
 
-test("a promotion spreads many leases of one expiry so that no second has more than the revocations it can do", () => {
+test("a promotion spreads leases with the same expiry so that no second exceeds the revocation rate", () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2 });
   const total = 10_000;
   for (let i = 1; i <= total; i++) lessor.grant(BigInt(i), i % 3 === 0 ? 11 : 10, 0);
@@ -206,7 +208,7 @@ test("a promotion spreads many leases of one expiry so that no second has more t
   assert.equal(lessor.size, 0);
 });
 
-test("a lease that a promotion spread ends in its own time once it is renewed", () => {
+test("a lease that a promotion delayed expires after its own TTL once it is renewed", () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2 });
   for (let i = 1; i <= 10_000; i++) lessor.grant(BigInt(i), 10, 0);
   promote(lessor, 1000, 0);
@@ -216,7 +218,7 @@ test("a lease that a promotion spread ends in its own time once it is renewed", 
   assert.equal(last.expiryMs, 15_000);
 });
 
-test("while a promotion puts the leases in order every lease has its time, and what changes is not undone", () => {
+test("while a promotion schedules the timers, every lease has its TTL, and concurrent changes are not undone", () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2, checkpointIntervalMs: 300_000 });
   for (let i = 1; i <= 5; i++) lessor.grant(BigInt(i), 10 * i, 0);
   lessor.promote(1000, 5000, 1);
@@ -249,7 +251,7 @@ test("while a promotion puts the leases in order every lease has its time, and w
   assert.equal(lessor.lookup(2n)?.expiryMs, Number.POSITIVE_INFINITY);
 });
 
-test("a lease that was renewed while a promotion put the leases in order gets checkpoints like the others", () => {
+test("a lease that was renewed while a promotion scheduled the timers gets checkpoints like any other", () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2, checkpointIntervalMs: 10_000 });
   for (const id of [1n, 2n]) lessor.grant(id, 100, 0);
   lessor.promote(0, 0, 1);
@@ -264,14 +266,16 @@ test("a lease that was renewed while a promotion put the leases in order gets ch
   );
 });
 
-/** Leases 1 to `count` of one time to live, with checkpoints every ten seconds; not promoted yet. */
+/**
+ * A lessor with leases 1 to `count`, all with the same TTL, and checkpoints every ten seconds. It is not promoted yet.
+ */
 function lessorWith(count: number, ttlSeconds: number): Lessor {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2, checkpointIntervalMs: 10_000 });
   for (let i = 1; i <= count; i++) lessor.grant(BigInt(i), ttlSeconds, 0);
   return lessor;
 }
 
-test("a promotion moves no lease of fewer than a thousand, and from there on those beyond 750 in a second", () => {
+test("a promotion delays no lease if there are fewer than a thousand, and otherwise those beyond 750 per second", () => {
   for (const [count, moved] of [
     [999, 0],
     [1000, 250],
@@ -282,7 +286,7 @@ test("a promotion moves no lease of fewer than a thousand, and from there on tho
   }
 });
 
-test("a lease that is renewed while a promotion spreads the others keeps the time of its renewal", () => {
+test("a lease that is renewed while a promotion spreads the others keeps the expiry from its renewal", () => {
   const lessor = lessorWith(1000, 10);
   lessor.promote(0, 0, 1000);
   for (const { id } of listed(lessor)) lessor.renew(id, 5000);
@@ -290,7 +294,7 @@ test("a lease that is renewed while a promotion spreads the others keeps the tim
   assert.ok(listed(lessor).every((lease) => lease.expiryMs === 15_000));
 });
 
-test("a member that leads for the second time makes checkpoints again", () => {
+test("a member that becomes leader a second time proposes checkpoints again", () => {
   const lessor = lessorWith(2, 100);
   promote(lessor, 0, 0);
   lessor.demote();
@@ -307,7 +311,7 @@ test("the next checkpoint is due an interval after the last one was applied", ()
   assert.deepEqual([lessor.checkpoints.due(22_999), lessor.checkpoints.due(23_000).length], [[], 1]);
 });
 
-test("an expired lease gets no checkpoint: one of no seconds would give it its whole time again at the next leader", () => {
+test("an expired lease gets no checkpoint, because a remaining TTL of 0 would restore its full TTL under the next leader", () => {
   for (const nowMs of [15_000, 15_500, 20_000]) {
     const lessor = lessorWith(1, 15);
     promote(lessor, 0, 0);
@@ -315,13 +319,13 @@ test("an expired lease gets no checkpoint: one of no seconds would give it its w
   }
 });
 
-test("checkpoints are due a thousand at a time", () => {
+test("due checkpoints are returned a thousand at a time", () => {
   const lessor = lessorWith(1001, 100);
   promote(lessor, 0, 0);
   assert.deepEqual([lessor.checkpoints.due(10_000).length, lessor.checkpoints.due(10_000).length], [1000, 1]);
 });
 
-test("stored leases are loaded in slices, and get the least time to live of this start", () => {
+test("stored leases are loaded in slices, and raised to the current minimum TTL", () => {
   const backend = new MemoryBackend();
   const before = new Lessor({ backend, minTtlSeconds: 2 });
   for (let i = 2; i <= 6; i++) before.grant(BigInt(i), i, 0);
@@ -333,7 +337,7 @@ test("stored leases are loaded in slices, and get the least time to live of this
   assert.deepEqual([lessor.lookup(2n)?.ttlSeconds, lessor.lookup(6n)?.ttlSeconds], [5, 6]);
 });
 
-test("keys that a write in steps has detached are still listed with their lease until that write ends", () => {
+test("keys that a multi-step write has detached are listed with their lease until that write finishes", () => {
   const lessor = lessorWith(1, 100);
   const lease = lessor.lookup(1n)!;
   for (const key of "abc") lessor.attach(1n, key);
@@ -345,7 +349,7 @@ test("keys that a write in steps has detached are still listed with their lease 
   assert.equal(lessor.leaseOf("c"), 0n);
 });
 
-test("tick() gives at most its limit, the rest in the next", () => {
+test("tick() returns at most its limit of expired leases, and the rest on the next call", () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2 });
   promote(lessor, 0, 0);
   for (let i = 1; i <= 1200; i++) lessor.grant(BigInt(i), 5, 0);
@@ -355,7 +359,7 @@ test("tick() gives at most its limit, the rest in the next", () => {
   );
 });
 
-test("list() orders a big number of leases as a comparison of expiries does", () => {
+test("list() sorts a large number of leases by expiry", () => {
   for (const spreadSeconds of [1, 1000, 9_000_000_000]) {
     const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 1 });
     for (let i = 1; i <= 5000; i++) lessor.grant(BigInt(i), 1 + ((i * 7919) % spreadSeconds), 0);
@@ -369,7 +373,7 @@ test("list() orders a big number of leases as a comparison of expiries does", ()
   }
 });
 
-test("a lease of a member that leads no more holds none of the others", () => {
+test("after a demotion, a lease's timers keep no other lease in memory", () => {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2, checkpointIntervalMs: 1000 });
   for (let id = 1n; id <= 9n; id++) lessor.grant(id, 60, 0);
   promote(lessor, 0, 0);

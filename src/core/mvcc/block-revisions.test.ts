@@ -1,6 +1,6 @@
 /**
- * The claims of etcd server/storage/mvcc/key_index_test.go as a table: what a key's history is and what compaction
- * leaves of it.
+ * The cases of etcd server/storage/mvcc/key_index_test.go as a table: a key's history, and what compaction leaves of
+ * it.
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -11,6 +11,7 @@ import { FoundRevision } from "./key-entry.ts";
 type Pair = readonly [main: number, sub: number];
 
 /**
+ * The key's generations, as main.sub revisions. `t` marks a tombstone.
  * ```
  *   [2.0 4.0 6.0t] [8.0 10.0 12.0t] [14.0 15.1 16.0t] []
  * ```
@@ -37,7 +38,7 @@ function startingAt(main: number, sub: number, version: number = 1): BlockRevisi
   return revisions;
 }
 
-/** The known revisions below 20. */
+/** The revisions below 20 that the key still has. */
 function retained(entry: BlockRevisions): string {
   const known: string[] = [];
   for (let main = 0; main < 20; main++)
@@ -62,14 +63,14 @@ function find(entry: BlockRevisions, atRevision: number): string {
   return exists ? `${found.main}.${found.sub} created ${found.created} version ${found.version}` : "none";
 }
 
-/** The revisions for which a question holds, among all of the history. */
+/** The revisions of `HISTORY` that satisfy the predicate. */
 function revisionsThat(holds: (main: number, sub: number) => boolean): string {
   return HISTORY.filter(([main, sub]) => holds(main, sub))
     .map(([main, sub]) => `${main}.${sub}`)
     .join(" ");
 }
 
-test("find() gives revision, creation and version at every revision (TestKeyIndexGet)", () => {
+test("find() returns the mod revision, create revision and version at every revision (TestKeyIndexGet)", () => {
   const entry = entryOf();
   entry.compact(SLOT, 4);
   const wanted: readonly (readonly [number, string])[] = [
@@ -109,14 +110,14 @@ test("put() extends the generation, tombstone() ends it (TestKeyIndexPut, TestKe
   assert.equal(entry.isLive(SLOT), false);
 });
 
-test("put() refuses a revision that is not behind the newest", () => {
+test("put() rejects a revision that is not after the newest", () => {
   const entry = startingAt(5, 1);
   assert.throws(() => entry.put(SLOT, 5, 1, 10), /must grow/);
   assert.throws(() => entry.put(SLOT, 4, 9, 10), /must grow/);
   entry.put(SLOT, 5, 2, 10);
 });
 
-test("a restored tombstone is found nowhere, kept at its own revision, and takes new puts (TestRestoreTombstone)", () => {
+test("a restored tombstone is never found, is kept at its own revision, and accepts new puts (TestRestoreTombstone)", () => {
   const entry = startingAt(16, 0, TOMBSTONE);
   for (let revision = 15; revision <= 20; revision++) assert.equal(find(entry, revision), "none");
   assert.equal(entry.compact(SLOT, 16), true);
@@ -139,7 +140,7 @@ const G1 = "2.0 4.0 6.0 ";
 const G2 = "8.0 10.0 12.0 ";
 const G3 = "14.0 15.1 16.0";
 
-/** TestKeyIndexCompactAndKeep. */
+/** The cases of etcd's TestKeyIndexCompactAndKeep. */
 const COMPACTIONS: readonly CompactionCase[] = [
   { at: 1, left: G1 + G2 + G3, kept: "" },
   { at: 2, left: G1 + G2 + G3, kept: "2.0" },
@@ -179,7 +180,7 @@ test("compact() keeps the newest revision at or below the target, one target aft
   for (const compaction of COMPACTIONS) checkCompaction(entry, compaction);
 });
 
-test("compact() keeps the same when it jumps straight to the target", () => {
+test("compact() keeps the same revisions when it jumps straight to the target", () => {
   for (const compaction of COMPACTIONS) checkCompaction(entryOf(), compaction);
 });
 
@@ -190,7 +191,7 @@ test("compact() beyond the newest revision keeps the newest (TestKeyIndexCompact
   assert.equal(retained(entry), "2.0");
 });
 
-test("of several changes in one transaction the last counts", () => {
+test("the last of several changes to a key in one transaction wins", () => {
   const entry = startingAt(5, 0);
   entry.put(SLOT, 5, 1, 10);
   assert.equal(find(entry, 5), "5.1 created 5 version 2");
@@ -203,7 +204,7 @@ test("of several changes in one transaction the last counts", () => {
   assert.ok(entry.retains(SLOT, 5, 3));
 });
 
-test("of a deletion and a put in one transaction only the put is kept, whatever becomes of the key later", () => {
+test("after a deletion and a put in one transaction only the put counts as kept, whatever happens to the key later", () => {
   const entry = startingAt(2, 0);
   entry.tombstone(SLOT, 5, 0);
   entry.put(SLOT, 5, 1, 10);
@@ -219,7 +220,7 @@ test("of a deletion and a put in one transaction only the put is kept, whatever 
   }
 });
 
-test("a key that was put and deleted a hundred thousand times is found and compacted as quickly as another one", () => {
+test("a key that was put and deleted a hundred thousand times is found and compacted as quickly as any other", () => {
   const entry = startingAt(2, 0);
   for (let revision = 3; revision < 200_000; revision += 2) {
     entry.tombstone(SLOT, revision, 0);
@@ -232,11 +233,11 @@ test("a key that was put and deleted a hundred thousand times is found and compa
   assert.ok(entry.compact(SLOT, 100_000));
   for (let revision = 2; revision <= 100_000; revision++)
     assert.equal(entry.retains(SLOT, revision, 0), revision === 100_000);
-  // A look at every generation for each takes minutes.
+  // Scanning every generation for each lookup would take minutes.
   assert.ok(cpuMs() - startMs < 5000);
 });
 
-test("a key with millions of versions is found, hashed and compacted alike where its history is cut into chunks", () => {
+test("a key with millions of versions is found, hashed and compacted correctly across its history's chunk boundaries", () => {
   const entry = startingAt(2, 0);
   const part = 2 ** 20;
   for (let version = 2; version <= 2 * part + 10; version++) entry.put(SLOT, 2 * version, 0, 10);

@@ -117,14 +117,14 @@ test("HashKV at the newest revision equals etcd's (TestHashByRevValueLastRevisio
   ]);
 });
 
-test("a compaction that is accepted before the reader of a hash is pinned takes nothing away from the hash", async () => {
+test("a compaction that is accepted before a hash's reader is pinned does not change the hash", async () => {
   const hashes: KeyValueHash[] = [];
   for (const meanwhile of [false, true]) {
     const store = freshStore();
     for (let i = 1; i <= 40; i++) put(store, pickKey(i), String(i));
     compact(store, 10);
     const job = store.startHash(0);
-    // As long as it waits for a commit of the backend, time goes by.
+    // A compaction can arrive while the hash waits for the backend to commit.
     const compaction = meanwhile ? store.scheduleCompaction(30) : undefined;
     store.backend.endBatch();
     for (let i = 0; i < 10; i++) compactionStep(store, 100, compaction);
@@ -158,7 +158,7 @@ test("the hash of a compaction equals HashKV before it and after it, with deleti
   await round(rev, rev + REVISIONS);
 });
 
-test("a tombstone at the last compaction is in no hash: members of older etcd versions have deleted it", async () => {
+test("a tombstone at the last compaction is excluded from hashes, because older etcd releases delete it", async () => {
   const hashes = new Set<string>();
   for (const isDeleted of [false, true]) {
     const store = freshStore();
@@ -179,7 +179,7 @@ test("a tombstone at the last compaction is in no hash: members of older etcd ve
   assert.equal(hashes.size, 2);
 });
 
-test("the hash of a store without keys is that of a finished compaction, however far that has come", async () => {
+test("the hash of a store without keys equals that after a finished compaction, however far the compaction has got", async () => {
   const store = freshStore();
   for (let i = 0; i < 30; i++) put(store, pickKey(i), String(i));
   store.beginWrite();
@@ -212,7 +212,7 @@ test("the hash after a transaction that deletes all keys and puts one of them ag
   assert.equal((await hashAt(store, 4)).hash, 1931734449);
 });
 
-test("a hash finds the only live key behind any number of deleted ones, and is not called ambiguous", async () => {
+test("a hash finds the only live key after any number of deleted ones, and is not marked ambiguous", async () => {
   const store = freshStore();
   for (const key of "abcdefghz") put(store, key, "1");
   compact(store, store.revision);
@@ -224,7 +224,7 @@ test("a hash finds the only live key behind any number of deleted ones, and is n
   assert.deepEqual([hash, hash.isAmbiguous], [await finish(store, job), false]);
 });
 
-test("a revision without keys has two hashes, as in etcd, and only such hashes are called ambiguous", async () => {
+test("a revision without keys has two hashes, as in etcd, and only such hashes are marked ambiguous", async () => {
   const store = freshStore();
   const both = async (): Promise<KeyValueHash[]> => {
     const before = await hashAt(store, 0);
@@ -247,13 +247,13 @@ test("a revision without keys has two hashes, as in etcd, and only such hashes a
   ]);
 });
 
-test("the hash of a first compaction is not called ambiguous, though it keeps no key", () => {
+test("the hash of a first compaction is not marked ambiguous, even if it keeps no key", () => {
   const store = freshStore();
   compact(store, 1);
   assert.equal(store.hashes.get(1)!.isAmbiguous, false);
 });
 
-test("a compaction that keeps nothing at all hashes what the one before it kept too, as in etcd", () => {
+test("a compaction that keeps nothing also hashes what the previous compaction kept, as in etcd", () => {
   const old = freshStore();
   put(old, "a", "1");
   compact(old, 2);
@@ -263,14 +263,15 @@ test("a compaction that keeps nothing at all hashes what the one before it kept 
     stored.add(key);
     stored.add(value);
   });
-  // A change at the target would be kept, even a deletion. A store that is loaded may be ahead of its last change.
+  // A change at the target would be kept, even a deletion. So use a loaded store, whose revision may be past its last
+  // change.
   const parts = { backend: old.backend, leases: new NoLeases(), crc32c };
   const store = new Store(parts, { index: old.index, revision: 9, compactRevision: 2 });
   compact(store, 9);
   assert.equal(store.hashes.get(9)!.hash, stored.sum());
 });
 
-test("the hash at a negative revision is that of nothing, as in etcd", async () => {
+test("the hash at a negative revision equals that of an empty store, as in etcd", async () => {
   const store = freshStore();
   put(store, "a", "1");
   for (const revision of [-1, -2, -(2 ** 40)]) {
@@ -290,7 +291,7 @@ test("entries of any length are hashed whole", () => {
   assert.equal(hasher.sum(), plain);
 });
 
-test("the history keeps the ten newest revisions (TestHasherStoreFull)", () => {
+test("HashHistory keeps the hashes of the ten newest revisions (TestHasherStoreFull)", () => {
   const history = new HashHistory();
   for (let i = 0; i < 10; i++) history.add({ hash: i, compactRevision: 1, revision: 100 + i });
   history.add({ hash: 11, compactRevision: 1, revision: 99 });
@@ -301,7 +302,7 @@ test("the history keeps the ten newest revisions (TestHasherStoreFull)", () => {
   assert.equal(history.list().length, 10);
 });
 
-test("a compaction and a hash look up hardly a key that has not changed", async (t) => {
+test("a compaction and a hash rarely look up an unchanged key in the index", async (t) => {
   const store = freshStore();
   for (let i = 0; i < 1000; i++) put(store, `key${i}`, "1");
   compact(store, store.revision);
@@ -313,7 +314,7 @@ test("a compaction and a hash look up hardly a key that has not changed", async 
   assert.ok(mock.callCount() < 100, `${mock.callCount()} look-ups`);
 });
 
-test("a hash leaves out what a compaction has yet to delete, also if that ends before the hash is prepared", async () => {
+test("a hash excludes what a compaction has yet to delete, even if the compaction finishes before the hash is prepared", async () => {
   const store = freshStore();
   for (const key of "abab") put(store, key, "1");
   const compaction = store.scheduleCompaction(store.revision);

@@ -21,7 +21,7 @@ function entryOf(key: string, laterChanges: readonly ("put" | "tombstone")[]): K
   return entry;
 }
 
-test("a put is not the sole one of a key that has changed since, whatever its bytes and the size of the filter", () => {
+test("isSolePut() is false for a key that has changed since, for any key bytes and filter size", () => {
   const long = [255, 256, 257, 20_000].map((length) => "".padEnd(length, "abcdefg"));
   for (const size of [0, 1, 1000, 2 ** 31])
     for (const key of ["a", "\0", "\xff\x80", ...long])
@@ -32,12 +32,12 @@ test("a put is not the sole one of a key that has changed since, whatever its by
       }
 });
 
-test("entries that an index may have left out are no sole puts", () => {
+test("isSolePut() is false for entries that the index may have omitted", () => {
   const filter = new HistoryFilter(10);
   for (const key of [tombstoneKey(2, 0), revisionKey(0, 1)]) assert.equal(filter.isSolePut(key, parsed("a")), false);
 });
 
-test("few keys are mistaken for those that have changed, also if all begin or end alike", () => {
+test("the filter has few false positives, even if all keys share a prefix or suffix", () => {
   const count = 20_000;
   for (const pattern of ["/registry/pods/#", "/services/#/status", `${"x".repeat(300)}#`]) {
     const keys = Array.from({ length: count }, (_, i) => pattern.replace("#", String(i)));
@@ -48,7 +48,7 @@ test("few keys are mistaken for those that have changed, also if all begin or en
   }
 });
 
-test("a changed key is noted wherever its block's prefix ends", () => {
+test("a changed key is recorded wherever its block's prefix ends", () => {
   const index = new KeyIndex();
   const keys = Array.from({ length: 1000 }, (_, i) => `${"p".repeat(100)}${i}`.padEnd(200 + (i % 300), "abcdefg"));
   for (const [sub, key] of keys.entries()) index.createDeleted(key, 2, sub);

@@ -1,4 +1,7 @@
-/** The index against its twin on the heap (`test/support/heap-index`), through random writes, reads and compactions. */
+/**
+ * Compares the index with a heap-based reference (`test/support/heap-index`) through random writes, reads and
+ * compactions.
+ */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { SeededRandom } from "../../../test/sim/random.ts";
@@ -43,7 +46,7 @@ class Comparison {
     assert.deepEqual([this.#index.size, this.#index.liveKeys], [this.#twin.size, this.#twin.liveKeys]);
   }
 
-  /** A run of keys, scattered keys, or a few hot ones. */
+  /** Writes a run of adjacent keys, scattered keys, or a few hot keys. */
   #write(count: number): void {
     const random = this.#random;
     const first = random.integer(KEYS);
@@ -67,7 +70,7 @@ class Comparison {
     const bytes = this.#random.integer(5000);
     const entry = this.#held.get(key) ?? index.get(key);
     const twinEntry = twin.get(key);
-    // During a compaction, only one of them may know a deleted key.
+    // During a compaction, a deleted key may be in only one of the two indexes.
     if (isPut) {
       if (entry === undefined) index.create(key, { main, sub, created: main, version: 1 }, bytes);
       else index.put(entry, main, sub, bytes);
@@ -90,7 +93,7 @@ class Comparison {
     this.#sub = 0;
   }
 
-  /** The twin compacts at once, the index in slices with writes and reads between them. */
+  /** The reference compacts in one go. The index compacts in slices, with writes and reads between them. */
   #compact(): void {
     this.#compacted = this.#someRevision();
     const [noted, twinNoted] = [new Set<string>(), new Set<string>()];
@@ -153,14 +156,14 @@ class Comparison {
     return [random.chance(0.3) ? "" : bound(), random.chance(0.3) ? FROM_KEY : bound()];
   }
 
-  /** A finished one that is not compacted. */
+  /** Picks a committed revision that is not compacted. */
   #someRevision(): number {
     return this.#main - 1 - (this.#random.chance(0.4) ? 0 : this.#random.integer(this.#main - this.#compacted));
   }
 }
 
 for (const [shape, keyOf] of Object.entries(KEY_SHAPES)) {
-  test(`the index agrees with its twin on ${shape} keys, also as revisions outgrow 32 bits`, () => {
+  test(`the index agrees with its reference on ${shape} keys, also when revisions exceed 32 bits`, () => {
     const property = fc.property(fc.noShrink(fc.integer()), (seed) => {
       for (const firstRevision of [2, 2 ** 31 - 3000, 2 ** 52]) {
         const comparison = new Comparison(new SeededRandom(seed + (firstRevision % 97)), keyOf, firstRevision);

@@ -1,4 +1,6 @@
-/** The index against a naive twin: a sorted array of keys with the revisions at which each came and went. */
+/**
+ * Compares the index with a naive reference: a sorted array of keys, with the revisions of their puts and deletions.
+ */
 import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
@@ -7,7 +9,7 @@ import type { KeyEntry } from "./key-entry.ts";
 import { KeyIndex } from "./key-index.ts";
 import { CountCursor, FROM_KEY } from "./ordered-keys.ts";
 
-/** Naive: for each key the revisions of puts (true) and deletions (false). */
+/** The naive reference: for each key, the revisions of its puts (true) and deletions (false). */
 class Twin {
   readonly #histories: Map<string, { revision: number; put: boolean }[]> = new Map();
 
@@ -44,15 +46,15 @@ function countInSlices(index: KeyIndex, from: string, end: string, atRevision: n
   return cursor.count;
 }
 
-// Long runs make blocks split; few distinct keys make generations.
+// Long change lists make blocks split. Having few distinct keys makes keys get deleted and recreated.
 const changes = fc.array(fc.record({ key: fc.integer({ min: 0, max: 1500 }), put: fc.boolean() }), {
   minLength: 1,
   maxLength: 3000,
 });
-/** Whole blocks of deleted keys. */
+/** Deletes enough adjacent keys to empty whole blocks. */
 const neighboursGone = Array.from({ length: 500 }, (_, i) => ({ key: 1000 + i, put: false }));
 
-test("collect() and count() agree with a naive twin at every revision, whole and in slices", () => {
+test("collect() and count() agree with a naive reference at every revision, whole and in slices", () => {
   fc.assert(
     fc.property(changes, fc.integer({ min: 1, max: 700 }), fc.infiniteStream(fc.nat()), (ops, slice, random) => {
       const index = new KeyIndex();
@@ -89,7 +91,7 @@ test("collect() and count() agree with a naive twin at every revision, whole and
   );
 });
 
-test("a list in slices finds the keys of its revision in order, however many come between two slices", () => {
+test("a sliced scan finds the keys of its revision in order, however many keys are added between slices", () => {
   const batches = fc.array(fc.array(fc.nat(99_999), { maxLength: 300 }), { minLength: 1, maxLength: 30 });
   fc.assert(
     fc.property(batches, batches, fc.integer({ min: 1, max: 700 }), (before, meanwhile, slice) => {
@@ -116,7 +118,7 @@ test("a list in slices finds the keys of its revision in order, however many com
   );
 });
 
-test("the later pages of a list count without looking at each key again, whatever comes and goes meanwhile", () => {
+test("later pages of a list are counted without visiting each key again, despite concurrent puts and deletions", () => {
   const index = new KeyIndex();
   const keyOf = (i: number): string => String(i).padStart(5, "0");
   let revision = 1;
@@ -128,7 +130,7 @@ test("the later pages of a list count without looking at each key again, whateve
   assert.equal(index.countSome(new CountCursor("", FROM_KEY, listed), 2000), false);
   for (let first = 0; first < 20_000; first += 500) {
     assert.equal(index.count(keyOf(first), FROM_KEY, listed), 20_000 - first);
-    // Splits a block that was counted.
+    // Split a block whose count is cached.
     for (let i = 0; i < 20; i++) create(`${keyOf(19_999 - first)}/${i}`);
     const cursor = new CountCursor(keyOf(first), FROM_KEY, listed);
     assert.equal(index.countSome(cursor, 2000), true);
@@ -137,7 +139,7 @@ test("the later pages of a list count without looking at each key again, whateve
   assert.equal(index.count("", FROM_KEY, listed + 5), 19_995);
 });
 
-test("collect() stops at the limit and names where to go on", () => {
+test("collect() stops at the limit and returns the key to resume from", () => {
   const index = new KeyIndex();
   for (let i = 0; i < 1000; i++) {
     index.create(`k${String(i).padStart(4, "0")}`, { main: i + 2, sub: 0, created: i + 2, version: 1 }, 10);
@@ -152,14 +154,14 @@ test("collect() stops at the limit and names where to go on", () => {
   assert.equal(index.liveKeys, 1000);
 });
 
-test("collect() passes over blocks of deleted keys, unless it reads a revision at which they existed", () => {
+test("collect() skips blocks of deleted keys, unless it reads a revision at which they existed", () => {
   const index = new KeyIndex();
   const keys = Array.from({ length: 10_000 }, (_, i) => `k${String(i).padStart(4, "0")}`);
   for (const [i, key] of keys.entries()) index.create(key, { main: i + 2, sub: 0, created: i + 2, version: 1 }, 10);
   for (const [i, key] of keys.slice(0, 9990).entries()) index.tombstone(index.get(key)!, 10_002 + i, 0);
   const found: string[] = [];
   const sink = { add: (entry: KeyEntry): void => void found.push(entry.key) };
-  // 39 whole blocks, and those before the key in the last one.
+  // The scan skips 39 whole blocks, plus the deleted keys before the live one in the last block.
   assert.equal(index.collect("k0003", FROM_KEY, 20_000, 1, sink, 50), "k9991");
   assert.deepEqual(found, ["k9990"]);
   assert.equal(index.collect("k0003", FROM_KEY, 20_000, 1, sink, 20), keys[20 * 256]);
@@ -176,14 +178,14 @@ function inFullBlocks(blocks: number): { index: KeyIndex; keys: string[] } {
   return { index, keys };
 }
 
-test("a key behind the last one of a full block in the middle gets its place there", () => {
+test("a key that sorts after the last key of a full middle block is inserted there", () => {
   const { index, keys } = inFullBlocks(3);
   index.create("0255+", { main: 3, sub: 0, created: 3, version: 1 }, 10);
   assert.equal(index.check(), undefined);
   assert.deepEqual(keysOf(index, "", FROM_KEY, 3, 100), keys.toSpliced(256, 0, "0255+"));
 });
 
-test("a compaction that empties a block takes it away, and counts only what stays at or below its target", () => {
+test("a compaction removes a block that it empties, and counts only the revisions kept at or below its target", () => {
   const { index, keys } = inFullBlocks(3);
   for (const [i, key] of keys.splice(256, 257).entries()) index.tombstone(index.get(key)!, 3, i);
   index.create("later", { main: 5, sub: 0, created: 5, version: 1 }, 10);
@@ -193,7 +195,7 @@ test("a compaction that empties a block takes it away, and counts only what stay
   assert.deepEqual(keysOf(index, "", FROM_KEY, 4, 100), keys);
 });
 
-test("a range with an end looks at no block behind it, and counts the blocks within it as wholes", (t) => {
+test("a bounded range visits no block after its end, and counts its inner blocks without visiting their keys", (t) => {
   const { index } = inFullBlocks(20);
   const count = new CountCursor("", "4864", 2);
   assert.deepEqual([index.countSome(count, 10), count.count], [true, 4864]);

@@ -3,7 +3,7 @@ import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
 import { KeyMap, shardOf } from "./key-map.ts";
 
-test("a KeyMap holds what a Map holds", () => {
+test("a KeyMap has the same contents as a Map", () => {
   const changes = fc.array(fc.record({ key: fc.nat(230), value: fc.option(fc.nat()) }), {
     maxLength: 500,
     size: "medium",
@@ -25,7 +25,7 @@ test("a KeyMap holds what a Map holds", () => {
   );
 });
 
-test("keys are spread evenly over the maps, wherever they differ", () => {
+test("keys are spread evenly over the shards, wherever they differ", () => {
   const shapes = ["#", "/pods/web-#", "/services/#/status", `#${"\0".repeat(13)}`, `${"p".repeat(2000)}#/status`];
   for (const shape of shapes) {
     const sizes = new Map<number, number>();

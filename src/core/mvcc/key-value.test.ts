@@ -1,4 +1,4 @@
-/** The bytes of stored entries and of their keys against the generated codec and against naive forms. */
+/** Compares the encoding of stored entries and their keys with the generated codec and with naive implementations. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "../../../test/support/fast-check.ts";
@@ -43,7 +43,7 @@ test("encoded entries equal those of the generated codec, and are read back", ()
       assert.equal(reader.version, version);
       assert.equal(latin1(reader.value), latin1(value));
       assert.equal(reader.lease, lease);
-      // Cut anywhere it is either another entry or none, never a crash or a read beyond the end.
+      // A truncated entry parses as a different entry or fails to parse. It never crashes or reads past the end.
       for (const cut of [bytes.length - 1, bytes.length >> 1, 1]) {
         if (cut < 0) continue;
         if (reader.parse(bytes.subarray(0, cut))) assert.ok(reader.valueEnd <= cut && reader.keyEnd <= cut);
@@ -52,10 +52,9 @@ test("encoded entries equal those of the generated codec, and are read back", ()
   );
 });
 
-test("random bytes never make the reader crash or reach beyond them", () => {
+test("random bytes never make the reader crash or read past their end", () => {
   const reader = new KeyValueReader();
-  // Bytes that are all alike in chance hardly ever make an entry with a key or a value: these are tags, short lengths
-  // and long numbers.
+  // Uniformly random bytes rarely form an entry with a key or value, so prefer tags, short lengths and long varints.
   const likely = fc.oneof(fc.constantFrom(0x0a, 0x10, 0x18, 0x20, 0x2a, 0x30), fc.nat(3), fc.constantFrom(0x80, 0xff));
   const nearlyEntries = fc.array(likely, { maxLength: 6 }).map((bytes) => Uint8Array.from(bytes));
   let entries = 0;
@@ -71,7 +70,7 @@ test("random bytes never make the reader crash or reach beyond them", () => {
   assert.ok(entries > 0);
 });
 
-test("a stored tombstone has the key alone, and the event of a deletion its revision too", () => {
+test("a stored tombstone has only the key, and a delete event also has the revision", () => {
   for (const key of ["", "k", "x".repeat(300)]) {
     const event = encodeDeletion(key, 1_000_000);
     const stored = new Uint8Array(1 + tombstoneSize(key.length));
@@ -113,7 +112,7 @@ test("slices of a slab do not overlap", () => {
     assert.ok(slice.length === sizes[i] && slice.every((b) => b === (i & 0xff)));
 });
 
-test("fields that a later version may add to an entry are passed over", () => {
+test("unknown fields in an entry are skipped", () => {
   const reader = new KeyValueReader();
   const field = (wireType: number, ...bytes: number[]): number[] => [(7 << 3) | wireType, ...bytes];
   const filler = (length: number): Uint8Array => new Uint8Array(length).fill(0xff);
@@ -132,6 +131,6 @@ test("fields that a later version may add to an entry are passed over", () => {
   }
 });
 
-test("an entry that ends with the tag of an unknown field is damaged", () => {
+test("an entry that ends with the tag of an unknown field is corrupt", () => {
   assert.ok(!new KeyValueReader().parse(Uint8Array.of((7 << 3) | 2)));
 });

@@ -13,7 +13,7 @@ function oneKey(): BlockRevisions {
   return revisions;
 }
 
-test("only first changes of the last four million revisions up to the target have a fate", () => {
+test("only sub revision 0 of the last four million revisions up to the target is recorded", () => {
   for (const target of [5_000_000, 2 ** 40]) {
     const oldest = target - (4 << 20) + 1;
     const fates = new RevisionFates(target);
@@ -28,7 +28,7 @@ test("only first changes of the last four million revisions up to the target hav
   }
 });
 
-test("a noted fate is what the compacted index says about the revision", () => {
+test("a recorded fate matches what the compacted index says about the revision", () => {
   const change = fc.record({ isDeletion: fc.boolean(), isSameTransaction: fc.boolean() });
   const property = fc.property(fc.array(change, { maxLength: 20 }), fc.nat(22), (changes, target) => {
     const revisions = oneKey();
@@ -50,7 +50,7 @@ test("a noted fate is what the compacted index says about the revision", () => {
   fc.assert(property, { numRuns: 1000 });
 });
 
-test("of a long history only the newest revisions are noted", () => {
+test("only the newest revisions of a long history are recorded", () => {
   const revisions = oneKey();
   for (let main = 3; main <= 1000; main++) revisions.put(SLOT, main, 0, 10);
   const fates = new RevisionFates(1000);

@@ -1,4 +1,4 @@
-/** A store that is saved and loaded, or restored in bulk, equals the one that a full scan gives. */
+/** A store that is saved and loaded, or restored in sorted batches, must equal the one that a full scan builds. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import test from "node:test";
@@ -32,7 +32,7 @@ function emptyStore(revision = 1): LeasedStore {
   return { store: new Store(parts, { index: new KeyIndex(), revision, compactRevision: -1 }), lessor };
 }
 
-/** Transactions of puts and deletions. Key 1 gets a long history. */
+/** Applies random transactions of puts and deletions. Key 1 gets a long history. */
 function change({ store }: LeasedStore, keyOf: (i: number) => string, random: SeededRandom): void {
   for (let txn = 0; txn < 400; txn++) {
     store.beginWrite();
@@ -64,7 +64,7 @@ function reloaded({ store, lessor }: LeasedStore, chunkBytes = 1000, watched = W
 }
 
 for (const [seed, [shape, keyOf]] of Object.entries(KEY_SHAPES).entries())
-  test(`${shape} keys: a loaded store and one built in bulk equal a full scan, and go on like it`, () => {
+  test(`${shape} keys: a loaded store and one built in batches equal a full scan, also after further writes`, () => {
     const random = new SeededRandom(seed);
     // Revisions cross 2^31 or 2^32.
     let leased = emptyStore([1, 2 ** 31 - 500, 2 ** 32 - 500, 2 ** 52][seed % 4]);
@@ -77,7 +77,7 @@ for (const [seed, [shape, keyOf]] of Object.entries(KEY_SHAPES).entries())
     }
   });
 
-test("an empty store is saved, also after a compaction has taken its last key", () => {
+test("an empty store can be saved, also after a compaction has removed its last key", () => {
   const leased = reloaded(emptyStore());
   assertEqualsFullScan(leased);
   putKey(leased.store, "a", "1");
@@ -87,7 +87,7 @@ test("an empty store is saved, also after a compaction has taken its last key", 
   assertEqualsFullScan(reloaded(leased));
 });
 
-test("deep roots and untracked resources are loaded, and keep their counts right", () => {
+test("nested Kubernetes prefixes and untracked resources are loaded, and their counts stay correct", () => {
   const leased = emptyStore();
   putKey(leased.store, DEEP_LANDMARK, "");
   putKey(leased.store, "/registry/prod/events/a/b", "1");
@@ -117,11 +117,11 @@ test("a store is not saved while it differs from what a restore would build", ()
   refuses(/2 revisions, and the database 3/, ({ index }) => index.compactSome("", 3, 100, { kept: 0 }));
 });
 
-test("a saved store is not loaded for a prefix quota that it has not counted", () => {
+test("a saved store is not loaded if it has no counts for a configured prefix quota", () => {
   assert.throws(() => reloaded(emptyStore(), 1000, ["/other/"]), /--prefix-quota names another prefix/);
 });
 
-test("the records change only with FORMAT in server/member/saved-index/index-file.ts", () => {
+test("the record format changes only together with FORMAT in index-file.ts", () => {
   const { store, lessor } = emptyStore();
   const paths = ["pods/a/b", "example.com/widgets/a/b", "services/specs/a/b", "namespaces/kube-system"];
   for (const root of ["/registry/", "/tenant/registry/", "/a/b/c/", "", "/"])

@@ -1,5 +1,6 @@
 /**
- * Deletions that take several turns: reads in between see nothing of them, and what they leave is what one turn leaves.
+ * Deletions that take several steps. Reads between the steps must not see them, and the result must equal that of a
+ * deletion in one step.
  */
 
 import assert from "node:assert/strict";
@@ -35,7 +36,7 @@ function newSide(): Side {
   return { backend, leases, store: new Store({ backend, leases, crc32c }) };
 }
 
-/** All that the backend holds. */
+/** All entries in the backend. */
 function stored({ backend }: Side): string[] {
   const entries: string[] = [];
   backend.scan(Bucket.Key, EMPTY_BYTES, undefined, (key, value) => {
@@ -60,7 +61,7 @@ function fieldsOf({ key, isDelete, isCreate, modRevision, subRevision, kv }: Wat
   return { key, isDelete, isCreate, modRevision, subRevision, kv };
 }
 
-test("between the steps of a long deletion nothing of it is seen, and it ends as a deletion in one turn does", (t) => {
+test("a large deletion is invisible between its steps, and has the same result as a deletion in one step", (t) => {
   const seed = freshSeed();
   t.diagnostic(`SEED=${seed}`);
   const random = new Prng(seed);
@@ -90,7 +91,7 @@ test("between the steps of a long deletion nothing of it is seen, and it ends as
     const atBackend = stored(side);
     const leased = new Set(side.leases.keys.get(7n));
 
-    // A revocation takes the keys of the lease, in whatever order it got them.
+    // A revocation deletes the lease's keys, in whatever order they were attached.
     const isRevocation = random.integer(3) === 0;
     const perSlice = 1 + random.integer(100);
     const doomed = isRevocation
@@ -107,7 +108,7 @@ test("between the steps of a long deletion nothing of it is seen, and it ends as
       assert.deepEqual(stored(side), atBackend, "the backend knows nothing of half a deletion");
       assert.deepEqual(side.leases.keys.get(7n), leased);
     }
-    // The lessor forgets the lease first.
+    // The lessor removes the lease before the write finishes.
     if (isRevocation) for (const { leases } of [twin, side]) leases.keys.delete(7n);
     const events = itemsOf(write.finish()).map(fieldsOf);
     side.backend.endBatch();
@@ -129,7 +130,7 @@ test("between the steps of a long deletion nothing of it is seen, and it ends as
   }
 });
 
-test("keys that were deleted before take few steps", () => {
+test("keys that are already deleted take few steps", () => {
   const { store } = newSide();
   const keys = Array.from({ length: 2000 }, (_, i) => `k${1000 + i}`);
   store.beginWrite();
@@ -144,7 +145,7 @@ test("keys that were deleted before take few steps", () => {
   assert.ok(steps <= 7, `${steps} steps`);
 });
 
-test("a compaction goes on beside a long deletion", () => {
+test("a compaction continues during a large deletion", () => {
   const side = newSide();
   const { store, backend } = side;
   for (const value of ["1", "2"]) {
@@ -171,7 +172,7 @@ test("a compaction goes on beside a long deletion", () => {
   assert.equal(store.index.check(), undefined);
 });
 
-test("no turn of a revocation works on more keys than it may, and the last one on none", () => {
+test("no step of a revocation exceeds its key budget, and the last step processes no keys", () => {
   let work = 0;
   class CountedBackend extends MemoryBackend {
     override put(...entry: Parameters<MemoryBackend["put"]>): void {
@@ -199,7 +200,7 @@ test("no turn of a revocation works on more keys than it may, and the last one o
   assert.equal(work, 0);
 });
 
-test("a staged write gives its keys their leases at its end, but none to a key that it has deleted again", () => {
+test("a staged write attaches its keys to their leases when it finishes, except keys that it deleted again", () => {
   const { store, leases } = newSide();
   store.beginWrite();
   store.put("old", utf8("old"), EMPTY_BYTES, 7n);

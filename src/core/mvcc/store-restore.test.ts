@@ -1,6 +1,6 @@
 /**
- * What a restore makes of more keys than a block or a slice holds. `store.test.ts` has restarts of small stores, and
- * damage.
+ * Restores of more keys than fit in one block or slice. `store.test.ts` covers restarts of small stores, and
+ * corruption.
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -18,7 +18,7 @@ import { StoredEntry } from "./stored-entry.ts";
 
 const DELETED = -1n;
 const KEYS = 5000;
-/** The leases of a key's revisions. */
+/** Each row lists the lease of each revision of one key. */
 const HISTORIES = [
   [0n],
   [1n],
@@ -33,7 +33,7 @@ const HISTORIES = [
   [1n, DELETED, 0n],
 ];
 
-test("a restored index counts at every revision and takes new keys; a key has the lease of its last revision", (t) => {
+test("a restored index counts correctly at every revision and accepts new keys, and a key has its last revision's lease", (t) => {
   const leases = new MapLeases();
   const attach = t.mock.method(leases, "attach", (_lease: bigint, _key: string) => true);
   const restore = new StoreRestore({ backend: new MemoryBackend(), leases, crc32c });
@@ -69,7 +69,7 @@ test("a restored index counts at every revision and takes new keys; a key has th
   assert.deepEqual([index.check(), index.size, index.liveKeys], [undefined, KEYS + 4, twin.size + 4]);
 });
 
-test("each revision has the lease that it was added with", () => {
+test("RevisionLeases returns the lease that each revision was added with", () => {
   const anyLease = fc.oneof(fc.constantFrom(0n, -1n, 2n ** 31n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
   fc.assert(
     fc.property(fc.array(anyLease, { maxLength: 100 }), fc.constantFrom(2, 2 ** 31 - 5), (added, first) => {

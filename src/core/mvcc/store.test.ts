@@ -1,4 +1,4 @@
-/** The store: transactions, leases, compaction beside writes, and restarts at every moment of a compaction. */
+/** Tests the store: transactions, leases, compaction during writes, and restarts at every step of a compaction. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { compactionStep } from "../../../test/support/compaction-steps.ts";
@@ -39,7 +39,7 @@ class Fixture {
     return events;
   }
 
-  /** Compacts to the end; returns how often it paused. */
+  /** Runs a compaction to completion, and returns how often it paused. */
   compact(revision: number, batchLimit = 1000): number {
     const job = this.store.scheduleCompaction(revision);
     this.backend.endBatch();
@@ -51,7 +51,7 @@ class Fixture {
     }
   }
 
-  /** What a restart makes of what the last commit wrote. */
+  /** Simulates a crash, and restores the store from the last commit. */
   restart(): RestoredStore {
     this.backend = this.backend.crash();
     const restore = new StoreRestore({ backend: this.backend, leases: this.leases, crc32c });
@@ -88,7 +88,7 @@ const del =
 
 const isKind = (kind: string) => (error: unknown) => error instanceof EtcdError && error.kind === kind;
 
-test("an empty store is at revision 1, each transaction that changes something takes the next", () => {
+test("an empty store is at revision 1, and each transaction that changes something gets the next revision", () => {
   const f = new Fixture();
   assert.equal(f.store.revision, 1);
   assert.equal(f.write(put("a", "1")).length, 1);
@@ -116,7 +116,7 @@ test("a transaction sees its own writes, under the revision it will get", () => 
   assert.equal(f.store.revision, 3);
 });
 
-test("events carry the stored bytes, deletions {key, mod_revision}", () => {
+test("put events carry the stored bytes, and delete events carry {key, mod_revision}", () => {
   const f = new Fixture();
   const [created] = f.write(put("k", "v"));
   assert.deepEqual(
@@ -142,7 +142,7 @@ test("events carry the stored bytes, deletions {key, mod_revision}", () => {
   assert.equal(f.store.valueAt("k", 1), undefined);
 });
 
-test("a scan of events stops after its number of changes, and after one when it is late, also within a revision", () => {
+test("an event scan stops at its change limit, or after one change if its time is up, even within a revision", () => {
   const f = new Fixture();
   f.write(put("a", "1"), put("b", "1"), put("c", "1"), put("d", "1"));
   const position = { revision: 2, subRevision: 0 };
@@ -161,7 +161,7 @@ test("a scan of events stops after its number of changes, and after one when it 
   assert.deepEqual(position, { revision: 3, subRevision: 0 });
 });
 
-test("a key follows the lease of its last put, and leaves it when it is deleted", () => {
+test("a key is attached to the lease of its last put, and detached when it is deleted", () => {
   const f = new Fixture();
   for (const lease of [1n, 2n]) f.leases.keys.set(lease, new Set());
   const keys = (lease: bigint): string[] => [...f.leases.keys.get(lease)!];
@@ -176,7 +176,7 @@ test("a key follows the lease of its last put, and leaves it when it is deleted"
   assert.throws(() => f.write(put("c", "", 3n)), /lease of a put exists/);
 });
 
-test("deleteKeys() deletes in key order in one revision, and nothing makes no revision", () => {
+test("deleteKeys() deletes in key order in one revision, and creates no revision if it deletes nothing", () => {
   const f = new Fixture();
   f.write(put("b", ""), put("a", ""), put("c", ""));
   const events = f.store.deleteKeys(new Set(["c", "gone", "a", "b"]));
@@ -194,13 +194,13 @@ test("deleteKeys() deletes in key order in one revision, and nothing makes no re
 
 test("compaction leaves the latest versions and the tombstone at its revision; that revision stays readable", () => {
   const f = new Fixture();
-  f.write(put("a", "1")); // 2
-  f.write(put("a", "2")); // 3
-  f.write(put("b", "1")); // 4
-  f.write(del("b")); // 5
-  f.write(put("c", "1")); // 6
-  f.write(del("c")); // 7
-  f.write(put("a", "3")); // 8
+  f.write(put("a", "1")); // revision 2
+  f.write(put("a", "2")); // revision 3
+  f.write(put("b", "1")); // revision 4
+  f.write(del("b")); // revision 5
+  f.write(put("c", "1")); // revision 6
+  f.write(del("c")); // revision 7
+  f.write(put("a", "3")); // revision 8
   f.compact(7);
   assert.deepEqual(f.stored(), ["3.0", "7.0t", "8.0"]);
   assert.equal(f.value("a", f.store.resolveRevision(7)), "2");
@@ -213,7 +213,7 @@ test("compaction leaves the latest versions and the tombstone at its revision; t
   assert.equal(f.store.index.size, 1);
 });
 
-test("compaction looks at no more than its batch limit at a time", () => {
+test("a compaction scans no more than its batch limit at a time", () => {
   const f = new Fixture();
   for (let i = 0; i < 95; i++) f.write(put(`k${i % 10}`, `${i}`));
   assert.equal(f.compact(90, 10), 8);
@@ -242,7 +242,7 @@ test("puts between the steps of a compaction are untouched by it", () => {
   for (let k = 0; k < 30; k++) assert.ok(f.store.index.get(`k${k}`)!.find(target, found));
 });
 
-test("compactions run one after another; a held revision lets none above it begin", () => {
+test("compactions run one after another, and a held revision blocks those above it", () => {
   const f = new Fixture();
   for (let i = 0; i < 20; i++) f.write(put("k", `${i}`));
   f.store.hold(5);
@@ -261,21 +261,22 @@ test("compactions run one after another; a held revision lets none above it begi
   while (compactionStep(f.store, 100, second) !== CompactionStep.Done) assert.equal(f.store.compaction, second);
   assert.equal(f.store.compaction, undefined);
   assert.equal(f.stored()[0], "10.0");
-  // The second began before the first had finished: its hash does not cover all revisions since, so it is not kept.
+  // The second compaction was scheduled before the first finished. Its hash does not cover all revisions since, so it
+  // is not stored.
   assert.deepEqual(
     f.store.hashes.list().map(({ revision }) => revision),
     [5],
   );
 });
 
-test("a compaction waits for the one before it, though no revision is held", () => {
+test("a compaction waits for the previous one even if no revision is held", () => {
   const f = new Fixture();
   for (let i = 0; i < 3; i++) f.write(put("k", `${i}`));
   const jobs = [f.store.scheduleCompaction(2), f.store.scheduleCompaction(3)];
   assert.equal(jobs[1]!.step(), CompactionStep.Waiting);
 });
 
-test("valueAt() reads from the revision of a compaction on, also while older values are still stored", () => {
+test("valueAt() reads nothing below the compacted revision, even while older values are still stored", () => {
   const f = new Fixture();
   for (let i = 0; i < 3; i++) f.write(put("k", `${i}`));
   f.store.scheduleCompaction(3);
@@ -283,11 +284,11 @@ test("valueAt() reads from the revision of a compaction on, also while older val
   assert.deepEqual(f.store.valueAt("k", 3), f.store.get("k", 3));
 });
 
-test("compactions that wait are done as one, and leave what each after the other would", () => {
+test("waiting compactions are merged into one, with the same result as running each in turn", () => {
   const [queued, each] = [new Fixture(), new Fixture()];
   for (const f of [queued, each])
     for (let i = 0; i < 60; i++) f.write(i % 9 === 8 ? del(`k${i % 7}`) : put(`k${i % 7}`, `${i}`));
-  // 37 and 46 are deletions.
+  // Revisions 37 and 46 are deletions.
   const revisions = [10, 20, 37, 40, 46];
   const jobs = revisions.map((revision) => queued.store.scheduleCompaction(revision));
   queued.backend.endBatch();
@@ -303,7 +304,7 @@ test("compactions that wait are done as one, and leave what each after the other
   assert.deepEqual(queued.store.hashes.list(), each.store.hashes.list().slice(0, 1));
 });
 
-test("a restart finds the same store, at every step of an interrupted compaction, and finishes it", async () => {
+test("a restart at any step of a compaction restores the same store and finishes the compaction", async () => {
   for (let interruptAt = 0; interruptAt < 30; interruptAt++) {
     const f = new Fixture();
     f.leases.keys.set(7n, new Set());
@@ -311,7 +312,7 @@ test("a restart finds the same store, at every step of an interrupted compaction
       if (i % 9 === 8) f.write(del(`k${i % 7}`));
       else f.write(put(`k${i % 7}`, `${i}`, i % 4 === 0 ? 7n : 0n));
     }
-    const target = 37; // A deletion: its tombstone stays.
+    const target = 37; // This revision is a deletion, whose tombstone stays.
     const job = f.store.scheduleCompaction(target);
     f.backend.endBatch();
     for (let step = 0; step < interruptAt; step++) compactionStep(f.store, 3, job);
@@ -351,7 +352,7 @@ test("a restart finds the same store, at every step of an interrupted compaction
   }
 });
 
-test("a restart never goes back behind a compaction, even when nothing is left of it (etcd issue 17780)", async () => {
+test("a restart never lowers the revision below a compaction, even if the compaction left no entry (etcd issue 17780)", async () => {
   const f = new Fixture();
   f.write(put("a", "1"));
   f.write(del("a"));
@@ -359,7 +360,7 @@ test("a restart never goes back behind a compaction, even when nothing is left o
   f.write(del("b"));
   f.compact(5);
   assert.deepEqual(f.stored(), ["5.0t"]);
-  // A file that an older etcd compacted: the tombstone is gone, and the end of the compaction was not recorded.
+  // Simulate a database that an older etcd compacted: the tombstone is gone, and the finished marker was not written.
   f.backend.delete(Bucket.Key, tombstoneKey(5, 0));
   writeScheduledCompact(f.backend, 6);
   f.backend.endBatch();
@@ -384,7 +385,7 @@ test("a restart reports keys whose lease is gone and keeps them", async () => {
   assert.equal(f.value("a"), "1");
 });
 
-test("a restart does not attach a deleted key to the lease that it had: that would end the key's next life", async () => {
+test("a restart does not attach a deleted key to its old lease, which would later delete the recreated key", async () => {
   const f = new Fixture();
   f.leases.keys.set(7n, new Set());
   f.write(put("a", "1", 7n));
@@ -394,7 +395,7 @@ test("a restart does not attach a deleted key to the lease that it had: that wou
   assert.deepEqual([f.leases.leaseOf("a"), f.leases.keys.get(7n)?.size], [0n, 0]);
 });
 
-test("restore refuses damaged entries and takes odd ones that etcd takes", () => {
+test("a restore rejects corrupt entries, and accepts unusual ones that etcd accepts", () => {
   const parts = { backend: new MemoryBackend(), leases: new MapLeases(), crc32c };
   const kv = KeyValue.encode({ key: utf8("k"), createRevision: 2, modRevision: 2, version: 1 });
   const add = (key: Uint8Array, value: Uint8Array): boolean => new StoreRestore(parts).add(StoredEntry.of(key, value));
@@ -405,7 +406,7 @@ test("restore refuses damaged entries and takes odd ones that etcd takes", () =>
   assert.ok(!add(revisionKey(2, 0), kv.subarray(0, 2)));
   assert.ok(!add(revisionKey(2, 0), new Uint8Array([0x08, 0x80])));
   assert.ok(!add(revisionKey(2, 0), new Uint8Array([0x07])));
-  // An empty entry, as `etcdutl snapshot restore --bump-revision` leaves one: a key without a name.
+  // `etcdutl snapshot restore --bump-revision` leaves such an empty entry, whose key is the empty string.
   const restore = new StoreRestore(parts);
   assert.ok(restore.add(StoredEntry.of(revisionKey(2, 0), kv)));
   assert.ok(!restore.add(StoredEntry.of(revisionKey(2, 0), kv)));
@@ -418,9 +419,9 @@ test("restore refuses damaged entries and takes odd ones that etcd takes", () =>
   assert.equal(store.index.check(), undefined);
 });
 
-// Those of a connection with 15,000 transactions of large ranges end in one turn. A search in a list for each would not
-// end in time.
-test("two million holds of a revision end with the last release", () => {
+// A connection with 15,000 transactions of large ranges releases all its holds in one event-loop iteration. A linear
+// search per release would take too long.
+test("a revision with two million holds stays held until the last release", () => {
   const f = new Fixture();
   const holds = 2_000_000;
   for (let i = 0; i < holds; i++) f.store.hold(1);

@@ -13,7 +13,7 @@ function read(entry: StoredEntry): unknown[] | undefined {
   return [main, sub, isTombstoneKey(entry.keyMemory, entry.keyStart, entry.keyEnd), kv.key, kv.version, kv.lease];
 }
 
-test("an entry in a leaf is read as it is alone, also where its neighbour would complete it", () => {
+test("an entry parses the same inside a leaf page as on its own, even if the next bytes would complete it", () => {
   const value = encodeKeyValue(undefined, utf8("key"), 300, 70_000, 200, utf8("value"), -5n);
   const entry = new StoredEntry();
   for (const keyBytes of [16, 17, 18]) {

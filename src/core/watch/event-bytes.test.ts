@@ -6,7 +6,7 @@ import { WatchResponse } from "../../proto/generated/rpc.ts";
 import { EventBytes } from "./event-bytes.ts";
 
 for (const length of [10, 9000])
-  test(`the bytes of an event are those of its message, with values of ${length} bytes`, () => {
+  test(`an encoded event equals the generated codec's message, with values of ${length} bytes`, () => {
     const history = new EventHistory();
     const [first] = history.write([{ key: "k", value: "a".repeat(length) }]);
     const [second] = history.write([{ key: "k", value: "b".repeat(length) }]);

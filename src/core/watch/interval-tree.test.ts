@@ -7,7 +7,7 @@ import { IntervalTree } from "./interval-tree.ts";
 const point = fc.string({ unit: fc.constantFrom("a", "b", "c", "\xff", "\x00"), maxLength: 3 });
 const end = fc.oneof({ weight: 6, arbitrary: point }, { weight: 1, arbitrary: fc.constant(END_OF_KEYS) });
 
-test("IntervalTree answers as a list of intervals does, through inserts and removals", () => {
+test("IntervalTree agrees with a list of intervals, through inserts and removals", () => {
   fc.assert(
     fc.property(
       fc.array(fc.record({ start: point, end, remove: fc.boolean(), at: point }), { maxLength: 120 }),
@@ -37,11 +37,11 @@ test("IntervalTree answers as a list of intervals does, through inserts and remo
   );
 });
 
-test("IntervalTree.stab() visits few nodes among ten thousand intervals that do not hold the point", () => {
+test("IntervalTree.stab() visits few nodes among ten thousand intervals that do not contain the point", () => {
   const tree = new IntervalTree<number>();
   const name = (i: number): string => `k${String(i).padStart(6, "0")}`;
   let compared = 0;
-  // An end that counts how often it is compared stands for a node that was visited.
+  // Count the comparisons with interval ends, as a measure of the nodes visited.
   for (let i = 0; i < 10_000; i++) tree.insert(name(i), name(i + 1), i);
   const probe = {
     [Symbol.toPrimitive]: (): string => {
@@ -55,7 +55,7 @@ test("IntervalTree.stab() visits few nodes among ten thousand intervals that do 
   assert.ok(compared < 400, `${compared} comparisons`);
 });
 
-test("IntervalTree.covers() is not led astray by a long interval that has left, however the tree was turned", () => {
+test("IntervalTree.covers() is not misled by a removed long interval, however the tree was rotated", () => {
   for (let secret = 1; secret < 400; secret += 2) {
     const tree = new IntervalTree<string>(secret * 7919);
     for (const [start, end] of ["xy", "pq", "fg", "az", "de", "bc"]) tree.insert(start!, end!, "");
@@ -70,7 +70,7 @@ test("IntervalTree.covers() is not led astray by a long interval that has left, 
   }
 });
 
-test("IntervalTree stays flat when intervals come in falling order, and a search leaves out what ends at its point", () => {
+test("IntervalTree stays balanced for descending inserts, and a search excludes intervals that end at its point", () => {
   const tree = new IntervalTree<number>();
   const name = (i: number): string => String(i).padStart(4, "0");
   for (let i = 2000; i > 0; i--) tree.insert(name(i), name(2001), i);
@@ -89,9 +89,10 @@ test("IntervalTree stays flat when intervals come in falling order, and a search
   assert.equal(comparisons(2001), 1);
 });
 
-test("IntervalTree with a secret stays flat in an order that was chosen against the priorities of another one", () => {
+test("IntervalTree with a secret stays balanced for an insertion order crafted against the default priorities", () => {
   const COUNT = 20_000;
-  // The priorities that a tree without a secret gives: each interval is to stand where its own one ranks.
+  // Reproduce the priorities of a tree without a secret, and order the intervals by them, which would degrade that tree
+  // to a list.
   const order: { at: number; priority: number }[] = [];
   for (let at = 0, x = 0x2545f491; at < COUNT; at++) {
     x ^= x << 13;

@@ -1,4 +1,4 @@
-/** A revision whose events do not fit into memory, for one watcher or for all together. */
+/** Revisions whose events do not fit into memory, for one watcher or for all watchers together. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHistory } from "../../../test/support/event-history.ts";
@@ -11,10 +11,10 @@ import { watchSpec } from "./watcher.ts";
 
 const KEYS = Array.from({ length: 400 }, (_, i) => `k${1000 + i}`);
 const STEP = 10;
-/** Of an event with its previous value, at most. */
+/** Upper bound on the size of an event with its previous value. */
 const EVENT_BYTES = 240;
 
-/** Watches ranges of {@link KEYS} on a stream each, deletes all keys at revision 3, and puts them again at 4. */
+/** Watches ranges of {@link KEYS}, each on its own stream. Deletes all keys at revision 3, and puts them again at 4. */
 function watchDeletion(bytesMax: number, ranges: readonly { from: number; to: number; prevKv: boolean }[]) {
   const history = new EventHistory();
   history.write(KEYS.map((key) => ({ key, value: "v".repeat(200) })));
@@ -62,7 +62,7 @@ function checkTold({ keys, told, reason }: ReturnType<typeof watchDeletion>["wat
   for (const message of told) assert.equal(message.length % keys.length, 0, "a revision is not cut in two");
 }
 
-test("a watcher whose events exceed the memory is cancelled, and one without previous values goes on", () => {
+test("a watcher whose events exceed the memory limit is cancelled, while one without previous values continues", () => {
   const all = { from: 0, to: KEYS.length };
   const { watches } = watchDeletion(30_000, [
     { ...all, prevKv: true },
@@ -73,13 +73,13 @@ test("a watcher whose events exceed the memory is cancelled, and one without pre
   checkTold(watches[1]!);
 });
 
-test("events that watchers share count once", () => {
+test("events that watchers share count once towards the memory limit", () => {
   const { watches, slowWatchers } = watchDeletion(100_000, Array(20).fill({ from: 0, to: KEYS.length, prevKv: true }));
   assert.equal(slowWatchers, 0);
   for (const watch of watches) checkTold(watch);
 });
 
-test("watchers whose events fit only one by one all get them, within the memory", () => {
+test("watchers whose events fit only one watcher at a time all get them, within the memory limit", () => {
   const ranges = [0, 100, 200, 300].map((from) => ({ from, to: from + 100, prevKv: true }));
   const { watches, slowWatchers, largestHeld } = watchDeletion(30_000, ranges);
   assert.equal(slowWatchers, 4);
@@ -87,7 +87,7 @@ test("watchers whose events fit only one by one all get them, within the memory"
   for (const watch of watches) checkTold(watch);
 });
 
-test("whatever is watched, a watcher gets every event or is cancelled for its own", () => {
+test("for any set of ranges, a watcher gets every event unless its own events exceed the limit", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const prng = new Prng(seed);
     const bytesMax = 15_000 + prng.integer(50_000);

@@ -1,4 +1,4 @@
-/** The changes of a long write, which the hub is given step by step before anybody may hear of them. */
+/** The changes of a large write, which the hub encodes step by step before any watcher may be notified. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHistory } from "../../../test/support/event-history.ts";
@@ -19,7 +19,7 @@ class CountedHistory extends EventHistory {
   }
 }
 
-test("changes that were prepared are told of in blocks, to fragments too, and who came meanwhile reads them later", () => {
+test("prepared changes are delivered in blocks, also when fragmented, and watchers created meanwhile read them later", () => {
   const history = new CountedHistory();
   const keys = Array.from({ length: 100 }, (_, i) => `k${String(i).padStart(2, "0")}`);
   history.write(keys.map((key) => ({ key, value: "old" })));
@@ -66,7 +66,7 @@ test("changes that were prepared are told of in blocks, to fragments too, and wh
   assert.ok(messages.get(inParts.id)! > 1);
 });
 
-test("a watcher that comes while changes are prepared gets its own, in whatever order their keys are", () => {
+test("a watcher created while changes are being prepared gets its events, in any key order", () => {
   for (const key of "azn") {
     const history = new EventHistory();
     const hub = new WatchHub(history);
@@ -81,7 +81,7 @@ test("a watcher that comes while changes are prepared gets its own, in whatever 
   }
 });
 
-test("a watcher that comes while changes are prepared has to catch up only if its keys lie among theirs", () => {
+test("a watcher created while changes are being prepared has to catch up only if its range overlaps their keys", () => {
   for (const [key, end, slow] of [
     ["c", undefined, 1],
     ["x", undefined, 1],
@@ -101,7 +101,7 @@ test("a watcher that comes while changes are prepared has to catch up only if it
   }
 });
 
-test("prepared changes carry their previous values to those who asked for them, and to nobody else", () => {
+test("prepared changes carry previous values only to watchers that asked for them", () => {
   const history = new EventHistory();
   history.write([{ key: "k", value: "old" }]);
   const hub = new WatchHub(history);
@@ -115,7 +115,7 @@ test("prepared changes carry their previous values to those who asked for them, 
   assert.deepEqual([next(), next()], [["id=0 header=3, DELETE k@3 (was old@2)"], ["id=1 header=3, DELETE k@3"]]);
 });
 
-test("for a stream that is full no old values are gathered while keys are deleted, nor all at once when it has room again", () => {
+test("previous values for a full stream are not read during the deletion, nor all at once when the stream drains", () => {
   const history = new CountedHistory();
   const keys = Array.from({ length: 100 }, (_, i) => `k${String(i).padStart(2, "0")}`);
   history.write(keys.map((key) => ({ key, value: "old" })));

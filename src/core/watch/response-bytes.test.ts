@@ -1,4 +1,7 @@
-/** Where responses are cut, and what their recipients share. That the bytes are messages: watch-hub.test.ts. */
+/**
+ * Tests where responses are fragmented, and what their recipients share. `watch-hub.test.ts` checks that the bytes
+ * decode.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHistory } from "../../../test/support/event-history.ts";
@@ -9,7 +12,7 @@ import { WatchHub } from "./watch-hub.ts";
 import type { WatchResponse } from "./watch-response.ts";
 import { watchSpec } from "./watcher.ts";
 
-/** One revision with a put of each key, as the first of some like watchers gets it. */
+/** Puts each key in one revision, and returns the response for the first of several identical watchers. */
 function responseTo(keys: string, { watchers = 1, value = "v" } = {}): WatchResponse {
   const history = new EventHistory();
   const hub = new WatchHub(history);
@@ -20,7 +23,7 @@ function responseTo(keys: string, { watchers = 1, value = "v" } = {}): WatchResp
   return hub.take(stream)!;
 }
 
-test("a response is cut from exactly the bound on, into fragments that stay below it, and a single event never", () => {
+test("a response is split from exactly the size limit on, into fragments below the limit, and a single event is never split", () => {
   const response = responseTo("abc");
   const bytes = responseSize(response, EMPTY_BYTES);
   const eventsBy = (bytesMax: number): number[] =>
@@ -37,7 +40,7 @@ test("a response is cut from exactly the bound on, into fragments that stay belo
   assert.equal(needsFragments(responseTo("a"), bytes, 1), false);
 });
 
-test("the events for several watchers are put together once, whole also where a long value is a part of its own", () => {
+test("the events for several watchers are concatenated once, including a large value that is a separate buffer", () => {
   for (const watchers of [1, 2]) {
     const response = responseTo("a", { watchers, value: "v".repeat(20_000) });
     assert.ok(response.events[0]!.parts.length > 1);

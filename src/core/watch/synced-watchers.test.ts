@@ -1,4 +1,4 @@
-/** What one write may cost in a turn when many ranges around its keys are watched. */
+/** Limits on the work of one write per event-loop iteration, when many watched ranges contain its keys. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHistory } from "../../../test/support/event-history.ts";
@@ -22,7 +22,7 @@ class World {
     return this.hub.openStream({ streamReady() {}, catchUpReady() {} });
   }
 
-  /** Each of another range, all around the keys that are written. */
+  /** Creates watchers with distinct ranges that all contain the written keys. */
   watchRanges(count: number, spec: Partial<WatchSpec> = {}): void {
     for (let i = 0; i < count; i++) this.hub.create(this.stream, watchSpec({ key: "d", end: `e${i}`, ...spec }));
     this.taken();
@@ -36,7 +36,7 @@ class World {
     this.hub.notify(this.write(keys), this.history.revision);
   }
 
-  /** The number of events in each response, once all have caught up. */
+  /** The number of events in each response, once all watchers have caught up. */
   taken(): number[] {
     const counts: number[] = [];
     while (this.hub.catchUp());
@@ -45,7 +45,7 @@ class World {
   }
 }
 
-test("watchers of a thousand ranges read a write of 400 keys later and whole, those of one key or of other ranges get it at once", () => {
+test("watchers of a thousand ranges read a 400-key write later and whole, while single-key and unrelated watchers stay synced", () => {
   const world = new World();
   world.hub.create(world.stream, watchSpec({ key: "d399" }));
   world.hub.create(world.stream, watchSpec({ key: "x", end: "y" }));
@@ -56,7 +56,7 @@ test("watchers of a thousand ranges read a write of 400 keys later and whole, th
   assert.equal(world.hub.slowWatcherCount, 0);
 });
 
-test("nobody falls behind for 128 puts to 10,000 watchers on a thousand streams, nor for a step of a long write", () => {
+test("no watcher falls behind for 128 puts to 10,000 watchers on a thousand streams, nor for one step of a large write", () => {
   const world = new World();
   for (let s = 0; s < 1000; s++) {
     const stream = world.open();
@@ -69,14 +69,14 @@ test("nobody falls behind for 128 puts to 10,000 watchers on a thousand streams,
   assert.deepEqual([world.hub.pendingEvents, world.hub.slowWatcherCount], [(128 + 1000) * 10_000, 0]);
 });
 
-test("nobody falls behind for a single change, however many watch it", () => {
+test("no watcher falls behind for a single change, however many watch it", () => {
   const world = new World(10);
   world.watchRanges(50);
   world.put(1);
   assert.deepEqual([world.hub.pendingEvents, world.hub.slowWatcherCount], [50, 0]);
 });
 
-test("ranges are not looked at for each key: not in a step, nor if they filter, start later or are closed", (t) => {
+test("range watchers are not matched against every key of a large write, even if they filter, start later or are closed", (t) => {
   const { stab } = IntervalTree.prototype;
   let found = 0;
   t.mock.method(IntervalTree.prototype, "stab", function (this: IntervalTree<unknown>, key: string, into: unknown[]) {
@@ -102,7 +102,7 @@ test("ranges are not looked at for each key: not in a step, nor if they filter, 
   }
 });
 
-test("many light steps do not add up to a heavy last turn", () => {
+test("many cheap steps of a write do not add up to an expensive last step", () => {
   const world = new World(100);
   world.watchRanges(10);
   const events = world.write(20);
@@ -116,7 +116,7 @@ test("many light steps do not add up to a heavy last turn", () => {
   assert.equal(world.hub.pendingEvents, 20, "the next write starts anew");
 });
 
-test("a watcher of a later revision that was put aside still gets nothing earlier, and no progress before its start", () => {
+test("a watcher of a future revision that became unsynced gets no earlier event, and no progress before its start", () => {
   const world = new World(1);
   world.watchRanges(2, { startRevision: 4 });
   for (const expected of [[], [], [3, 3, 0]]) {
@@ -127,7 +127,7 @@ test("a watcher of a later revision that was put aside still gets nothing earlie
   }
 });
 
-test("light writes do not add up to a heavy one", () => {
+test("the work of separate small writes does not accumulate towards the limit", () => {
   const world = new World(100);
   world.watchRanges(10);
   for (let i = 0; i < 20; i++) world.put(1);

@@ -1,4 +1,4 @@
-/** Who waits for whom while watchers catch up. That they get the right events: watch-hub-twin.test.ts. */
+/** Tests the scheduling of watchers that catch up. `watch-hub-twin.test.ts` checks that they get the right events. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHistory } from "../../../test/support/event-history.ts";
@@ -8,7 +8,7 @@ import { responseParts } from "./response-bytes.ts";
 import { WatchHub } from "./watch-hub.ts";
 import { type Watcher, WatcherState, watchSpec } from "./watcher.ts";
 
-/** Changes. A scan of the whole history takes 90 slices. */
+/** Changes per slice. A scan of the whole history takes 90 slices. */
 const SLICE = 100;
 
 class World {
@@ -29,7 +29,7 @@ class World {
     return this.hub.create(stream, watchSpec({ key, startRevision }))!;
   }
 
-  /** Of the whole history, with a slice after each. */
+  /** Creates watchers of the whole history one at a time, and runs a slice after each. */
   comeOneByOne(count: number): Watcher[] {
     return Array.from({ length: count }, () => {
       const watcher = this.watchFrom(2);
@@ -44,19 +44,19 @@ class World {
   }
 }
 
-test("watches that follow lists neither wait for those from the far past nor stop them", () => {
+test("watchers that are slightly behind neither wait for nor block watchers that are far behind", () => {
   const w = new World();
   const far = w.comeOneByOne(12);
   for (let i = 0; i < 200; i++) w.assertSynced([w.watchFrom(8990)], 2);
   w.assertSynced(far, 0);
 });
 
-test("clients that come back one after another share the second scan", () => {
+test("clients that reconnect one after another share the second scan", () => {
   const w = new World();
   w.assertSynced(w.comeOneByOne(50), 2 * 91 - 50);
 });
 
-test("more watchers than a batch takes catch up one batch after the other", () => {
+test("more watchers than fit in a batch catch up in consecutive batches", () => {
   const w = new World();
   w.assertSynced(
     Array.from({ length: 1500 }, () => w.watchFrom(8990)),
@@ -64,7 +64,7 @@ test("more watchers than a batch takes catch up one batch after the other", () =
   );
 });
 
-test("more watchers of one stream than a batch takes all catch up, though none of them has anything to read", () => {
+test("more watchers of one stream than fit in a batch all catch up, even if none has any events", () => {
   const history = new EventHistory();
   history.write([{ key: "other", value: "v" }]);
   const hub = new WatchHub(history);
@@ -75,7 +75,7 @@ test("more watchers of one stream than a batch takes all catch up, though none o
   assert.equal(hub.slowWatcherCount, 0);
 });
 
-test("a scan passes over what only a watcher that has left needed", () => {
+test("a scan skips the revisions that only a cancelled watcher needed", () => {
   const w = new World();
   const [leaving, staying] = [w.watchFrom(2), w.watchFrom(4500)];
   w.hub.catchUp(SLICE);
@@ -84,7 +84,7 @@ test("a scan passes over what only a watcher that has left needed", () => {
   w.assertSynced([staying], 46);
 });
 
-test("a scan that never reaches the present does not keep a later watcher from beginning", () => {
+test("a scan that never reaches the current revision does not keep a later watcher from starting", () => {
   const w = new World();
   w.watchFrom(8990);
   w.hub.catchUp(1);
@@ -96,7 +96,7 @@ test("a scan that never reaches the present does not keep a later watcher from b
   assert.equal(later.state, WatcherState.CatchingUp);
 });
 
-test("a stream with thousands of watchers takes turns with the others", () => {
+test("a stream with thousands of watchers takes turns with other streams", () => {
   const w = new World();
   const { stream } = w.watchFrom(8990);
   for (let i = 0; i < 5000; i++) w.hub.create(stream, watchSpec({ key: "k", startRevision: 8990 }));
@@ -104,7 +104,7 @@ test("a stream with thousands of watchers takes turns with the others", () => {
   w.assertSynced([w.watchFrom(8990)], 2);
 });
 
-test("a watcher whose queue was full goes on at once, though the scan that it has left still runs", () => {
+test("a watcher whose queue was full resumes immediately, even while the scan that it left is still running", () => {
   const w = new World();
   const [reader, other] = [w.watchFrom(2, "other"), w.watchFrom(2)];
   do w.hub.catchUp(SLICE);
@@ -115,7 +115,7 @@ test("a watcher whose queue was full goes on at once, though the scan that it ha
   assert.deepEqual([reader.state, other.state], [WatcherState.CatchingUp, WatcherState.CatchingUp]);
 });
 
-test("each scan owes two looks for a change that comes while it runs, and is outpaced until it has made up for them", () => {
+test("each new change adds two changes to a running scan's backlog, and the hub is outpaced until the backlog is cleared", () => {
   const w = new World();
   assert.equal(w.hub.isOutpaced, false, "nobody was behind when these changes came");
   const slicesOwed = (changes: number): number => {
@@ -132,10 +132,10 @@ test("each scan owes two looks for a change that comes while it runs, and is out
   assert.equal(slicesOwed(SLICE), 4, "two scans");
 });
 
-test("however many changes come at once, no more than 50,000 looks are owed for them", () => {
+test("the scan backlog never exceeds 50,000 changes, however many are written at once", () => {
   const w = new World();
   const watcher = w.watchFrom(2);
-  // So many that a slice looks at a few changes only.
+  // Add so many watchers that a slice scans only a few changes.
   for (let i = 0; i < 200; i++) w.hub.create(watcher.stream, watchSpec({ key: "k", startRevision: 2 }));
   while (w.hub.take(watcher.stream) !== undefined);
   const [change] = w.history.write([{ key: "other", value: "v" }]);
@@ -146,7 +146,7 @@ test("however many changes come at once, no more than 50,000 looks are owed for 
   assert.deepEqual([w.hub.isOutpaced, watcher.state], [false, WatcherState.CatchingUp]);
 });
 
-test("no looks are owed once all have caught up", () => {
+test("the scan backlog is cleared once all watchers have caught up", () => {
   const w = new World();
   const watcher = w.watchFrom(8990);
   w.write(3 * SLICE);
@@ -154,7 +154,7 @@ test("no looks are owed once all have caught up", () => {
   assert.equal(w.hub.isOutpaced, false);
 });
 
-test("the more watchers share the changes, the fewer of these a slice looks at", () => {
+test("the more watchers share the changes, the fewer changes a slice scans", () => {
   const history = new EventHistory();
   for (let i = 0; i < 900; i++) history.write([{ key: i < 400 ? "other" : "k", value: "v" }]);
   const hub = new WatchHub(history);
@@ -168,12 +168,12 @@ test("the more watchers share the changes, the fewer of these a slice looks at",
     hub.catchUp();
     looked.push(position.revision - before);
   }
-  // 80 changes for 200 watchers are 16,000 events. Twice as many after a slice with few, half as many after one with
-  // more.
+  // 80 changes for 200 watchers are 16,000 events. The limit doubles after a slice with few events, and halves after
+  // one with more than that.
   assert.deepEqual(looked, [80, 160, 320, 160, 80]);
 });
 
-test("a compaction does not end a watcher whose scan had passed it when a snapshot made it begin again", () => {
+test("a compaction does not cancel a watcher whose scan had passed it before a snapshot restarted the scan", () => {
   const w = new World();
   const watcher = w.watchFrom(8000);
   for (let i = 0; i < 3; i++) w.hub.catchUp(SLICE);
@@ -182,7 +182,7 @@ test("a compaction does not end a watcher whose scan had passed it when a snapsh
   w.assertSynced([watcher], 8);
 });
 
-test("a revision of which half was read when a snapshot came is read anew, whole, from the snapshot", () => {
+test("a revision that was half read when a snapshot arrived is read again, whole, from the snapshot", () => {
   const [before, after] = [new EventHistory(), new EventHistory()];
   before.write(["a", "b"].map((key) => ({ key, value: "v" })));
   after.write(["a", "b"].map((key) => ({ key, value: "of the snapshot" })));
@@ -201,7 +201,7 @@ test("a revision of which half was read when a snapshot came is read anew, whole
   );
 });
 
-test("a long revision that is caught up with counts by its blocks, and the other watchers of the stream stay current", () => {
+test("a large revision read during catch-up is charged per block, so the stream's other watchers stay synced", () => {
   const history = new EventHistory();
   history.write(Array.from({ length: 25_000 }, (_, i) => ({ key: `k${i}`, value: "v" })));
   const hub = new WatchHub(history);

@@ -1,6 +1,6 @@
 /**
- * The hub against its naive twin: what a watcher has to see is a filter over the list of all changes. Random writes,
- * watches, cancels, slow readers, compactions, snapshots and slices of catching up.
+ * Compares the hub with a naive reference, in which a watcher's events are a filter over the list of all changes. Runs
+ * random writes, watches, cancels, slow readers, compactions, snapshots and catch-up slices.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -46,7 +46,7 @@ const catchUp = fc.record({
 const progress = fc.record({ do: fc.constant("progress" as const), stream });
 const tick = fc.record({ do: fc.constant("tick" as const), stream });
 const reopen = fc.record({ do: fc.constant("reopen" as const), stream });
-/** Steps that need no change of the store, so that they may come in the middle of a long write. */
+/** Steps that do not change the store, and so may run in the middle of a multi-step write. */
 const aside = fc.oneof(
   { weight: 3, arbitrary: watch },
   { weight: 6, arbitrary: take },
@@ -63,9 +63,9 @@ const step = fc.oneof(
     arbitrary: fc.record({
       do: fc.constant("write" as const),
       changes: fc.uniqueArray(change, { selector: (c) => c.key, minLength: 1, maxLength: 5 }),
-      /** How many changes are prepared at a time, and what happens in between; 0: none. */
+      /** Number of changes to prepare at a time, or 0 to prepare none. The steps in `meanwhile` run in between. */
       prepared: fc.constantFrom(0, 0, 1, 2, 4),
-      /** Changes in front of those. */
+      /** Number of changes before the prepared ones that are not prepared. */
       unprepared: fc.constantFrom(0, 0, 1),
       meanwhile: fc.array(aside, { maxLength: 3 }),
     }),
@@ -87,7 +87,7 @@ class Seen {
   readonly events: string[] = [];
   lastRevision = 0;
   created = false;
-  /** Told that it ends, so it may have less than all. */
+  /** True once the watch was cancelled or compacted, so it may have missed later events. */
   ended = false;
 
   constructor(watcher: Watcher, from: number) {
@@ -110,7 +110,9 @@ class Reader implements WatchSignals {
   readonly hub: WatchHub;
   readonly history: EventHistory;
   readonly stream: WatchStream;
-  /** Watches in order of creation; an id may occur again after a cancel. */
+  /**
+   * The active watches by ID. `all` lists every watch in order of creation, because an ID may be reused after a cancel.
+   */
   readonly live = new Map<number, Seen>();
   readonly all: Seen[] = [];
   ready = 0;
@@ -150,7 +152,7 @@ class Reader implements WatchSignals {
         continue;
       }
       if (response.watcher === undefined) {
-        // Progress: everything up to the header's revision was delivered before it.
+        // A progress response: all events up to the header's revision must have been delivered before it.
         for (const s of response.watchId === -1 ? this.live.values() : [seen!]) {
           if (!s.created) continue;
           const due = s.expected(this.history.all).filter((e) => e.modRevision <= response.headerRevision);
@@ -181,7 +183,7 @@ class Reader implements WatchSignals {
   }
 }
 
-test("every watcher sees exactly its changes, in order and whole, whatever readers, compactions and snapshots do", () => {
+test("every watcher sees exactly its changes, in order and in whole revisions, despite slow readers, compactions and snapshots", () => {
   fc.assert(
     fc.property(
       fc.array(step, { minLength: 20, maxLength: 250 }),
@@ -191,7 +193,7 @@ test("every watcher sees exactly its changes, in order and whole, whatever reade
       fc.constantFrom(1000, 1000, 0, 2, 6),
       (steps, bound, joinFrom, earlier, looksMax) => {
         const history = new EventHistory();
-        // Only watchers that are far apart catch up side by side.
+        // Add earlier history, because only watchers that are far apart catch up in separate, concurrent batches.
         for (let i = 0; i < earlier; i++) history.write([{ key: i % 8 === 0 ? "b" : "A", value: "v" }]);
         const hub = new WatchHub(history, { queuedBytesMax: bound, joinFrom, looksMax });
         const readers = [0, 1, 2].map(() => new Reader(hub, history));

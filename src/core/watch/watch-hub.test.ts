@@ -70,7 +70,7 @@ class World implements WatchSignals {
         this.history.compact(Number(words[0]));
         return;
       case "restore":
-        // The member gets a snapshot in which more revisions happened than it was told of.
+        // Simulate a snapshot that contains revisions of which the hub was never notified.
         for (const [key, value] of pairs) this.history.write([{ key, value }]);
         this.hub.restore();
         return;
@@ -149,7 +149,7 @@ class World implements WatchSignals {
 
 const folder = join(fileURLToPath(import.meta.url), "..", "testdata");
 for (const file of readdirSync(folder)) {
-  test(`watch hub does what testdata/${file} says`, () => {
+  test(`the watch hub matches testdata/${file}`, () => {
     const world = new World();
     runScript(join(folder, file), (command) => world.run(command));
   });
@@ -172,7 +172,7 @@ test("a big value is referenced by the messages of its watchers, not copied", ()
   }
 });
 
-test("a change for ten thousand watchers of a stream is one entry of its queue and one object", () => {
+test("a change for ten thousand watchers of a stream takes one queue entry and one object", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history);
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
@@ -193,7 +193,7 @@ test("a change for ten thousand watchers of a stream is one entry of its queue a
   assert.deepEqual([stream.queuedBytes, hub.pendingEvents, hub.eventsTotal], [0, 0, 10_000]);
 });
 
-test("an event that several watches of a stream get counts once towards its bound", () => {
+test("an event that several watches of a stream get counts once towards the queue limit", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history);
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
@@ -202,7 +202,7 @@ test("an event that several watches of a stream get counts once towards its boun
   assert.ok(stream.queuedBytes > 10_000 && stream.queuedBytes < 20_000, `${stream.queuedBytes} bytes`);
 });
 
-test("a watch counts for the memory of its stream until it is canceled", () => {
+test("a watch counts towards its stream's memory until it is cancelled", () => {
   const hub = new WatchHub(new EventHistory());
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
   const { id } = hub.create(stream, { ...ANY, key: "k".repeat(5000) })!;
@@ -211,7 +211,7 @@ test("a watch counts for the memory of its stream until it is canceled", () => {
   assert.equal(stream.watcherBytes, 0);
 });
 
-test("very many events are not copied into their message: that would be one turn", () => {
+test("very many events are not copied into one message buffer, which would block the event loop", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history);
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
@@ -231,7 +231,7 @@ test("very many events are not copied into their message: that would be one turn
   );
 });
 
-test("watchers that catch up with very many short events of one revision gather them in blocks, which they share", () => {
+test("watchers that catch up with very many short events of one revision merge them into shared blocks", () => {
   const history = new EventHistory();
   const keys = Array.from({ length: 20_000 }, (_, i) => `k${i}`);
   history.write(keys.map((key, i) => ({ key, value: "v".repeat(i % 7001 === 0 ? 1000 : 1) })));
@@ -259,7 +259,7 @@ test("watchers that catch up with very many short events of one revision gather 
   assert.deepEqual([hub.pendingEvents, stream.queuedBytes], [0, 0]);
 });
 
-test("a thousand streams that nobody reads have less than twice the bound queued together, and lose nothing", () => {
+test("a thousand unread streams together queue less than twice the total limit, and lose no event", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history, { totalBytesMax: 128e6 });
   const streams = Array.from({ length: 1000 }, () => hub.openStream({ streamReady() {}, catchUpReady() {} }));
@@ -283,7 +283,7 @@ test("a thousand streams that nobody reads have less than twice the bound queued
   assert.equal(hub.pendingEvents, 0);
 });
 
-test("short events, which take ten times their bytes on the heap, are bounded by their number: for a stream, and for all", () => {
+test("short events, which take ten times their size on the heap, are limited by count per stream and in total", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history, { totalEventsMax: 30_000 });
   const open = (): WatchStream => {
@@ -291,7 +291,7 @@ test("short events, which take ten times their bytes on the heap, are bounded by
     hub.create(stream, { ...ANY, key: "k" });
     return stream;
   };
-  // The history of these tests is too slow for so many revisions. The hub reads it only to catch up.
+  // The test history is too slow for this many revisions, so bypass it. The hub reads it only to catch up.
   const [event] = history.write([{ key: "k", value: "v" }]);
   hub.restore();
   const queuedOf25000 = (): number => {
@@ -310,7 +310,7 @@ test("short events, which take ten times their bytes on the heap, are bounded by
   assert.equal(queuedOf25000(), 20_000);
 });
 
-test("a request for progress does not go through all watches of its stream", () => {
+test("a progress request does not visit all watches of its stream", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history);
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
@@ -334,7 +334,7 @@ test("a request for progress does not go through all watches of its stream", () 
   assert.equal(isTold(), true);
 });
 
-test("the watches of a closed stream leave in slices, and nothing is queued for them", () => {
+test("the watches of a closed stream are removed in slices, and nothing is queued for them", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history);
   const signalled: string[] = [];
@@ -359,7 +359,7 @@ test("the watches of a closed stream leave in slices, and nothing is queued for 
   assert.deepEqual([hub.watcherCount, hub.hasCatchUpWork], [0, false]);
 });
 
-test("joined responses end at 200 events or 12 KiB", () => {
+test("merged responses stop growing at 200 events or 12 KiB", () => {
   const history = new EventHistory();
   const hub = new WatchHub(history, { joinFrom: 0 });
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });
@@ -375,7 +375,7 @@ test("joined responses end at 200 events or 12 KiB", () => {
   assert.deepEqual(sizes(Array.from({ length: 5 }, () => "v".repeat(5000))), [3, 2]);
 });
 
-test("who catches up gets large revisions in several responses, none of them cut", () => {
+test("a watcher that catches up gets large revisions in separate responses, and no revision is split", () => {
   const history = new EventHistory();
   const value = "v".repeat(200_000);
   for (const keys of [["a"], ["b"], ["c"], ["d", "e", "f", "g"], ["h"]])
@@ -412,7 +412,7 @@ test("a watcher that is 500,000 revisions behind catches up in one pass of slice
         scanned++;
         if (visitor.wants("k")) visitor.visit(event(r));
       }
-      // As a store does that has not looked at the next change yet.
+      // Behave like a store that has not yet seen whether the next change belongs to the same revision.
       position.revision = end === to ? to + 1 : end;
       position.subRevision = end === to ? 0 : 1;
     },
@@ -438,7 +438,7 @@ test("a watcher that is 500,000 revisions behind catches up in one pass of slice
 
 const ANY = watchSpec({ key: "" });
 
-test("the end of a watch counts too, and a very long single key twice, as the index holds it", () => {
+test("a watch's memory includes its range end, and counts a very long single key twice, as the index stores it", () => {
   const hub = new WatchHub(new EventHistory());
   const long = "k".repeat(20_000);
   for (const end of [undefined, "l".repeat(20_000)]) {

@@ -1,4 +1,7 @@
-/** The hub over the real store: live and past events, previous values and compactions against a list of all changes. */
+/**
+ * Runs the hub on the real store, and compares live events, past events, previous values and compactions with a list of
+ * all changes.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -47,7 +50,7 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ do: fc.constant("stall" as const) }) },
 );
 
-test("watchers of the store get what happened, with previous values unless compacted", () => {
+test("watchers of the store get every change, with previous values unless those are compacted", () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 10, maxLength: 120 }), (steps) => {
       const backend = new MemoryBackend();
@@ -151,7 +154,7 @@ test("watchers of the store get what happened, with previous values unless compa
   );
 });
 
-test("catching up with big values goes in slices of a few of them", () => {
+test("catching up on large values reads only a few of them per slice", () => {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c });
   for (let i = 0; i < 20; i++) {
     store.beginWrite();
@@ -168,7 +171,7 @@ test("catching up with big values goes in slices of a few of them", () => {
   assert.deepEqual(slices, [3, 3, 3, 3, 3, 3, 2]);
 });
 
-test("a queued event keeps no memory but its own", () => {
+test("a queued event keeps no other memory alive", () => {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c });
   const hub = new WatchHub(store);
   const stream = hub.openStream({ streamReady() {}, catchUpReady() {} });

@@ -12,7 +12,7 @@ const LONG_KEY = "b".repeat(20_000);
 const KEYS = ["a", "b", LONG_KEY, "c"];
 const ENDS = [undefined, "b", "d", END_OF_KEYS];
 
-test("an index finds exactly its watchers, each in a bundle of its like, and what it lent does not change", () => {
+test("an index finds exactly its watchers, bundles those with equal options, and never changes a lent array", () => {
   const seed = freshSeed();
   const random = new Prng(seed);
   const signals = { streamReady() {}, catchUpReady() {} };
@@ -30,7 +30,7 @@ test("an index finds exactly its watchers, each in a bundle of its like, and wha
   let bundlesMax = 0;
   for (let step = 0; step < 6000; step++) {
     const where = `seed ${seed} step ${step}`;
-    // Grows to some hundreds, shrinks to nothing, grows again.
+    // The index grows to a few hundred watchers, shrinks to none, and grows again.
     if (naive.size === 0 || random.chance(step % 2000 < 1200 ? 0.7 : 0.2)) {
       const end = random.pick(ENDS);
       const watcher = new Watcher(
