@@ -176,8 +176,8 @@ export class Archive {
     const yieldedAtLast = new Set<string>();
     for (let isRepeat = false, mustList = true; mustList; isRepeat = true) {
       mustList = false;
-      const strangers: string[] = [];
-      for await (const segment of this.#listSegments(history, last, strangers)) {
+      const unknownKeys: string[] = [];
+      for await (const segment of this.#listSegments(history, last, unknownKeys)) {
         if (yieldedAtLast.has(segment.key)) continue;
         mustList = !isRepeat && segment.afterIndex > (last.index || segment.startIndex);
         if (mustList) break;
@@ -188,7 +188,7 @@ export class Archive {
         yield segment;
       }
       const known = new Set(foreign);
-      for (const key of strangers) if (!known.has(key)) foreign?.push(key);
+      for (const key of unknownKeys) if (!known.has(key)) foreign?.push(key);
     }
   }
 

@@ -1,5 +1,5 @@
 /**
- * The envelope of segments, manifests and lineage notes. The header is never encrypted.
+ * The envelope around the segments, manifests and lineage notes in a backup archive. The header is never encrypted.
  *
  *   etcd-ts-backup FORMAT LENGTH SHA256 \n      length and hash of all that follows
  *   {"key": ..., "etcdVersion": ..., ...} \n

@@ -1,6 +1,7 @@
 /**
- * The keys of an archive (docs/internals/backup-format.md). Names sort by Raft index, then by time, and say enough to
- * compute the restorable periods without reading any segment.
+ * The object keys of a backup archive (docs/internals/backup-format.md). A backup history holds snapshots ("bases") and
+ * runs of Raft entries ("segments"). Names sort by Raft index, then by time, and say enough to compute the restorable
+ * periods without reading any segment.
  *
  *   format-1/HISTORY/base/INDEX-TIME-WRITER.db.gz[.age]    a snapshot
  *   format-1/HISTORY/base/INDEX-TIME-WRITER.manifest       its description, written last

@@ -128,13 +128,13 @@ function unsuperseded(candidates: readonly Outline[], links: readonly Link[]): O
  * of the same cluster).
  */
 export function lineOf({ links }: Lineage, id: string): string[] {
-  const line = new Set([id]);
-  for (const each of line)
+  const related = new Set([id]);
+  for (const each of related)
     for (const { claimant, history, relation } of links) {
-      if (claimant === each && relation !== "rejected") line.add(history);
-      if (history === each && relation === "twin") line.add(claimant);
+      if (claimant === each && relation !== "rejected") related.add(history);
+      if (history === each && relation === "twin") related.add(claimant);
     }
-  return [...line];
+  return [...related];
 }
 
 /**

@@ -131,13 +131,13 @@ function withInherited(lineage: Lineage, direct: readonly Claim[]): Claim[] {
 
 /** Returns the note that makes a backup history the only head, until another history gets a new revision. */
 export function choiceNote(lineage: Lineage, chosen: string): Note {
-  const line = lineOf(lineage, chosen);
+  const related = lineOf(lineage, chosen);
   const claims = lineage.outlines
     .filter(({ id }) => id !== chosen)
     .map(
       ({ id, end }): Claim => ({
         history: id,
-        relation: line.includes(id) ? "ancestor" : "rejected",
+        relation: related.includes(id) ? "ancestor" : "rejected",
         end,
         lapsesOn: "revision",
       }),

@@ -22,12 +22,12 @@ export interface Outline {
   /** The cluster ID in hexadecimal. */
   readonly clusterId: string;
   readonly kind: HistoryKind;
-  /** The oldest state that is still stored. */
+  /** The oldest state that the backup history still holds. */
   readonly first: Point;
   /** The Raft index at which uploading started, or resumed after a gap. Retention does not change it. */
   readonly startIndex: number;
   readonly end: Point;
-  /** The last segment. */
+  /** The last segment of the backup history. Undefined if it has only snapshots. */
   readonly tip: SegmentName | undefined;
   /**
    * True if the backup history has a base, or had one that is lost. Otherwise it never held anything restorable, and

@@ -37,11 +37,11 @@ export function planPrune(lineage: Lineage, rules: PruneRules): Verdict[] {
   assert(lineage.heads.length === 1, "the archive has one newest state");
   const verdicts = new Map(lineage.outlines.map((each) => [each, { id: each.id, ...judge(lineage, each, rules) }]));
   const removals: Verdict[] = [];
-  const canGo = (outline: Outline): boolean =>
+  const isRemovable = (outline: Outline): boolean =>
     verdicts.get(outline)!.action === "remove" &&
     lineageOf([...verdicts.keys()].filter((each) => each !== outline)).heads.join() === lineage.heads[0];
   for (;;) {
-    const next = [...verdicts.keys()].find(canGo);
+    const next = [...verdicts.keys()].find(isRemovable);
     if (next === undefined) break;
     removals.push({ ...verdicts.get(next)!, warning: lossOf(lineage, next) });
     verdicts.delete(next);
@@ -55,10 +55,10 @@ export function planPrune(lineage: Lineage, rules: PruneRules): Verdict[] {
  * none.
  */
 function lossOf(lineage: Lineage, { id, end }: Outline): string | undefined {
-  const line = lineOf(lineage, lineage.heads[0]!);
+  const related = lineOf(lineage, lineage.heads[0]!);
   const own = withTwins(lineage, id);
   const restoredAt = lineage.outlines
-    .filter((each) => line.includes(each.id))
+    .filter((each) => related.includes(each.id))
     .flatMap((each) => parentOf(each) ?? [])
     .flatMap(({ history, revision }) => (own.includes(history) ? revision : []));
   if (restoredAt.length > 0) {
@@ -67,7 +67,7 @@ function lossOf(lineage: Lineage, { id, end }: Outline): string | undefined {
       ? `it was restored at revision ${revision}, so this removes the only copy of revisions ${revision + 1} to ${end.revision}`
       : undefined;
   }
-  if (!line.includes(id))
+  if (!related.includes(id))
     return "the newest history does not continue it, so this removes the only copy of its own writes";
   const isContinued = lineage.links.some(
     ({ history, isInForce, isUncertain }) => history === id && isInForce && !isUncertain,

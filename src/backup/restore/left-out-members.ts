@@ -31,23 +31,23 @@ export function requireNoMemberLeftOut(old: Evidence, source: SourceMembers, { n
   if (!isOldCluster && !old.members.some((a) => source.members.some((b) => isSame(a, b)))) return;
   const seats = seatsOf(source.members);
   // Skip members that the source has removed: the old data may be older than the source.
-  const today = old.members.filter((member) => isStarted(member) && !source.removedIds.has(member.id));
-  const lacking = today.filter((member) => !seats.some((seat) => seat.name === member.name));
+  const current = old.members.filter((member) => isStarted(member) && !source.removedIds.has(member.id));
+  const lacking = current.filter((member) => !seats.some((seat) => seat.name === member.name));
   if (lacking.length === 0) return;
   const names = lacking
     .map((member) => goQuote(member.name))
     .sort()
     .join(", ");
-  const own = today.some((member) => member.name === name) ? [] : seats.filter((seat) => seat.name === name);
-  const line = (list: readonly Seat[]): string =>
+  const own = current.some((member) => member.name === name) ? [] : seats.filter((seat) => seat.name === name);
+  const commandText = (list: readonly Seat[]): string =>
     `  ${shellCommand(commandWith(initialClusterOf(list.toSorted((a, b) => (a.name < b.name ? -1 : 1)))))}`;
   throw new ToolError(
     [
       `this machine's old data lists members that the source lacks: ${names}. They could go on as a second cluster.`,
       "To restore all of today's members, as voters, begin again with:",
-      line([...today, ...own]),
+      commandText([...current, ...own]),
       `To restore only the source's members, stop ${names}, empty their data directories, and begin again with:`,
-      line(seats),
+      commandText(seats),
     ].join("\n"),
   );
 }

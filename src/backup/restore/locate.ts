@@ -113,7 +113,7 @@ async function locate(
       for (const mark of segment.header.marks.filter(({ index }) => index >= before.index)) {
         if (!isPast(mark)) before = pointOf(mark);
         else if (axis !== "timeMs") return exactly({ ...pointOf(mark), [axis]: value });
-        else return { point: before, ...judged(before, mark, goal) };
+        else return { point: before, ...evidenceBetween(before, mark, goal) };
       }
     }
   }
@@ -127,7 +127,7 @@ async function locate(
 }
 
 /** Returns the evidence and the warnings for a time between two consecutive marks. */
-function judged(before: Point, next: Mark, goal: Goal): Pick<Location, "evidence" | "warnings"> {
+function evidenceBetween(before: Point, next: Mark, goal: Goal): Pick<Location, "evidence" | "warnings"> {
   if (next.isAfterJump) return { evidence: "jump", warnings: [jumpWarning(before, goal)] };
   if (!next.isLate)
     return { evidence: next.timeMs - before.timeMs > SILENCE_MS_MAX ? "silence" : "witnessed", warnings: [] };

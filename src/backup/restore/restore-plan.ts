@@ -96,7 +96,7 @@ async function planIn(archive: Archive, target: RestoreTarget, catalog: Catalog)
   if (goal === undefined) found = isNamed ? endOf(histories[0]!) : newestState(catalog);
   else {
     const all = await locateIn(archive, catalog.lineage, histories, goal);
-    found = isNamed ? bestOf(catalog, all, goal) : stateOnLine(catalog, all, goal);
+    found = isNamed ? bestOf(catalog, all, goal) : stateInLineage(catalog, all, goal);
     others = passedOver(catalog.lineage, found, all);
   }
   const { history, period, point } = found;
@@ -206,7 +206,7 @@ async function locateIn(
  * Chooses among the locations of a past state. The state must be in the lineage that leads to the newest state. If the
  * archive has several heads, the state must predate the point where their lineages split.
  */
-function stateOnLine(catalog: Catalog, all: readonly Location[], goal: Goal): Found {
+function stateInLineage(catalog: Catalog, all: readonly Location[], goal: Goal): Found {
   const { lineage } = catalog;
   const heads = headsOf(catalog);
   if (heads.length > 1) {
@@ -215,17 +215,20 @@ function stateOnLine(catalog: Catalog, all: readonly Location[], goal: Goal): Fo
     if (rivals.length > 0) throw new HistoryChoiceError(SEVERAL_LINES, catalog, withHeads(catalog, all));
     return { ...found, warnings: [...found.warnings, `${SEVERAL_LINES}; this state is from before they parted`] };
   }
-  const line = lineOf(lineage, heads[0]!.id);
-  const onLine = all.filter(({ history }) => line.includes(history.id));
-  if (onLine.length === 0) {
+  const related = lineOf(lineage, heads[0]!.id);
+  const inLineage = all.filter(({ history }) => related.includes(history.id));
+  if (inLineage.length === 0) {
     const reason = `${goalText(goal)} is only in a history that was set aside`;
     throw new HistoryChoiceError(reason, catalog, withHeads(catalog, all));
   }
-  const found = bestOf(catalog, onLine, goal);
+  const found = bestOf(catalog, inLineage, goal);
   const branch = lineage.outlines
-    .flatMap((outline) => (line.includes(outline.id) ? (parentOf(outline) ?? []) : []))
+    .flatMap((outline) => (related.includes(outline.id) ? (parentOf(outline) ?? []) : []))
     .find(({ history, index }) => history === found.history.id && index < found.point.index);
-  const warnings = [...found.warnings, ...(found.history === heads[0] ? uncertaintyWarnings(catalog, line[0]!) : [])];
+  const warnings = [
+    ...found.warnings,
+    ...(found.history === heads[0] ? uncertaintyWarnings(catalog, related[0]!) : []),
+  ];
   if (branch !== undefined)
     warnings.push(`this state has changes after revision ${branch.revision} that a later restore left behind`);
   return { ...found, warnings };
@@ -233,18 +236,19 @@ function stateOnLine(catalog: Catalog, all: readonly Location[], goal: Goal): Fo
 
 /** Returns one location in each other backup history whose data at the goal is not an ancestor of the chosen state. */
 function passedOver(lineage: Lineage, chosen: Found, all: readonly Location[]): Found[] {
-  const line = lineOf(lineage, chosen.history.id);
+  const related = lineOf(lineage, chosen.history.id);
   const restoredFrom = (ids: readonly string[]) =>
     lineage.outlines.flatMap((outline) => (ids.includes(outline.id) ? (parentOf(outline) ?? []) : []));
   const hasOtherData = ({ history: { id, clusterId }, point }: Location): boolean => {
     // A history of the same cluster in the same lineage (the other kind of backup, or a duplicate) holds the same Raft
     // log.
-    if (line.includes(id) && clusterId === chosen.history.clusterId) return false;
-    if (restoredFrom(line).some(({ history, revision }) => history === id && point.revision <= revision)) return false;
+    if (related.includes(id) && clusterId === chosen.history.clusterId) return false;
+    if (restoredFrom(related).some(({ history, revision }) => history === id && point.revision <= revision))
+      return false;
     // Without a revision bump, a restored history starts with a revision of its parent, and has the same data there.
     return !restoredFrom([id]).some(
       ({ history, revision }) =>
-        line.includes(history) && revision === point.revision && revision === chosen.point.revision,
+        related.includes(history) && revision === point.revision && revision === chosen.point.revision,
     );
   };
   return [...new Map(all.filter(hasOtherData).map((each) => [each.history.id, each])).values()];

@@ -20,7 +20,7 @@ export interface SnapshotOptions extends ReplayOptions, ProgressOptions {
    * history.
    */
   readonly oldestBase?: boolean | undefined;
-  /** Raises the revision by this much and marks it compacted. */
+  /** Raises the revision by this much, and marks the new revision as compacted. */
   readonly revisionBump?: number | undefined;
 }
 

@@ -63,7 +63,8 @@ export class MergePass {
     // listed.
     const plan = planMerges(names, this.#request, hasMore ? segmentsMax : Math.ceil(segmentsMax * SPARED_SHARE));
     // Remove leftovers first, so that a store that rejects deletions does not fill up with merged copies.
-    for (const { merged, leftovers } of plan.unfinished) await this.#remove(await this.#heldBy(merged, leftovers));
+    for (const { merged, leftovers } of plan.unfinished)
+      await this.#remove(await this.#verifiedParts(merged, leftovers));
     for (let at = 0; at < plan.groups.length; at += GROUPS_MAX) {
       const copied: StoredSegment[][] = [];
       for (const group of plan.groups.slice(at, at + GROUPS_MAX)) copied.push(await this.#copy(group));
@@ -107,7 +108,7 @@ export class MergePass {
     }
     const copied: StoredSegment[] = [];
     for (const parts of stretches)
-      if (parts.length > 1) copied.push(...(await this.#heldBy(await this.#put(parts.splice(0)), group)));
+      if (parts.length > 1) copied.push(...(await this.#verifiedParts(await this.#put(parts.splice(0)), group)));
     return copied;
   }
 
@@ -133,7 +134,7 @@ export class MergePass {
   }
 
   /** Reads `merged` back from the store, and returns the candidates of which it contains an intact copy. */
-  async #heldBy(merged: StoredSegment, candidates: readonly StoredSegment[]): Promise<StoredSegment[]> {
+  async #verifiedParts(merged: StoredSegment, candidates: readonly StoredSegment[]): Promise<StoredSegment[]> {
     const parts = await orObjectError(this.#archive.read(merged).then((bytes) => unsealSegments(merged, bytes)));
     if (parts instanceof ObjectError) {
       if (!(await this.#archive.hasExpired(this.#request.history, merged))) this.#noteDamage(merged, parts);

@@ -54,7 +54,7 @@ export class ActivityPages {
   readonly #board: ActivityBoard;
   readonly #tls: ServerTls;
   /** The pending fetch of the peers' reports. Concurrent requests share it. */
-  #round: Promise<ActivityReport[]> | undefined;
+  #pendingReports: Promise<ActivityReport[]> | undefined;
 
   constructor(config: ServerConfig, outside: Outside, parts: { board: ActivityBoard; tls: ServerTls }) {
     this.run = undefined;
@@ -62,7 +62,7 @@ export class ActivityPages {
     this.#outside = outside;
     this.#board = parts.board;
     this.#tls = parts.tls;
-    this.#round = undefined;
+    this.#pendingReports = undefined;
   }
 
   readonly forPeers: HttpHandler = (exchange) => {
@@ -71,8 +71,8 @@ export class ActivityPages {
 
   readonly forClients: HttpHandler = (exchange) => {
     if (!isMethod(exchange, "GET")) return;
-    this.#round ??= this.#askPeers().finally(() => (this.#round = undefined));
-    void this.#round.then((peers) => this.#respond(exchange, peers));
+    this.#pendingReports ??= this.#fetchPeerReports().finally(() => (this.#pendingReports = undefined));
+    void this.#pendingReports.then((peers) => this.#respond(exchange, peers));
   };
 
   #respond(exchange: HttpExchange, peers: readonly ActivityReport[]): void {
@@ -92,7 +92,7 @@ export class ActivityPages {
         notBeforeMs: Date.parse(join.validFrom),
         notAfterMs: Date.parse(join.validTo),
       },
-      activity: activity && this.#published(activity),
+      activity: activity && this.#redacted(activity),
       servingSeconds,
     };
     const headers = { "content-type": "application/json", "cache-control": "no-store" };
@@ -103,7 +103,7 @@ export class ActivityPages {
    * Returns the activity with secrets removed and cluster facts added. The page needs no login, and the `obstacle` text
    * may quote a URL with a password, or a damaged database entry such as a user.
    */
-  #published(activity: Activity): Activity {
+  #redacted(activity: Activity): Activity {
     const member = this.run?.member;
     const listed = parseUrlsMap(this.#config.initialCluster);
     return {
@@ -115,7 +115,7 @@ export class ActivityPages {
   }
 
   /** Fetches the activity reports of all reachable peers. Never rejects. */
-  async #askPeers(): Promise<ActivityReport[]> {
+  async #fetchPeerReports(): Promise<ActivityReport[]> {
     if (this.run === undefined) return [];
     const { member, network } = this.run;
     const members = member.state.cluster.members();
@@ -127,18 +127,18 @@ export class ActivityPages {
       ...this.#tls.dialPeers(),
       ALPNProtocols: ["http/1.1", ACTIVITY_ALPN],
     }));
-    const ask = async (url: string): Promise<ActivityReport[]> => {
-      const report = await this.#ask(dialer, url);
+    const fetchReport = async (url: string): Promise<ActivityReport[]> => {
+      const report = await this.#fetchReport(dialer, url);
       if (report === undefined || (former.includes(url) && report.servingSeconds !== undefined)) return [];
       // Include the URL from the member list, even if the peer's flags advertise other URLs.
       return [{ ...report, peerUrls: [...new Set([url, ...report.peerUrls])] }];
     };
-    const reports = await Promise.all([...others.flatMap(({ peerURLs }) => peerURLs), ...former].map(ask));
+    const reports = await Promise.all([...others.flatMap(({ peerURLs }) => peerURLs), ...former].map(fetchReport));
     dialer.close();
     return reports.flat();
   }
 
-  async #ask(dialer: PeerDialer, url: string): Promise<ActivityReport | undefined> {
+  async #fetchReport(dialer: PeerDialer, url: string): Promise<ActivityReport | undefined> {
     const { clock } = this.#outside;
     const endMs = clock.now() + PEER_TIMEOUT_MS;
     for (let attempt = 0; attempt < 2 && clock.now() < endMs; attempt++) {

@@ -72,14 +72,16 @@ export class DiscoveryService {
   async put(key: string, value: string): Promise<void> {
     const channel = await this.#connected();
     const request = PutRequest.encode({ key: utf8(key), value: utf8(value) });
-    await this.#watched(channel.unary(KVService.put.path, request, { timeoutMs: this.#config.requestTimeoutMs }));
+    await this.#closeOnFailure(
+      channel.unary(KVService.put.path, request, { timeoutMs: this.#config.requestTimeoutMs }),
+    );
   }
 
   /**
    * Watches a prefix from `startRevision` and passes each entry to the callback, until the callback returns true.
    * Rejects with GrpcError if the stream closes first.
    */
-  async watch(prefix: string, startRevision: number, take: (entry: RegistryEntry) => boolean): Promise<void> {
+  async watch(prefix: string, startRevision: number, onEntry: (entry: RegistryEntry) => boolean): Promise<void> {
     const channel = await this.#connected();
     const key = utf8(prefix);
     const ended = new Promise<void>((resolve, reject) => {
@@ -95,7 +97,7 @@ export class DiscoveryService {
             return;
           }
           for (const { kv } of response.events) {
-            if (kv === undefined || !take(entryOf(kv))) continue;
+            if (kv === undefined || !onEntry(entryOf(kv))) continue;
             isDone = true;
             call.cancel();
             resolve();
@@ -113,7 +115,7 @@ export class DiscoveryService {
       const createRequest = { key, rangeEnd: prefixRangeEnd(key), startRevision };
       call.send(WatchRequest.encode({ createRequest }));
     });
-    await this.#watched(ended);
+    await this.#closeOnFailure(ended);
   }
 
   close(): void {
@@ -125,12 +127,14 @@ export class DiscoveryService {
     const channel = await this.#connected();
     const bytes = RangeRequest.encode(RangeRequest.create(request));
     const { requestTimeoutMs: timeoutMs } = this.#config;
-    const reply = RangeResponse.decode(await this.#watched(channel.unary(KVService.range.path, bytes, { timeoutMs })));
+    const reply = RangeResponse.decode(
+      await this.#closeOnFailure(channel.unary(KVService.range.path, bytes, { timeoutMs })),
+    );
     return { entries: reply.kvs.map(entryOf), revision: reply.header?.revision ?? 0 };
   }
 
   /** Awaits a call, and closes the connection if the call fails. */
-  async #watched<T>(work: Promise<T>): Promise<T> {
+  async #closeOnFailure<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;
     } catch (error) {
@@ -172,7 +176,7 @@ export class DiscoveryService {
       },
       {
         use,
-        isPreferred: asksForTls(this.#config),
+        isPreferred: prefersTls(this.#config),
         flags: { ...this.#config, insecureSkipVerify: this.#config.insecureSkipTlsVerify },
         secondOpinions: this.#secondOpinions,
         refusal: (reason) => `failed to join discovery cluster (${reason})`,
@@ -185,7 +189,7 @@ export class DiscoveryService {
       return channel;
     } catch (error) {
       const code = error instanceof GrpcError ? error.code : undefined;
-      // The login was rejected as unnecessary or impossible. Later calls show whether the endpoint works without a
+      // The endpoint cannot log users in. Later calls show whether the endpoint works without a
       // token.
       if (code === GrpcCode.FailedPrecondition) return channel;
       channel.close();
@@ -207,6 +211,6 @@ function unavailable(message: string): GrpcError {
   return new GrpcError({ code: GrpcCode.Unavailable, message, trailers: [], unprocessed: false });
 }
 
-function asksForTls({ cert, key, cacert, insecureTransport, insecureSkipTlsVerify }: DiscoveryConfig): boolean {
+function prefersTls({ cert, key, cacert, insecureTransport, insecureSkipTlsVerify }: DiscoveryConfig): boolean {
   return cert !== "" || key !== "" || cacert !== "" || !insecureTransport || insecureSkipTlsVerify;
 }

@@ -47,7 +47,7 @@ export async function joinByDiscovery(
   });
   const service = new DiscoveryService(config, outside.clock, outside.secondOpinions);
   try {
-    const joining = new Joining(config.token, member, service, outside.clock, logger);
+    const joining = new DiscoveryJoin(config.token, member, service, outside.clock, logger);
     const cluster = await joining.join();
     logger.info("discovery joined cluster successfully", { cluster });
     return cluster;
@@ -62,7 +62,7 @@ export async function joinByDiscovery(
   }
 }
 
-class Joining {
+class DiscoveryJoin {
   readonly #token: string;
   readonly #member: { readonly id: bigint; readonly urls: string };
   readonly #service: DiscoveryService;
@@ -100,23 +100,25 @@ class Joining {
 
   /** Reads the members registered so far. Rejects if the cluster is full without this member. */
   async #checkCluster(): Promise<ClusterView> {
-    const size = await this.#retried("cluster status check", () => this.#clusterSize());
+    const size = await this.#withRetries("cluster status check", () => this.#clusterSize());
     const prefix = membersPrefix(this.#token);
-    const { entries, revision } = await this.#retried("cluster status check", () =>
-      this.#logged("failed to get cluster members from discovery service", { membersKeyPrefix: prefix }, () =>
+    const { entries, revision } = await this.#withRetries("cluster status check", () =>
+      this.#withFailureLog("failed to get cluster members from discovery service", { membersKeyPrefix: prefix }, () =>
         this.#service.list(prefix),
       ),
     );
     const members = new RegisteredMembers(this.#token);
-    for (const entry of entries) this.#take(members, entry);
+    for (const entry of entries) this.#addMember(members, entry);
     if (members.isFullFor(this.#member.id, size)) throw new DiscoveryError("cluster is full");
     return { members, size, revision };
   }
 
   async #clusterSize(): Promise<number> {
     const key = sizeKey(this.#token);
-    const entry = await this.#logged("failed to get cluster size from discovery service", { clusterSizeKey: key }, () =>
-      this.#service.get(key),
+    const entry = await this.#withFailureLog(
+      "failed to get cluster size from discovery service",
+      { clusterSizeKey: key },
+      () => this.#service.get(key),
     );
     if (entry === undefined) throw new DiscoveryError("size key not found");
     const size = parseClusterSize(entry.value);
@@ -127,8 +129,8 @@ class Joining {
   async #register(): Promise<void> {
     const key = memberKey(this.#token, this.#member.id);
     const fields = { memberKey: key };
-    await this.#retried("register member itself", () =>
-      this.#logged("failed to register members itself to the discovery service", fields, () =>
+    await this.#withRetries("register member itself", () =>
+      this.#withFailureLog("failed to register members itself to the discovery service", fields, () =>
         this.#service.put(key, this.#member.urls),
       ),
     );
@@ -147,7 +149,7 @@ class Joining {
     this.#logger.info("waiting for peers from discovery service", fields());
     try {
       await this.#service.watch(membersPrefix(this.#token), revision + 1, (entry) => {
-        this.#take(members, entry);
+        this.#addMember(members, entry);
         return members.size >= size;
       });
     } catch (error) {
@@ -159,29 +161,33 @@ class Joining {
     return true;
   }
 
-  #take(members: RegisteredMembers, { key, value, createRevision }: RegistryEntry): void {
+  #addMember(members: RegisteredMembers, { key, value, createRevision }: RegistryEntry): void {
     const refusal = members.add(key, value, createRevision);
     const fields = { memberKey: key, memberInfo: value };
     if (refusal === undefined) this.#logger.info("found peer from discovery service", fields);
     else this.#logger.warn(refusal, fields);
   }
 
-  async #logged<T>(complaint: string, fields: Readonly<Record<string, string>>, ask: () => Promise<T>): Promise<T> {
+  async #withFailureLog<T>(
+    failureMessage: string,
+    fields: Readonly<Record<string, string>>,
+    send: () => Promise<T>,
+  ): Promise<T> {
     try {
-      return await ask();
+      return await send();
     } catch (error) {
-      if (error instanceof GrpcError) this.#logger.warn(complaint, { ...fields, error: error.message });
+      if (error instanceof GrpcError) this.#logger.warn(failureMessage, { ...fields, error: error.message });
       throw error;
     }
   }
 
   /** Retries a request, with backoff, until the discovery service responds. */
-  async #retried<T>(step: string, ask: () => Promise<T>): Promise<T> {
+  async #withRetries<T>(step: string, send: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
-        const answer = await ask();
+        const response = await send();
         this.#retries = 0;
-        return answer;
+        return response;
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error;
         await this.#backOff(step);

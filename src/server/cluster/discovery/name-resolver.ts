@@ -26,22 +26,22 @@ export class NameError extends Error {
 
 export const MACHINE_RESOLVER: NameResolver = {
   srv: async (name) => {
-    const found = await asked(name, srvRecords(name));
+    const found = await withNameError(name, srvRecords(name));
     return found
       .sort((a, b) => a.priority - b.priority)
       .map((record) => ({ host: record.name.replace(/\.$/, ""), port: record.port }));
   },
   address: async (host) => {
-    const found = await asked(host, hostAddresses(host));
+    const found = await withNameError(host, hostAddresses(host));
     const address = found.find((each) => !isIPv6(each)) ?? found[0];
     if (address === undefined) throw new NameError(`lookup ${host}: no such host`);
     return shortestSpelling(address);
   },
 };
 
-async function asked<T>(name: string, answer: Promise<T>): Promise<T> {
+async function withNameError<T>(name: string, lookup: Promise<T>): Promise<T> {
   try {
-    return await answer;
+    return await lookup;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === undefined) throw error;

@@ -49,7 +49,7 @@ export type Comparison =
 export function compareCopy(member: Member, source: Source, revision: number): Promise<Comparison> {
   const { store } = member.state;
   const { compactRevision } = store;
-  return holding<Comparison>(store, compactRevision, async () => {
+  return withRevisionHeld<Comparison>(store, compactRevision, async () => {
     const theirs = (await source.hasRevision(revision)) ? await source.hashKv(revision) : undefined;
     const isComparable =
       theirs !== undefined && theirs.compactRevision >= compactRevision && store.compactRevision === compactRevision;
@@ -115,7 +115,7 @@ function differenceText({ key, revision }: KeyDifference): string {
   return `the first difference from the copy is in key ${goQuote(utf8Text(latin1Bytes(key)))}, at revision ${revision}`;
 }
 
-async function holding<T>(store: Store, revision: number, use: () => Promise<T>): Promise<T> {
+async function withRevisionHeld<T>(store: Store, revision: number, use: () => Promise<T>): Promise<T> {
   store.hold(revision);
   try {
     return await use();

@@ -47,7 +47,7 @@ export const PROMOTING = "a promotion is under way, or was interrupted and must 
 
 const F = RequestField;
 /** The Raft requests that a standby accepts from its clients. They only read, or affect only this member. */
-const OWN_REQUESTS: ReadonlySet<number> = new Set([
+const LOCAL_REQUESTS: ReadonlySet<number> = new Set([
   ...[F.Compaction, F.Alarm, F.ClusterMemberAttrSet, F.Authenticate, F.AuthStatus],
   ...[F.AuthUserGet, F.AuthUserList, F.AuthRoleGet, F.AuthRoleList],
 ]);
@@ -95,7 +95,7 @@ export class Follower implements Job, Following {
   }
 
   refuse(field: number): EtcdError | undefined {
-    return OWN_REQUESTS.has(field) ? undefined : this.refusal;
+    return LOCAL_REQUESTS.has(field) ? undefined : this.refusal;
   }
 
   status(): FollowStatus {
@@ -169,7 +169,7 @@ export class Follower implements Job, Following {
           return this.#follow(session, found);
         });
       } catch (error) {
-        if (this.#isPaused || !(await this.#goesOnAfter(error))) return;
+        if (this.#isPaused || !(await this.#handleFailure(error))) return;
         if (error instanceof SourceRefusal) retryMsMax = REFUSED_RETRY_MS_MAX;
       }
       if (openedMs === undefined) pauseMs = Math.min(Math.max(RETRY_MS_MIN, 2 * pauseMs), retryMsMax);
@@ -210,7 +210,7 @@ export class Follower implements Job, Following {
     member.logger.warn("cannot follow the source yet; waiting", { reason });
   }
 
-  async #goesOnAfter(error: unknown): Promise<boolean> {
+  async #handleFailure(error: unknown): Promise<boolean> {
     const { member, copy } = this.parts;
     const problem = failureText(error);
     if (error instanceof SourceConflict) {

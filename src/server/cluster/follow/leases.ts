@@ -67,11 +67,11 @@ export async function copyLeases(
   const { lessor } = member.state;
   const own = await inTurns(member.clock, lessor.list(LEASES_PER_BATCH));
   const wanted = new Set(await source.leases());
-  const asked = [...wanted].filter((id) => checks === "all" || !lessor.has(id));
+  const toQuery = [...wanted].filter((id) => checks === "all" || !lessor.has(id));
   const ended = own.flatMap(({ id }) => (wanted.has(id) ? [] : id));
   let isEqual = true;
-  while (asked.length > 0) {
-    const ttls = [...(await leaseTtls(source, asked.splice(0, LEASES_PER_BATCH)))].filter(([, ttl]) => ttl > 0);
+  while (toQuery.length > 0) {
+    const ttls = [...(await leaseTtls(source, toQuery.splice(0, LEASES_PER_BATCH)))].filter(([, ttl]) => ttl > 0);
     await source.confirm();
     await log.write(() => leaseGrants(member, ttls));
     isEqual &&= !ttls.some((lease) => isOutdated(member, lease));

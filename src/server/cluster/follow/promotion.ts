@@ -96,7 +96,7 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
   const { clock } = member;
   let found: FoundSource;
   try {
-    found = await searchPatiently(follower);
+    found = await searchWithRetries(follower);
   } catch (error) {
     if (error instanceof SourceUnreachable && error.slowUrls.length > 0) return { kind: "slow", urls: error.slowUrls };
     if (error instanceof SourceUnreachable)
@@ -127,7 +127,7 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
 }
 
 /** Retries the search for `QUIET_MS`, so that a restart or an election at the source is not mistaken for an outage. */
-async function searchPatiently(follower: Follower): Promise<FoundSource> {
+async function searchWithRetries(follower: Follower): Promise<FoundSource> {
   const { member } = follower.parts;
   for (const endMs = member.clock.now() + QUIET_MS; ; await sleep(member.clock, SEARCH_PAUSE_MS)) {
     const isLast = member.clock.now() >= endMs || member.isStopping;

@@ -28,9 +28,9 @@ const POLL_MS = 500;
  * How long polls may fail before the session is closed. This outlasts an election, because a new session would make the
  * source compute a hash.
  */
-const POLL_PATIENCE_MS = 10_000;
+const POLL_FAILURE_MS_MAX = 10_000;
 /** The interval for copying what a watch does not report: leases, users, compactions and the cluster version. */
-const SURVEY_MS = 10_000;
+const METADATA_INTERVAL_MS = 10_000;
 /** The minimum interval between two snapshots that are taken only to copy users. */
 const USERS_PAUSE_MS = 60_000;
 /** The auth revision of a store that never had a user or a role. */
@@ -135,7 +135,7 @@ export class Session {
     // The path of the saved copy is also logged before the swap, because a member that is short of memory restarts to
     // open the snapshot.
     const kept = copy.hasCopy ? { "previous-copy": await keepDatabase(this.#parts) } : {};
-    await this.#repeatIfLate(async () => {
+    await this.#retryIfTooSlow(async () => {
       this.#early?.close();
       const sizeBytes = await source.untilSnapshotIsAllowed(0);
       member.logger.info("taking a snapshot of the source", { endpoint: source.endpoint, reason, ...kept });
@@ -163,7 +163,7 @@ export class Session {
   /**
    * Retries a snapshot that timed out, within this session. A new session would have to compare the copy again first.
    */
-  async #repeatIfLate(takeSnapshot: () => Promise<void>): Promise<void> {
+  async #retryIfTooSlow(takeSnapshot: () => Promise<void>): Promise<void> {
     for (let attempt = 1; ; attempt++)
       try {
         return await takeSnapshot();
@@ -189,7 +189,7 @@ export class Session {
         copy.revisionsCopied += revisions;
       },
     });
-    const tasks = [replay.run(), this.#poll(), this.#keepUp(), this.#followMembers()];
+    const tasks = [replay.run(), this.#poll(), this.#copyMetadata(), this.#followMembers()];
     try {
       await Promise.race(tasks);
     } finally {
@@ -200,15 +200,15 @@ export class Session {
 
   async #poll(): Promise<void> {
     const { member, copy } = this.#parts;
-    for (let answeredMs = member.clock.now(); !this.#isClosed; await this.#pause(POLL_MS)) {
-      const askedMs = member.clock.now();
+    for (let respondedMs = member.clock.now(); !this.#isClosed; await this.#pause(POLL_MS)) {
+      const sentMs = member.clock.now();
       const header = await this.#source.header().catch((error: unknown) => {
         const isFinal = error instanceof SourceRefusal || error instanceof SourceChanged;
-        if (isFinal || member.clock.now() - answeredMs > POLL_PATIENCE_MS) throw error;
+        if (isFinal || member.clock.now() - respondedMs > POLL_FAILURE_MS_MAX) throw error;
       });
       if (header === undefined) continue;
-      copy.lag.saw(header.revision, askedMs);
-      answeredMs = member.clock.now();
+      copy.lag.saw(header.revision, sentMs);
+      respondedMs = member.clock.now();
     }
   }
 
@@ -223,12 +223,12 @@ export class Session {
     }
   }
 
-  async #keepUp(): Promise<void> {
+  async #copyMetadata(): Promise<void> {
     const { member, copy } = this.#parts;
     const { clock, config } = member;
     const source = this.#source;
     let checks: "missing" | "all" = "all";
-    for (; !this.#isClosed; await this.#pause(Math.min(SURVEY_MS, config.followCheckIntervalMs))) {
+    for (; !this.#isClosed; await this.#pause(Math.min(METADATA_INTERVAL_MS, config.followCheckIntervalMs))) {
       // Copy users before comparing hashes, which could otherwise use up the read budget every time.
       const needsUsers = (await this.#hasOtherUsers()) && clock.now() - this.#usersMs >= USERS_PAUSE_MS;
       if (needsUsers) await this.#copyUsersIfAllowed();
@@ -257,7 +257,7 @@ export class Session {
   async copyLeasesAndUsers(): Promise<void> {
     if (!(await copyLeases(this.#parts, this.#source, "all"))) throw new SnapshotNeeded("a lease has another TTL");
     if ((await this.#hasOtherUsers()) || this.#parts.copy.record.authRevision > UNUSED_AUTH_REVISION)
-      await this.#repeatIfLate(() => this.#copyUsers());
+      await this.#retryIfTooSlow(() => this.#copyUsers());
   }
 
   async #hasOtherUsers(): Promise<boolean> {
@@ -269,15 +269,15 @@ export class Session {
   /** Copies the users, or postpones that if a snapshot is not allowed now. Keys continue to be copied meanwhile. */
   async #copyUsersIfAllowed(): Promise<void> {
     const { member } = this.#parts;
-    const putOff = (reason: string): void => {
+    const postpone = (reason: string): void => {
       this.#usersMs = member.clock.now();
       member.logger.warn("the changed users of the source are copied later", { reason });
     };
     const obstacle = await this.#source.obstacleToRoutine("snapshot");
-    if (obstacle !== undefined) return putOff(obstacle);
+    if (obstacle !== undefined) return postpone(obstacle);
     await this.#copyUsers().catch((error: unknown) => {
       if (!(error instanceof StreamEnded)) throw error;
-      putOff(error.message);
+      postpone(error.message);
     });
   }
 

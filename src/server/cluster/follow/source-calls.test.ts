@@ -19,7 +19,8 @@ import { SourceCalls } from "./source-calls.ts";
 import type { SourceLink } from "./source-link.ts";
 
 /**
- * A fake source that rejects calls with `details` until it has issued a token for the first word of the password file.
+ * A fake source that rejects calls with `details` until it has issued a token for the password "secret", the second of
+ * two.
  */
 function sourceThatSays(details: string): SourceCalls {
   const link: SourceLink = {

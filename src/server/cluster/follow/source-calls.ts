@@ -105,7 +105,7 @@ export class SourceCalls {
       );
       this.#login = { token };
     } catch (error) {
-      if (!isError(error, ["AuthNotEnabled"])) throw this.#explained(error);
+      if (!isError(error, ["AuthNotEnabled"])) throw this.#translateError(error);
       this.#login = {};
     }
   }
@@ -122,7 +122,7 @@ export class SourceCalls {
         return await this.#send(method, request, options);
       });
     } catch (error) {
-      throw this.#explained(error);
+      throw this.#translateError(error);
     }
   }
 
@@ -131,7 +131,7 @@ export class SourceCalls {
     try {
       yield* responseBody(this.#link, this.#parts.clock, { stallMs: STALL_MS, ...request, metadata });
     } catch (error) {
-      throw this.#explained(error);
+      throw this.#translateError(error);
     }
   }
 
@@ -162,15 +162,15 @@ export class SourceCalls {
     return response;
   }
 
-  #explained(error: unknown): unknown {
+  #translateError(error: unknown): unknown {
     if (this.#change !== undefined) return this.#change;
     if (!(error instanceof GrpcError)) return error;
-    const answer = `${this.endpoint} responds "${error.details}"`;
+    const responseText = `${this.endpoint} responds "${error.details}"`;
     if (error.code === GrpcCode.Unimplemented)
-      return new SourceRefusal(`${answer}, so it is no client URL of etcd: check --follow`, { cause: error });
+      return new SourceRefusal(`${responseText}, so it is no client URL of etcd: check --follow`, { cause: error });
     if (!isError(error, CREDENTIAL_ERRORS)) return error;
     const advice = "give a user with the root role, by --join-user and --join-password-file or by --join-cert";
-    return new SourceRefusal(`${answer}: ${advice}`, { cause: error });
+    return new SourceRefusal(`${responseText}: ${advice}`, { cause: error });
   }
 }
 

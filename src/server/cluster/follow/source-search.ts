@@ -17,7 +17,7 @@ export interface FoundSource {
   readonly seen: Seen;
 }
 
-export interface SourceWishes {
+export interface SearchOptions {
   /** The URLs of --follow. */
   readonly endpoints: readonly string[];
   /** The ID of the cluster that the copy came from. 0 if there is no copy. */
@@ -48,9 +48,9 @@ type Probe = FoundSource | Failure;
  * computing a hash delays etcd's writes. Only members with a quorum qualify. Rejects with SourceRefusal if no member is
  * usable and one of them rejects the standby or is unsupported.
  */
-export async function findSource(parts: SourceParts, wishes: SourceWishes): Promise<FoundSource> {
-  const { clusterId, failed } = wishes;
-  const probes = await probeAll(parts, wishes);
+export async function findSource(parts: SourceParts, options: SearchOptions): Promise<FoundSource> {
+  const { clusterId, failed } = options;
+  const probes = await probeAll(parts, options);
   const rank = ({ source, seen }: FoundSource): number =>
     4 * Number(seen.clusterId !== clusterId) +
     2 * Number(source.endpoint === failed) +
@@ -62,8 +62,8 @@ export async function findSource(parts: SourceParts, wishes: SourceWishes): Prom
     const clusters = found.map(({ source, seen }) => `${source.endpoint} is in ${idHex(seen.clusterId)}`);
     throw new SourceRefusal(`--follow names members of several clusters: ${clusters.join(", ")}`);
   }
-  if (found[0] === undefined) throw searchError(probes as Failure[], wishes.endpoints);
-  wishes.onReached(found[0].seen.clusterId, reachedIn(found[0].seen.clusterId, found));
+  if (found[0] === undefined) throw searchError(probes as Failure[], options.endpoints);
+  options.onReached(found[0].seen.clusterId, reachedIn(found[0].seen.clusterId, found));
   return found[0];
 }
 
@@ -80,19 +80,19 @@ function reachedIn(clusterId: bigint, found: readonly FoundSource[]): Reached {
 }
 
 /** Probes the URLs of --follow, then the known members, and then the members that a leaderless member lists. */
-async function probeAll(parts: SourceParts, wishes: SourceWishes): Promise<Probe[]> {
-  const { endpoints, clusterId, members, needsOwnCluster } = wishes;
+async function probeAll(parts: SourceParts, options: SearchOptions): Promise<Probe[]> {
+  const { endpoints, clusterId, members, needsOwnCluster } = options;
   const probes = await Promise.all(endpoints.map((endpoint) => probe(parts, endpoint)));
   const isEnough = (each: Probe): boolean =>
     "source" in each && (!needsOwnCluster || each.seen.clusterId === clusterId);
-  const asked = new Set<string>();
+  const probedUrls = new Set<string>();
   while (clusterId !== 0n && !probes.some(isEnough)) {
     const listed = probes.flatMap((each) =>
       "list" in each && each.list?.clusterId === clusterId ? each.list.members : [],
     );
-    const urls = otherUrls([...members, ...withList([], listed)], endpoints).filter((url) => !asked.has(url));
+    const urls = otherUrls([...members, ...withList([], listed)], endpoints).filter((url) => !probedUrls.has(url));
     if (urls.length === 0) break;
-    for (const url of urls) asked.add(url);
+    for (const url of urls) probedUrls.add(url);
     for (const each of await Promise.all(urls.map((url) => probe(parts, url)))) {
       // Never follow a different cluster that has taken over a member's address: the operator has not named it.
       if ("source" in each && each.seen.clusterId !== clusterId) {

@@ -58,7 +58,7 @@ export class SourceWatch {
   readonly #parts: WatchParts;
   /** The first revision that is not known to be complete, and the number of its events that were already yielded. */
   #revision: number;
-  #passed = 0;
+  #yieldedEvents = 0;
   /** The bytes that the latest watch has received, excluding the first chunk, which confirms the watch's creation. */
   #bytes = 0;
   #revisionBytes: number | undefined = undefined;
@@ -71,7 +71,7 @@ export class SourceWatch {
   async *events(): AsyncGenerator<EventGroup> {
     const { calls, signal, admit, copiedRevision } = this.#parts;
     for (let silences = 0, wasCutShort = false; ; ) {
-      if (this.#revision <= copiedRevision()) [this.#revision, this.#passed] = [copiedRevision() + 1, 0];
+      if (this.#revision <= copiedRevision()) [this.#revision, this.#yieldedEvents] = [copiedRevision() + 1, 0];
       await admit(this.#revision - 1, this.#revisionBytes);
       signal?.throwIfAborted();
       const [first, isBehind] = [this.#revision, calls.revision >= this.#revision];
@@ -119,7 +119,7 @@ export class SourceWatch {
     });
     const fields = new FieldStream();
     const end = { isCanceled: false, reason: "", isComplete: false };
-    let [repeated, isConfirmed] = [this.#passed, false];
+    let [repeated, isConfirmed] = [this.#yieldedEvents, false];
     for await (const chunk of chunks) {
       movedMs = clock.now();
       // Confirm the source's identity once: after its first response, a stream stays with the same member.
@@ -129,14 +129,14 @@ export class SourceWatch {
       const events: EventGroup = [];
       for (const field of fields.push(chunk)) {
         if (field.number === FIELDS.event) {
-          if (repeated-- <= 0) events.push(this.#pass(Event.decode(field.bytes)));
+          if (repeated-- <= 0) events.push(this.#countEvent(Event.decode(field.bytes)));
         } else if (field.number === FIELDS.header) calls.observe(ResponseHeader.decode(field.bytes));
         else if (field.number === FIELDS.canceled) end.isCanceled = true;
         else if (field.number === FIELDS.compactRevision) end.reason = `it has compacted at ${field.value}`;
         else if (field.number === FIELDS.cancelReason) end.reason ||= utf8Text(field.bytes);
         else if (field === MESSAGE_END && end.isCanceled) end.isComplete = true;
-        else if (field === MESSAGE_END && this.#passed > 0 && repeated <= 0) {
-          [this.#revision, this.#passed] = [this.#revision + 1, 0];
+        else if (field === MESSAGE_END && this.#yieldedEvents > 0 && repeated <= 0) {
+          [this.#revision, this.#yieldedEvents] = [this.#revision + 1, 0];
           events.push(undefined);
         }
         if (events.length >= GROUP_EVENTS_MAX) yield events.splice(0);
@@ -149,10 +149,10 @@ export class SourceWatch {
     throw end.reason.includes("read the keys again") ? new SnapshotNeeded(message) : new Error(message);
   }
 
-  #pass(event: Event): Event {
+  #countEvent(event: Event): Event {
     const revision = event.kv?.modRevision ?? this.#revision;
-    if (revision !== this.#revision) [this.#revision, this.#passed] = [revision, 0];
-    this.#passed++;
+    if (revision !== this.#revision) [this.#revision, this.#yieldedEvents] = [revision, 0];
+    this.#yieldedEvents++;
     return event;
   }
 }

@@ -182,7 +182,7 @@ export class Source {
    * itself.
    */
   async hashKv(revision: number): Promise<rpc.HashKVResponse | undefined> {
-    const timeoutMs = LIST_TIMEOUT_MS + Math.ceil((await this.#draw(HASH)) / HASH_BYTES_PER_MS);
+    const timeoutMs = LIST_TIMEOUT_MS + Math.ceil((await this.#waitAndCharge(HASH)) / HASH_BYTES_PER_MS);
     return await unlessCompacted(this.#calls.unary(rpc.MaintenanceService.hashKV, { revision }, { timeoutMs }));
   }
 
@@ -191,7 +191,7 @@ export class Source {
    * undefined if the page's revision is compacted.
    */
   async keyReader(): Promise<(page: Init<rpc.RangeRequest>) => Promise<rpc.RangeResponse | undefined>> {
-    await this.#draw(ALL_KEYS);
+    await this.#waitAndCharge(ALL_KEYS);
     return (page) => unlessCompacted(this.#calls.unary(rpc.KVService.range, page, { timeoutMs: LIST_TIMEOUT_MS }));
   }
 
@@ -208,7 +208,7 @@ export class Source {
    * Throws StreamEnded if the transfer is too slow.
    */
   async *snapshot(): AsyncGenerator<Uint8Array> {
-    const totalBytes = await this.#draw(SNAPSHOT);
+    const totalBytes = await this.#waitAndCharge(SNAPSHOT);
     yield* snapshotChunks(this.#calls, this.#parts, { totalBytes, isStockEtcd: this.#isStockEtcd });
     await this.confirm();
   }
@@ -268,7 +268,7 @@ export class Source {
   }
 
   /** Waits until the budget allows the work, and charges it. Resolves to the size of the source's database. */
-  async #draw(work: Work): Promise<number> {
+  async #waitAndCharge(work: Work): Promise<number> {
     const databaseBytes = await this.#untilAllowed(work, 0);
     await this.#parts.budget.charge(work, databaseBytes);
     return databaseBytes;

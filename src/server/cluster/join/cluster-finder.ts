@@ -82,7 +82,7 @@ export class ClusterFinder {
     }
     const stateOf = (listed: readonly string[]): PeerState =>
       listed.map((url) => states.get(url)!).find(({ kind }) => kind === "empty") ?? states.get(listed[0]!)!;
-    const reason = this.#absence(states);
+    const reason = this.#reasonNotToFound(states);
     if (reason !== undefined) return { kind: "wait", reason };
     return { kind: "none", peers: new Map(others.map(([name, listed]) => [name, stateOf(listed)])) };
   }
@@ -101,7 +101,7 @@ export class ClusterFinder {
    * Returns the reason why no new cluster may be founded even if all initial members are empty: this member's former
    * cluster may still have data. Undefined if there is no such reason.
    */
-  #absence(states: ReadonlyMap<string, PeerState>): string | undefined {
+  #reasonNotToFound(states: ReadonlyMap<string, PeerState>): string | undefined {
     const { config } = this.#environment;
     if (this.#known === undefined) return undefined;
     const listed = [...config.initialCluster.values()].flat();

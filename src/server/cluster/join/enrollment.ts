@@ -13,7 +13,7 @@ import type { InitialCluster } from "../../member/bootstrap/bootstrap.ts";
 import type { MaintenanceAction } from "../../member/metrics/maintenance-metrics.ts";
 import { findUrlOwner, type JoinEnvironment, mayReplace, otherPeerUrls } from "./join-environment.ts";
 import { etcdctlWords } from "./printed-commands.ts";
-import { reasonToStay } from "./remaining-quorum.ts";
+import { removalRefusal } from "./remaining-quorum.ts";
 import { rejoinRecordOf } from "./set-aside.ts";
 
 export type EnrollmentResult =
@@ -89,7 +89,7 @@ export class Enrollment {
         return { kind: "joined", cluster: { clusterId, members, localId: step.id } };
       case "remove": {
         await this.#requireCompatible(members);
-        const reason = await reasonToStay(this.#environment, { clusterId, members }, step.id);
+        const reason = await removalRefusal(this.#environment, { clusterId, members }, step.id);
         if (reason !== undefined) return { kind: "wait", reason };
         await this.#remember({ clusterId, members }, step.id);
         await this.#removePredecessor(endpoint, step.id);

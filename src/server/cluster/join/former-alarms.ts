@@ -9,15 +9,19 @@ import { hasRoom } from "../../../core/space/space-policy.ts";
 import type { RejoinRecord } from "../../../core/start/markers.ts";
 import { AlarmAction, AlarmRequest, AlarmType } from "../../../proto/generated/rpc.ts";
 import { type MarkerLocation, removeMarker } from "../../../storage/marker-file.ts";
-import { raiseNoSpace } from "../../member/apply/no-space-alarm.ts";
+import { type AlarmHost, raiseNoSpace } from "../../member/apply/no-space-alarm.ts";
 import type { Member } from "../../member/member.ts";
 import { type Job, periodicJob } from "../../member/upkeep/job.ts";
 import { countedUsage } from "../../member/upkeep/space-usage.ts";
 
+/** The parts of a running member that are needed to raise and clear NOSPACE alarms. */
+type RejoinedMember = AlarmHost &
+  Pick<Member, "clock" | "metrics" | "isPublished" | "misplacement" | "linearizableRead">;
+
 const CHECK_MS = 2000;
 
 /** Creates the job. It also removes the rejoin record, once the member is a voter and no such alarm is left. */
-export function formerAlarmsJob(location: MarkerLocation, member: Member, record: RejoinRecord): Job {
+export function formerAlarmsJob(location: MarkerLocation, member: RejoinedMember, record: RejoinRecord): Job {
   const isInherited = (id: bigint): boolean =>
     member.config.autoMaintenance &&
     record.formerIds.includes(id) &&
@@ -43,10 +47,7 @@ export function formerAlarmsJob(location: MarkerLocation, member: Member, record
   });
 }
 
-async function disarm(
-  { proposer, state, metrics, logger }: Pick<Member, "proposer" | "state" | "metrics" | "logger">,
-  id: bigint,
-): Promise<void> {
+async function disarm({ proposer, state, metrics, logger }: RejoinedMember, id: bigint): Promise<void> {
   const request = AlarmRequest.encode({ action: AlarmAction.DEACTIVATE, memberID: id, alarm: AlarmType.NOSPACE });
   await proposer.request(RequestField.Alarm, request, { identity: state.auth.rootInfo() });
   metrics.maintenance.count("disarm");

@@ -18,7 +18,7 @@ import { type Job, periodicJob } from "../../member/upkeep/job.ts";
 import { waitLog } from "../../member/wait-log.ts";
 import { memberLists } from "../repair/peer-search.ts";
 import { findUrlOwner, type JoinEnvironment, otherPeerUrls, voterEndpoints } from "./join-environment.ts";
-import { reasonToStay } from "./remaining-quorum.ts";
+import { removalRefusal } from "./remaining-quorum.ts";
 import type { FormerIdentity } from "./set-aside.ts";
 
 /** The parts of a running member that are needed to identify it and to stop it. */
@@ -59,7 +59,7 @@ export async function awaitPlace(
       const step = setAsideStep({ ...place, urlOwner }, current.members);
       if (step.kind === "stay-out") return undefined;
       const { id } = placeHolder(place, current.members)!;
-      const reason = step.kind === "wait" ? step.reason : await reasonToStay(environment, current, id);
+      const reason = step.kind === "wait" ? step.reason : await removalRefusal(environment, current, id);
       if (reason === undefined) return current;
       logWait(reason);
     } catch (error) {

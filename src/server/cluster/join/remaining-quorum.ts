@@ -8,7 +8,7 @@ import type { JoinEnvironment } from "./join-environment.ts";
  * Returns the reason why the cluster still needs the member `leaving` for a quorum, or undefined if it does not. A
  * learner is never needed.
  */
-export async function reasonToStay(
+export async function removalRefusal(
   environment: JoinEnvironment,
   cluster: FetchedCluster,
   leaving: bigint,

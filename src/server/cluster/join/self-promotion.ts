@@ -86,7 +86,7 @@ export class SelfPromotion implements Job {
       const lag = await this.#lag();
       if (lag !== undefined) stableSinceMs = clock.now();
       const obstacle =
-        clock.now() - stableSinceMs >= STABLE_MS ? ((await this.#doubt()) ?? (await this.#request())) : lag;
+        clock.now() - stableSinceMs >= STABLE_MS ? ((await this.#dataProblem()) ?? (await this.#request())) : lag;
       if (this.#isStopped) return;
       if (obstacle === undefined) activity?.block(undefined);
       else logWait(obstacle);
@@ -125,7 +125,7 @@ export class SelfPromotion implements Job {
    * Returns the reason why the learner's data cannot be trusted yet, or undefined. The data is a copy of the leader's.
    * If the leader's data is corrupt, promoting the learner could give the corrupt version a majority.
    */
-  async #doubt(): Promise<string | undefined> {
+  async #dataProblem(): Promise<string | undefined> {
     const { clock } = this.#environment;
     if (this.#member.damage.current !== undefined) return "its disk is damaged";
     if (this.#isCleared) return undefined;

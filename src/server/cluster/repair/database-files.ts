@@ -55,7 +55,7 @@ export async function writeStaged(
  * Deletes previously set-aside databases if a replacement of this size needs their space. Rejects with RepairRefusal if
  * there is still too little space.
  */
-export async function makeRoom(location: Location, bytes: number): Promise<void> {
+export async function ensureFreeSpace(location: Location, bytes: number): Promise<void> {
   const { fileSystem, dirs } = location;
   const fits = async (): Promise<boolean> =>
     ((await fileSystem.availableBytes?.(dirs.member)) ?? Number.POSITIVE_INFINITY) >= bytes + RESERVE_BYTES;

@@ -50,7 +50,7 @@ export function prepareReplacement(
   owner: Owner,
   peerUrls: readonly string[],
 ): Promise<Replacement> {
-  return firstFitting(
+  return firstUsableReplacement(
     environment,
     { owner, peerUrls, reasons: new Map(), replays: false, requiredIndex: 0 },
     databaseSources("unusable"),
@@ -70,7 +70,7 @@ export function findReplacement(
   const { hasPeers, requiredIndex, prepared } = options;
   return whileListening(environment, async (peerUrls) => {
     const search: Search = { owner: log.owner!, peerUrls, reasons: new Map(), replays: true, requiredIndex };
-    const kept = prepared && (await finish(environment, prepared.source, search).catch(() => undefined));
+    const kept = prepared && (await verifyAndReplay(environment, prepared.source, search).catch(() => undefined));
     if (kept !== undefined) return kept;
     for (const url of otherPeerUrls(database.members, config)) peerUrls.add(url);
     const endMs = clock.now() + (hasPeers ? PEER_PATIENCE_MS : 0);
@@ -82,7 +82,7 @@ export function findReplacement(
     const own = isUsable && isOutdated ? "outdated" : isUsable && isFaulty(database) ? "damaged" : "unusable";
     for (let sources = databaseSources(own); ; sources = ["peer"]) {
       try {
-        return await firstFitting(environment, search, sources);
+        return await firstUsableReplacement(environment, search, sources);
       } catch (error) {
         if (!(error instanceof RepairRefusal) || clock.now() >= endMs) throw error;
         logWait(error.message);
@@ -92,7 +92,7 @@ export function findReplacement(
   });
 }
 
-async function firstFitting(
+async function firstUsableReplacement(
   environment: RepairEnvironment,
   search: Search,
   sources: readonly DatabaseSource[],
@@ -111,7 +111,7 @@ async function firstFitting(
 }
 
 function replacementFrom(environment: RepairEnvironment, search: Search, source: DatabaseSource): Promise<Replacement> {
-  const accept = (): Promise<Replacement> => finish(environment, source, search);
+  const accept = (): Promise<Replacement> => verifyAndReplay(environment, source, search);
   switch (source) {
     case "log":
       return stageEmpty(environment).then(accept);
@@ -131,7 +131,7 @@ function replacementFrom(environment: RepairEnvironment, search: Search, source:
  * Verifies every page and entry of the staged base, as a start does, and checks that the WAL continues it. Then replays
  * the WAL, if requested.
  */
-async function finish(
+async function verifyAndReplay(
   environment: RepairEnvironment,
   source: DatabaseSource,
   { replays, requiredIndex }: Search,

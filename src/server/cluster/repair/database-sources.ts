@@ -18,13 +18,13 @@ import { DEFAULT_PAGE_BYTES, emptyDatabase } from "../../../storage/bolt/empty-d
 import { DamagedDatabase, wholeTransactions } from "../../../storage/survey/damaged-database.ts";
 import { entryBatches } from "../../../storage/wal/outlined-entries.ts";
 import { entryCheck } from "../../member/entry-check.ts";
-import { makeRoom, stagedPath, writeStaged } from "./database-files.ts";
+import { ensureFreeSpace, stagedPath, writeStaged } from "./database-files.ts";
 import { readOwnLog } from "./own-log.ts";
 import { memberLists, PEER_RETRY_MS } from "./peer-search.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
 export async function stageEmpty(environment: RepairEnvironment): Promise<void> {
-  await makeRoomLikeOwn(environment);
+  await ensureSpaceForOwnSize(environment);
   await writeStaged(environment, [emptyDatabase(DEFAULT_PAGE_BYTES, Object.values(Bucket))]);
 }
 
@@ -41,13 +41,13 @@ export async function stageOwnTransaction(
     if (needsChecksums && !database.hasChecksums) throw new RepairRefusal("it has no checksums");
     const [transaction] = wholeTransactions(database);
     if (transaction === undefined) throw new RepairRefusal("none of its transactions is whole");
-    await makeRoomLikeOwn(environment);
+    await ensureSpaceForOwnSize(environment);
     await copyTransaction({ environment, path: stagedPath(dirs) }, transaction);
   });
 }
 
-async function makeRoomLikeOwn(environment: RepairEnvironment): Promise<void> {
-  await makeRoom(environment, (await environment.fileSystem.stat(environment.dirs.db))?.size ?? 0);
+async function ensureSpaceForOwnSize(environment: RepairEnvironment): Promise<void> {
+  await ensureFreeSpace(environment, (await environment.fileSystem.stat(environment.dirs.db))?.size ?? 0);
 }
 
 /**
@@ -89,11 +89,11 @@ async function requireUndisputed(
   const witnesses = voters.filter(({ id }) => id !== source.id && id !== memberId);
   if (witnesses.length === 0) return;
   const own = await hashKv(source.peerURLs, clusterId, 0);
-  const ask = ({ peerURLs }: Member) => hashKv(peerURLs, clusterId, own.hashRevision).catch(() => undefined);
+  const fetchHash = ({ peerURLs }: Member) => hashKv(peerURLs, clusterId, own.hashRevision).catch(() => undefined);
   // Retry once, because the other voter may not have reached that revision yet.
-  const askTwice = async (witness: Member) =>
-    (await ask(witness)) ?? (await sleep(clock, PEER_RETRY_MS).then(() => ask(witness)));
-  const hashes = await Promise.all(witnesses.map(askTwice));
+  const fetchHashWithRetry = async (witness: Member) =>
+    (await fetchHash(witness)) ?? (await sleep(clock, PEER_RETRY_MS).then(() => fetchHash(witness)));
+  const hashes = await Promise.all(witnesses.map(fetchHashWithRetry));
   const standing = hashStanding(own, true, hashes);
   if (standing === "outvoted" || standing === "disputed")
     throw new RepairRefusal(`its hash at revision ${own.hashRevision} differs from another voter's`);
@@ -101,7 +101,7 @@ async function requireUndisputed(
 
 function download(environment: RepairEnvironment, owner: Owner, source: Member): Promise<void> {
   return environment.withPeerDatabase(source, owner, async (database) => {
-    await makeRoom(environment, database.sizeBytes);
+    await ensureFreeSpace(environment, database.sizeBytes);
     environment.logger.info("copying the database of a peer", {
       "remote-peer-id": idHex(source.id),
       bytes: database.sizeBytes,
@@ -119,7 +119,7 @@ export async function stageFromBackup(environment: RepairEnvironment, { clusterI
   if (backup === undefined) throw new RepairRefusal("--backup-url is not set");
   const origin = await loadOrigin(fileSystem, dirs.root);
   const history = origin?.kind === "history" ? origin.history : undefined;
-  await makeRoomLikeOwn(environment);
+  await ensureSpaceForOwnSize(environment);
   const built = await backup.build({ clusterId: idHex(clusterId), history }, stagedPath(dirs));
   const { outline } = await readOwnLog(environment, built.index);
   // If the archive is ahead of the WAL, the caller rejects the result by its index.

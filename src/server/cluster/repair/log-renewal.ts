@@ -11,6 +11,9 @@ import type { Member } from "../../member/member.ts";
 import { publish } from "../../member/publication.ts";
 import { type RepairEnvironment, RepairRefusal } from "./repair-environment.ts";
 
+/** The parts of a running member that are needed to move its WAL to a new segment. */
+type RenewingMember = Parameters<typeof publish>[0] & Pick<Member, "stored" | "forceSnapshot" | "damage">;
+
 /** The parts of a running member that are needed to verify its database. */
 type ScrubbedMember = Pick<Member, "clock" | "state" | "defragmentation" | "damage" | "isStopping">;
 
@@ -22,7 +25,7 @@ const RETRY_MS = 500;
 const ASIDE_NAME = "damaged.wal.broken";
 
 /** Retires the damaged segment at `path`, and resolves to its new path. Rejects with RepairRefusal or FileError. */
-export async function renewLog(environment: RepairEnvironment, member: Member, path: string): Promise<string> {
+export async function renewLog(environment: RepairEnvironment, member: RenewingMember, path: string): Promise<string> {
   const { clock, fileSystem, dirs } = environment;
   const { wal } = member.stored;
   for (let attempt = 0; wal.durableSegments.some((segment) => segment.path === path); attempt++) {

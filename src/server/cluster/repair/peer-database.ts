@@ -29,7 +29,7 @@ interface DownloadParts {
   readonly config: MemberConfig;
   readonly outside: Outside;
   readonly tls: Pick<ServerTls, "dialPeers">;
-  /** Aborts the transfer. */
+  /** Fires when the server is closed, and aborts the download. */
   readonly closed: AbortSignal;
 }
 

@@ -16,11 +16,11 @@ const DIALERS_MAX = 32;
 export async function probeAll(
   { clock, peers }: Pick<JoinEnvironment, "clock" | "peers">,
   urls: Iterable<string>,
-  patienceMs: number = Number.POSITIVE_INFINITY,
+  timeoutMs: number = Number.POSITIVE_INFINITY,
 ): Promise<Map<string, PeerState>> {
   const late = settlement<PeerState>();
   const giveUp = (): void => late.resolve({ kind: "silent", reason: "request timed out" });
-  const timer = Number.isFinite(patienceMs) ? clock.setTimer(patienceMs, giveUp) : undefined;
+  const timer = Number.isFinite(timeoutMs) ? clock.setTimer(timeoutMs, giveUp) : undefined;
   const probes = [...urls].map(async (url) => [url, await Promise.race([peers.probe(url), late.promise])] as const);
   return new Map(await Promise.all(probes).finally(() => timer?.cancel()));
 }
@@ -29,9 +29,9 @@ export async function probeAll(
 export async function probeMembers(
   environment: JoinEnvironment,
   members: readonly Member[],
-  patienceMs?: number,
+  timeoutMs?: number,
 ): Promise<Map<string, PeerState>> {
-  const states = await probeAll(environment, otherPeerUrls(members, environment.config), patienceMs);
+  const states = await probeAll(environment, otherPeerUrls(members, environment.config), timeoutMs);
   const stateOf = ({ peerURLs }: Member): PeerState => {
     const all = peerURLs.flatMap((url) => states.get(url) ?? []);
     return (
