@@ -191,7 +191,7 @@ export interface AutoCompactionConfig {
 export interface LoggingConfig {
   readonly level: LogLevel;
   readonly format: "json" | "console";
-  /** "stderr", "stdout" or paths of files; sorted, without duplicates. */
+  /** The log destinations: "stderr", "stdout" or file paths. Sorted, without duplicates. */
   readonly outputs: readonly string[];
   /** The rotation settings for the one file in `outputs`, or undefined if rotation is off. */
   readonly rotation: LogRotationConfig | undefined;

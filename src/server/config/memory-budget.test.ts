@@ -41,18 +41,21 @@ test("the garbage allowance is twice the heap and at least 64 MiB if memory perm
 });
 
 test("requests that are being received may use two thirds of the free memory, however small the heap is", () => {
-  const room = { memoryBytes: 512 * MIB, freeBytes: 400 * MIB, heapBytes: 64 * MIB, dataHeapBytes: 0 };
-  assert.equal(clientMemoryLimits({ ...room, messageBytesMax: MIB }).arrivingBytesMax?.(100 * MIB), 200 * MIB);
+  const available = { memoryBytes: 512 * MIB, freeBytes: 400 * MIB, heapBytes: 64 * MIB, dataHeapBytes: 0 };
+  assert.equal(clientMemoryLimits({ ...available, messageBytesMax: MIB }).arrivingBytesMax?.(100 * MIB), 200 * MIB);
 });
 
 test("clients may use the memory and heap that the data leaves free, and the largest requests always fit", () => {
-  const limits = (room: { free: number; heap: number; leases?: number; message?: number }, lasting = 0): number[] => {
+  const limits = (
+    available: { free: number; heap: number; leases?: number; message?: number },
+    lasting = 0,
+  ): number[] => {
     const { lastingBytesMax, transitBytesMax } = clientMemoryLimits({
       memoryBytes: 1024 * MIB,
-      freeBytes: room.free * MIB,
-      heapBytes: room.heap * MIB,
-      dataHeapBytes: (room.leases ?? 0) * MIB,
-      messageBytesMax: (room.message ?? 2) * MIB,
+      freeBytes: available.free * MIB,
+      heapBytes: available.heap * MIB,
+      dataHeapBytes: (available.leases ?? 0) * MIB,
+      messageBytesMax: (available.message ?? 2) * MIB,
     });
     return [lastingBytesMax / MIB, transitBytesMax(lasting * MIB) / MIB];
   };

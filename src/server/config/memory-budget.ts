@@ -115,8 +115,8 @@ const FIXED_BYTES = 128 << 20;
  */
 export function garbageBytes(memoryBytes: number, heapBytes: number): number {
   const wanted = Math.max(GARBAGE_BYTES_MIN, 2 * heapBytes);
-  const room = memoryBytes / 2 - heapBytes - FIXED_BYTES;
-  return Math.min(wanted, Math.max(room, memoryBytes / 16));
+  const available = memoryBytes / 2 - heapBytes - FIXED_BYTES;
+  return Math.min(wanted, Math.max(available, memoryBytes / 16));
 }
 
 /**
@@ -160,7 +160,7 @@ const PROGRAM_HEAP_BYTES = 32 << 20;
  */
 const HEAP_SHARE = 13 / 16;
 
-export interface ClientRoom extends MemoryLimits {
+export interface AvailableMemory extends MemoryLimits {
   /** The part of `memoryBytes` that the process, its caches and its data leave free. */
   readonly freeBytes: number;
   /** The part of `heapBytes` that the data uses. */
@@ -173,9 +173,9 @@ export interface ClientRoom extends MemoryLimits {
  * Returns the memory limits for all clients together (ADR 0053). A member whose data fills its memory still serves some
  * clients. The largest allowed request always fits, even when encoded as JSON.
  */
-export function clientMemoryLimits(room: ClientRoom): ClientMemoryLimits {
-  const { memoryBytes, heapBytes, dataHeapBytes, messageBytesMax } = room;
-  const freeBytes = Math.max(room.freeBytes, memoryBytes / 8);
+export function clientMemoryLimits(available: AvailableMemory): ClientMemoryLimits {
+  const { memoryBytes, heapBytes, dataHeapBytes, messageBytesMax } = available;
+  const freeBytes = Math.max(available.freeBytes, memoryBytes / 8);
   const freeHeapBytes = Math.max(HEAP_SHARE * (heapBytes - PROGRAM_HEAP_BYTES) - dataHeapBytes, heapBytes / 16);
   return {
     lastingBytesMax: Math.floor(Math.min(LASTING_SHARE * freeBytes, freeHeapBytes)),

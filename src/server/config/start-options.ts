@@ -41,7 +41,7 @@ const OPTION_NAMES: readonly string[] = [
 /** An example value for every setting, against whose type the given value is checked. */
 const SETTINGS: ServerConfig = { ...DEFAULT_SERVER_CONFIG, walSegmentBytes: 0, autoBootstrap: false };
 /** The allowed values of the settings that are enumerations. */
-const WORDS: Readonly<Record<string, readonly string[]>> = {
+const ENUM_VALUES: Readonly<Record<string, readonly string[]>> = {
   "config.backendFreelistType": ["array", "map"],
   "config.initialClusterState": ["new", "existing"],
   "config.autoCompaction.mode": ["periodic", "revision"],
@@ -85,9 +85,9 @@ function checkedSetting(path: string, value: unknown, example: unknown): unknown
   if (typeOf(value) !== type) throw new TypeError(`${path} must be of type ${type}, not ${typeOf(value)}`);
   if (path.endsWith("Urls") && !(value as unknown[]).every((url) => Object.hasOwn(url ?? {}, "scheme")))
     throw new TypeError(`${path} takes URLs as hostUrl("http", "127.0.0.1:2379") makes them`);
-  const words = WORDS[path];
-  if (words?.includes(value as string) === false)
-    throw new TypeError(`${path} must be one of "${words.join('", "')}", not ${JSON.stringify(value)}`);
+  const allowed = ENUM_VALUES[path];
+  if (allowed?.includes(value as string) === false)
+    throw new TypeError(`${path} must be one of "${allowed.join('", "')}", not ${JSON.stringify(value)}`);
   if (type !== "object") return value;
   return { ...(example as object), ...checkedGroup(path, value as object, example as object) };
 }

@@ -170,7 +170,7 @@ export class Member implements MemberHost {
     this.compactions = new CompactionRunner({
       ...parts,
       watchers: this.hub,
-      makeRoom: () => this.snapshotFiles.makeRoom(),
+      freeDiskSpace: () => this.snapshotFiles.makeRoom(),
     });
     this.#apply = createApplyPipeline(this, parts, {
       events: this.#events,
@@ -354,8 +354,8 @@ export class Member implements MemberHost {
       if (!(error instanceof BackendOutOfSpaceError)) throw error;
       return;
     }
-    const isSound = !this.#hasEnded && this.damage.current === undefined && this.misplacement === undefined;
-    if (isSound) await saveIndex(this.#parts, this.#state);
+    const isHealthy = !this.#hasEnded && this.damage.current === undefined && this.misplacement === undefined;
+    if (isHealthy) await saveIndex(this.#parts, this.#state);
   }
 
   /**

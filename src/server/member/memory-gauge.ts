@@ -31,7 +31,7 @@ type GaugeConfig = Pick<
   "memoryBytes" | "backendCacheBytes" | "maxRequestBytes" | "heapBytes" | "clientMemoryBytes"
 >;
 
-interface Weighed {
+interface MeasuredData {
   readonly store: Store;
   readonly lessor: Lessor;
   readonly backend: { readonly sizeBytes: number };
@@ -43,13 +43,13 @@ export class MemoryGauge {
   readonly #config: GaugeConfig;
   readonly #store: Store;
   readonly #lessor: Lessor;
-  readonly #backend: Weighed["backend"];
+  readonly #backend: MeasuredData["backend"];
   readonly #clients: Clients;
   #indexBytes: number;
   #leaseBytes: number;
   #round: Steps<void>;
 
-  constructor(config: GaugeConfig, { store, lessor, backend }: Weighed, clients: Clients) {
+  constructor(config: GaugeConfig, { store, lessor, backend }: MeasuredData, clients: Clients) {
     this.#config = config;
     this.#store = store;
     this.#lessor = lessor;

@@ -76,7 +76,7 @@ export interface PeerRequests {
    */
   diskState(
     peerUrls: readonly string[],
-    asked: { clusterId: bigint; memberId: bigint },
+    target: { clusterId: bigint; memberId: bigint },
   ): Promise<DiskState | undefined>;
   /**
    * The hash of a member's key space at a revision. Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch) or

@@ -54,7 +54,7 @@ export async function publish(
     memberAttributes: { name, clientUrls: [...advertiseClientUrls] },
   });
   const timeout = goDurationTextMs(requestTimeoutMs(config));
-  const told = {
+  const fields = {
     "local-member-id": idHex(memberId),
     "local-member-attributes": `{Name:${name} ClientURLs:[${advertiseClientUrls.join(" ")}]}`,
   };
@@ -70,7 +70,7 @@ export async function publish(
       if (clock.now() >= quietUntilMs && !member.metrics.catchUp.members.has(memberId)) {
         quietUntilMs = clock.now() + requestTimeoutMs(config);
         logger.warn("failed to publish local member to cluster through raft", {
-          ...told,
+          ...fields,
           "publish-timeout": timeout,
           error: reasonOf(error),
           "next-step": error instanceof EtcdError && error.kind === "RequestTooLarge" ? TOO_LARGE_STEP : WAITING_STEP,
@@ -83,7 +83,7 @@ export async function publish(
   }
   if (member.isStopping) return false;
   logger.info("published local member to cluster through raft", {
-    ...told,
+    ...fields,
     "cluster-id": idHex(clusterId),
     "publish-timeout": timeout,
   });

@@ -80,7 +80,7 @@ export class MemberEffects implements ApplyEffects {
 
   notify(events: Sequence<WatchEvent>, revision: number): void {
     // An entry that was applied just before this one may have revoked a watcher's permission.
-    this.#tellAuthChange();
+    this.#notifyAuthChange();
     this.#member.hub.notify(events, revision);
   }
 
@@ -143,7 +143,7 @@ export class MemberEffects implements ApplyEffects {
   advanced(index: number): void {
     const { clock, onApplied, reads, state } = this.#member;
     reads.applied(index);
-    this.#tellAuthChange();
+    this.#notifyAuthChange();
     const { version } = state.cluster;
     if (version !== this.#clusterVersion) {
       const before = this.#clusterVersion;
@@ -156,7 +156,7 @@ export class MemberEffects implements ApplyEffects {
     for (const listener of onApplied) listener(index);
   }
 
-  #tellAuthChange(): void {
+  #notifyAuthChange(): void {
     // Notify only when a permission may have been revoked. Each notification rechecks every running watch, and users
     // and roles may be created by the thousand.
     const { withdrawals } = this.#member.state.auth;
@@ -176,7 +176,7 @@ export class MemberEffects implements ApplyEffects {
       this.#authChanges.applied(request, payload, this.#member.state.auth);
   }
 
-  answered(
+  responding(
     slot: PendingSlot,
     request: RaftRequestReader,
     payload: Uint8Array,
@@ -192,7 +192,7 @@ export class MemberEffects implements ApplyEffects {
     if (tookMs <= slowRequests.limits.unaryMs) return;
     const { remoteAddress } = slot.request;
     if (remoteAddress === undefined) return;
-    const answer = { response: result.response, tookMs, remoteAddress };
-    slowRequests.unary(`/etcdserverpb.KV/${type}`, payload.subarray(start, end), answer);
+    const outcome = { response: result.response, tookMs, remoteAddress };
+    slowRequests.unary(`/etcdserverpb.KV/${type}`, payload.subarray(start, end), outcome);
   }
 }

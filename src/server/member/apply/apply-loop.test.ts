@@ -207,7 +207,7 @@ test("a request is not settled by another member's entry with the same request I
   const answers: unknown[] = [];
   pending.add(7, 0, { settle: (response) => void answers.push(response) });
   const apply = ({ index }: EntryContext): Partial<ApplyResult> => ({ response: Uint8Array.of(index) });
-  const loop = loopWith(new HandClock(), { answered() {} }, apply, new MemoryBackend(), { pending });
+  const loop = loopWith(new HandClock(), { responding() {} }, apply, new MemoryBackend(), { pending });
   const entries = [2n, 1n].map((memberId, i) => {
     const grant = encodeRaftRequest(RequestField.LeaseGrant, new Uint8Array(0), (memberId << 48n) | 7n);
     return { ...newEntry(grant), index: i + 1, term: 1 };

@@ -60,7 +60,7 @@ export interface ApplyEffects extends ConfChangeEffects {
   /** Called for every applied request, whichever member proposed it. `payload` is the entry's data. */
   applied(request: RaftRequestReader, payload: Uint8Array, tookMs: number, result: ApplyResult): void;
   /** Called after `applied()` if this member proposed the request, just before the caller gets the response. */
-  answered(
+  responding(
     slot: PendingSlot,
     request: RaftRequestReader,
     payload: Uint8Array,
@@ -117,7 +117,7 @@ export class ApplyLoop {
   /** When the last request finished applying. */
   #appliedMs: number;
   /** When the first step started, for an entry that is applied in several steps. */
-  #begunMs: number | undefined;
+  #firstStepMs: number | undefined;
   /** The timer for the next check of a database whose commits are lagging. */
   #pause: Timer | undefined;
   #busy: boolean;
@@ -161,7 +161,7 @@ export class ApplyLoop {
     this.#sawV2 = false;
     this.#hasWarnedOfV2 = false;
     this.#appliedMs = 0;
-    this.#begunMs = undefined;
+    this.#firstStepMs = undefined;
     this.#pause = undefined;
     this.#busy = false;
     this.#stopped = false;
@@ -235,7 +235,7 @@ export class ApplyLoop {
       }
       this.#jobs.shift();
       job.done();
-      for (const answer of job.afterwards) answer();
+      for (const respond of job.afterwards) respond();
       job = this.#jobs[0];
     }
     this.#busy = false;
@@ -273,7 +273,7 @@ export class ApplyLoop {
     if (index <= this.#appliedIndex) return true;
     assert(index === this.#appliedIndex + 1, "committed entries follow each other");
     const isNew = index > this.#consistentIndex;
-    if (!isNew && !this.#mayPassOver(entry)) return false;
+    if (!isNew && !this.#maySkip(entry)) return false;
     if (term !== this.#state.header.raftTerm) this.#state.header.raftTerm = term;
     if (entry.type === EntryType.EntryConfChange) {
       if (isNew) this.#applyConfChange(entry, job);
@@ -297,7 +297,7 @@ export class ApplyLoop {
   }
 
   /** Returns true if the entry may be skipped as already applied. If not, stops the loop and reports a fatal error. */
-  #mayPassOver(entry: Entry): boolean {
+  #maySkip(entry: Entry): boolean {
     const refusal = this.#claimed?.refusal(entry, () => this.#isAwaited(entry));
     if (refusal === undefined) return true;
     this.stop();
@@ -336,17 +336,17 @@ export class ApplyLoop {
     if (isReplayed && request.field === RequestField.Authenticate) return true;
     const suffix = !isReplayed && request.idPrefix === this.#requestPrefix ? request.idSuffix : -1;
     const wanted = suffix >= 0 && this.#pending.isWanted(suffix);
-    const beginMs = this.#clock.now();
+    const stepStartMs = this.#clock.now();
     this.#context.index = entry.index;
-    this.#context.nowMs = this.#leaseClock.at(beginMs);
+    this.#context.nowMs = this.#leaseClock.at(stepStartMs);
     const result = this.#state.applier.apply(request, payload, wanted, this.#context);
     if (result.goesOn) {
       if (result.events.length > 0) this.#effects.prepare(result.events);
-      this.#begunMs ??= beginMs;
+      this.#firstStepMs ??= stepStartMs;
       return false;
     }
-    const startMs = this.#begunMs ?? beginMs;
-    this.#begunMs = undefined;
+    const startMs = this.#firstStepMs ?? stepStartMs;
+    this.#firstStepMs = undefined;
     const nowMs = this.#clock.now();
     this.#appliedMs = nowMs;
     this.#effects.applied(request, payload, nowMs - startMs, result);
@@ -356,7 +356,7 @@ export class ApplyLoop {
     const slot = suffix >= 0 ? this.#pending.take(suffix) : undefined;
     if (slot !== undefined) {
       slot.request.span?.event("Receive raft result");
-      this.#effects.answered(slot, request, payload, nowMs, result);
+      this.#effects.responding(slot, request, payload, nowMs, result);
     }
     const { response, error, compaction } = result;
     if (slot === undefined || error !== undefined) dropResponse(response);

@@ -47,7 +47,7 @@ export class ConfChanges {
     const refusal = cluster.refuse(change);
     if (refusal !== undefined) return membershipError(refusal);
     const applied = cluster.apply(change);
-    this.#tellRaft(change, index);
+    this.#applyToRaft(change, index);
     saveConfState(backend, this.#confState);
     this.#effects.membershipChanged(applied);
     return undefined;
@@ -59,11 +59,11 @@ export class ConfChanges {
    * that its WAL shows as committed.
    */
   follow(change: ConfChange, index: number): void {
-    const stored = standingIn(this.#storedConfState(), change.nodeId);
-    if (change.type === stored && standingIn(this.#confState, change.nodeId) !== stored) this.#tellRaft(change, index);
+    const stored = roleIn(this.#storedConfState(), change.nodeId);
+    if (change.type === stored && roleIn(this.#confState, change.nodeId) !== stored) this.#applyToRaft(change, index);
   }
 
-  #tellRaft(change: ConfChange, index: number): void {
+  #applyToRaft(change: ConfChange, index: number): void {
     // If Raft's configuration is ahead, use the members in the database. A local snapshot must list exactly the members
     // as of its index, because a restart drops all other members.
     this.#confState = this.#effects.applyConfChange(change, index) ?? this.#storedConfState();
@@ -78,7 +78,7 @@ export class ConfChanges {
  * Returns a member's role in the configuration (voter, learner or absent), as the type of change that leads to that
  * role.
  */
-function standingIn({ voters, learners }: ConfState, id: bigint): ConfChangeType {
+function roleIn({ voters, learners }: ConfState, id: bigint): ConfChangeType {
   if (voters.includes(id)) return ConfChangeType.ConfChangeAddNode;
   return learners.includes(id) ? ConfChangeType.ConfChangeAddLearnerNode : ConfChangeType.ConfChangeRemoveNode;
 }

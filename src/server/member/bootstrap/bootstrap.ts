@@ -185,8 +185,8 @@ async function restartFromLog(
   // and an empty WAL.
   const isFirstMember = database.consistent.index === 1 && stored.members.has(memberId);
   const hasApplied = database.consistent.index > 0 && !isFirstMember;
-  const hasBegun = contents.hardState !== undefined || hasApplied || start.index > 0;
-  if (!hasBegun && config.initialClusterState === "new" && !config.forceNewCluster) {
+  const hasStarted = contents.hardState !== undefined || hasApplied || start.index > 0;
+  if (!hasStarted && config.initialClusterState === "new" && !config.forceNewCluster) {
     // The first start was interrupted before the WAL had its first entries and their hard state, so repeat the first
     // start. (In this case etcd never elects a leader.)
     if (config.initialCluster.size === 0)
@@ -196,7 +196,7 @@ async function restartFromLog(
     const planned = plannedCluster(config);
     if (planned.localId === memberId && planned.clusterId === clusterId) return firstStart(wal, planned, true);
   }
-  if (!hasBegun && isFirstMember && log.lastIndex === start.index)
+  if (!hasStarted && isFirstMember && log.lastIndex === start.index)
     throw new BootstrapError("the first start was cut short, and the other members are not known: repeat its flags");
   const first = memoryStart({ start, log }, Math.min(database.consistent.index, hardState.commit), config);
   let entries = await readEntries(fileSystem, log, { afterIndex: first.index });

@@ -70,7 +70,10 @@ async function adoptReceivedDatabase(
   });
 }
 
-/** --bootstrap-defrag-threshold-megabytes (etcd server/etcdserver/bootstrap.go, maybeDefragBackend). */
+/**
+ * Defragments the database if that frees at least --bootstrap-defrag-threshold-megabytes (etcd
+ * server/etcdserver/bootstrap.go, maybeDefragBackend).
+ */
 async function defragmentAtStart({ backend }: OpenDatabase, thresholdMegabytes: number, logger: Logger): Promise<void> {
   if (thresholdMegabytes === 0) return;
   const thresholdBytes = thresholdMegabytes * 1024 * 1024;

@@ -10,7 +10,7 @@ import type { MemberHost } from "../member-host.ts";
  */
 const STILL_SERVED = /^\/etcdserverpb\.(Maintenance\/|Cluster\/|Auth\/Authenticate$)/;
 /** Clients retry these methods after any Unavailable error, so the error message is free to describe the damage. */
-const REPEATED = /^\/(etcdserverpb\.(KV\/Range|Watch\/|Lease\/Lease(KeepAlive|TimeToLive|Leases))|grpc\.health\.)/;
+const RETRIED = /^\/(etcdserverpb\.(KV\/Range|Watch\/|Lease\/Lease(KeepAlive|TimeToLive|Leases))|grpc\.health\.)/;
 
 const SNAPSHOT = "/etcdserverpb.Maintenance/Snapshot";
 
@@ -28,5 +28,5 @@ export function refuseOnDamage(
   // Avoid Unavailable, which would make the client retry the snapshot on this member.
   if (isOutvoted && method === SNAPSHOT) return textError(GrpcCode.FailedPrecondition, damageRefusal(damage).message);
   if (STILL_SERVED.test(method) || !(isOutvoted || member.voterDisks.hasAlternative)) return undefined;
-  return REPEATED.test(method) ? damageRefusal(damage) : textError(GrpcCode.Unavailable, WRITE_ELSEWHERE);
+  return RETRIED.test(method) ? damageRefusal(damage) : textError(GrpcCode.Unavailable, WRITE_ELSEWHERE);
 }

@@ -10,7 +10,7 @@ import type { MemberHost } from "../member-host.ts";
 import type { PeerRequests } from "../peer-transport.ts";
 import type { Job } from "../upkeep/job.ts";
 
-const ASK_MS = 500;
+const POLL_MS = 500;
 
 type Parts = Pick<MemberHost, "clock" | "logger" | "memberId" | "clusterId" | "state" | "damage" | "misplacement"> & {
   readonly peers: Pick<MemberHost["peers"], "activeSinceMs">;
@@ -26,7 +26,7 @@ export class VoterDisks implements Job {
    * release, or a failed request.
    */
   readonly #states: Map<bigint, DiskState | "unknown">;
-  readonly #asking: Set<bigint>;
+  readonly #inFlight: Set<bigint>;
   #timer: Timer | undefined;
   #wasLastResort: boolean;
 
@@ -35,19 +35,19 @@ export class VoterDisks implements Job {
     this.#member = member;
     this.#requests = requests;
     this.#states = new Map();
-    this.#asking = new Set();
+    this.#inFlight = new Set();
     this.#timer = undefined;
     this.#wasLastResort = false;
   }
 
   start(): void {
-    this.#timer = this.#member.clock.setRepeating(ASK_MS, this.#askAll);
-    this.#member.damage.onChange.add(this.#askAll);
+    this.#timer = this.#member.clock.setRepeating(POLL_MS, this.#pollAll);
+    this.#member.damage.onChange.add(this.#pollAll);
   }
 
   stop(): void {
     this.#timer?.cancel();
-    this.#member.damage.onChange.delete(this.#askAll);
+    this.#member.damage.onChange.delete(this.#pollAll);
   }
 
   /** True if another voter is connected and has not reported damage. */
@@ -94,7 +94,7 @@ export class VoterDisks implements Job {
     return state.cluster.votingMembers().filter(({ id }) => id !== memberId && peers.activeSinceMs(id) !== undefined);
   }
 
-  readonly #askAll = (): void => {
+  readonly #pollAll = (): void => {
     const { damage, logger, misplacement, peers } = this.#member;
     if (damage.current === undefined && misplacement === undefined) {
       this.#states.clear();
@@ -113,13 +113,13 @@ export class VoterDisks implements Job {
           : "this member refuses its clients again",
       );
     this.#wasLastResort = isLastResort;
-    for (const voter of this.#connected()) if (!this.#asking.has(voter.id)) void this.#ask(voter);
+    for (const voter of this.#connected()) if (!this.#inFlight.has(voter.id)) void this.#poll(voter);
   };
 
-  async #ask({ id, peerURLs }: Member): Promise<void> {
-    this.#asking.add(id);
+  async #poll({ id, peerURLs }: Member): Promise<void> {
+    this.#inFlight.add(id);
     const state = await this.#requests.diskState(peerURLs, { clusterId: this.#member.clusterId, memberId: id });
-    this.#asking.delete(id);
+    this.#inFlight.delete(id);
     // Keep a voter's "misplaced" state after a failed request, which does not prove that its files are back.
     if (state !== undefined || !this.#isMisplaced(id)) this.#states.set(id, state ?? "unknown");
     this.onResponse?.();

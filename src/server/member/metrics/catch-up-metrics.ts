@@ -36,7 +36,10 @@ export class CatchUpMetrics {
   readonly responders: Set<bigint>;
   /** The databases that this member sends, by follower. */
   readonly sending: Map<bigint, DatabaseTransfer>;
-  /** The members that are catching up: on a leader its followers, on a follower itself. */
+  /**
+   * The progress of the members that are catching up. A leader lists its lagging followers, and a follower lists only
+   * itself.
+   */
   readonly members: Map<bigint, CatchUp>;
 
   constructor() {

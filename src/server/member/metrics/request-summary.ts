@@ -60,14 +60,14 @@ export function raftRequestSummary(payload: Uint8Array): string {
 }
 
 /** Formats the fields of a message, and stops once the text is longer than the given number of characters. */
-function fieldsText(codec: MessageCodec<object>, message: object, room: number): string {
+function fieldsText(codec: MessageCodec<object>, message: object, charactersLeft: number): string {
   let out = "";
   for (const field of codec.fields) {
     const value = (message as Record<string, unknown>)[field.property];
     if (value === undefined || SECRET.has(field.name) || (field.oneof === undefined && isZero(value))) continue;
     for (const element of field.repeated ? (value as readonly unknown[]) : [value]) {
-      out += fieldText(field, element, room - out.length);
-      if (out.length > room) return out;
+      out += fieldText(field, element, charactersLeft - out.length);
+      if (out.length > charactersLeft) return out;
     }
   }
   return out;
@@ -77,15 +77,15 @@ function isZero(value: unknown): boolean {
   return value instanceof Uint8Array ? value.length === 0 : !value;
 }
 
-function fieldText(field: FieldInfo, value: unknown, room: number): string {
+function fieldText(field: FieldInfo, value: unknown, charactersLeft: number): string {
   switch (field.kind) {
     case "message":
-      return `${field.name}:<${fieldsText(field.message!(), value as object, room)}> `;
+      return `${field.name}:<${fieldsText(field.message!(), value as object, charactersLeft)}> `;
     case "bytes":
       if (field.name === "value") return `value_size:${(value as Uint8Array).length} `;
-      return `${field.name}:"${bytesText((value as Uint8Array).subarray(0, room))}" `;
+      return `${field.name}:"${bytesText((value as Uint8Array).subarray(0, charactersLeft))}" `;
     case "string":
-      return `${field.name}:${JSON.stringify((value as string).slice(0, room))} `;
+      return `${field.name}:${JSON.stringify((value as string).slice(0, charactersLeft))} `;
     case "enum":
       return `${field.name}:${field.enum!.nameByValue.get(value as number) ?? String(value)} `;
     case "bool":
@@ -141,15 +141,15 @@ function firstFields(fields: readonly FieldInfo[], message: Uint8Array, fieldsMa
         continue;
       }
       const outer = reader.enter();
-      const pieces = cut(inner().fields);
-      if (pieces !== undefined)
-        return [message.subarray(start, fieldStart), fieldHeader(tag >>> 3, totalLength(pieces)), ...pieces];
+      const chunks = cut(inner().fields);
+      if (chunks !== undefined)
+        return [message.subarray(start, fieldStart), fieldHeader(tag >>> 3, totalLength(chunks)), ...chunks];
       reader.leave(outer);
     }
     return undefined;
   };
-  const pieces = cut(fields);
-  return pieces && concatBytes(pieces);
+  const chunks = cut(fields);
+  return chunks && concatBytes(chunks);
 }
 
 function fieldHeader(fieldNumber: number, length: number): Uint8Array {

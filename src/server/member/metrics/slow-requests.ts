@@ -115,15 +115,19 @@ export class SlowRequests {
   unary(
     path: string,
     request: Uint8Array,
-    answer: { readonly response: EncodedResponse | undefined; readonly tookMs: number; readonly remoteAddress: string },
+    outcome: {
+      readonly response: EncodedResponse | undefined;
+      readonly tookMs: number;
+      readonly remoteAddress: string;
+    },
   ): void {
-    const { response, tookMs } = answer;
+    const { response, tookMs } = outcome;
     const fields = (): LogFields => {
       const stats = statsOf(path, request, response);
       return {
         "start time": new Date(this.#clock.wallNow() - tookMs).toISOString(),
         "time spent": goDurationTextMs(tookMs),
-        remote: answer.remoteAddress,
+        remote: outcome.remoteAddress,
         "response type": path,
         "request count": stats.requestCount,
         "request size": stats.requestBytes,

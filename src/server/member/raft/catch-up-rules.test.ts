@@ -8,7 +8,7 @@ const segments = Array.from({ length: 10 }, (_, i) => ({ path: `${i}`, sequence:
 function kept(facts: Partial<RetentionFacts>): number {
   return segmentsToKeep({
     segments,
-    keptAnyway: 2,
+    segmentsMin: 2,
     neededIndex: 0,
     lastIndex: 9500,
     catchupEntries: 10,
@@ -24,7 +24,7 @@ test("segments are kept from the one with the lagging member's last entry on, an
     [0, 2999, 3000, 9400].map((neededIndex) => kept({ neededIndex })),
     [10, 8, 7, 2],
   );
-  assert.equal(kept({ keptAnyway: 20 }), 10);
+  assert.equal(kept({ segmentsMin: 20 }), 10);
 });
 
 test("a segment is removed once the log after it exceeds both the database size and --snapshot-catchup-entries", () => {

@@ -51,7 +51,7 @@ export function catchUpLimits(facts: LimitFacts): CatchUpLimits {
   return { entries: facts.catchupEntries, bytes: facts.isLowered ? 0 : Math.min(databaseBytes, fittingBytes) };
 }
 
-export function isWorthSending(lag: Lag, limits: CatchUpLimits): boolean {
+export function shouldSendEntries(lag: Lag, limits: CatchUpLimits): boolean {
   return lag.entries <= limits.entries || lag.bytes <= limits.bytes;
 }
 
@@ -69,7 +69,7 @@ export interface RetentionFacts {
   /** The WAL segments, oldest first. */
   readonly segments: readonly ListedSegment[];
   /** The number of segments that are always kept (--max-wals). */
-  readonly keptAnyway: number;
+  readonly segmentsMin: number;
   /** The last index of the member that lags most. That entry must be kept too, because its term is needed. */
   readonly neededIndex: number;
   readonly lastIndex: number;
@@ -90,12 +90,12 @@ export function segmentsToKeep(facts: RetentionFacts): number {
   let missingBytes = databaseBytes + RESERVED_SEGMENTS * facts.segmentBytes - facts.freeDiskBytes;
   let laterBytes = segments.slice(0, -1).reduce((sum, { bytes }) => sum + bytes, 0);
   let removed = 0;
-  for (; removed < segments.length - facts.keptAnyway; removed++) {
+  for (; removed < segments.length - facts.segmentsMin; removed++) {
     const { bytes } = segments[removed]!;
     const nextIndex = segments[removed + 1]!.index;
     laterBytes -= bytes;
     const later = { entries: lastIndex - nextIndex + 1, bytes: laterBytes };
-    if (neededIndex < nextIndex && missingBytes <= 0 && isWorthSending(later, limits)) break;
+    if (neededIndex < nextIndex && missingBytes <= 0 && shouldSendEntries(later, limits)) break;
     missingBytes -= bytes;
   }
   return segments.length - removed;

@@ -78,7 +78,7 @@ export class CommitBarrier {
    * True for a heartbeat while the barrier is closed. The caller sends the heartbeat without its commit index, so that
    * a slow disk does not cause an election.
    */
-  letsPass(message: Message): boolean {
+  isExempt(message: Message): boolean {
     return this.#isClosed && message.type === MessageType.MsgHeartbeat;
   }
 

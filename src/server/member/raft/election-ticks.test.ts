@@ -4,7 +4,7 @@ import { HandClock } from "../../../../test/support/fake-call.ts";
 import { SILENT_LOGGER } from "../../../io/logger.ts";
 import { ElectionTickAdvance } from "./election-ticks.ts";
 
-function member(over: { isWanted?: boolean; memberCount?: number } = {}): {
+function member(over: { isEnabled?: boolean; memberCount?: number } = {}): {
   clock: HandClock;
   advance: ElectionTickAdvance;
   state: { active: number; ticks: number };
@@ -16,7 +16,7 @@ function member(over: { isWanted?: boolean; memberCount?: number } = {}): {
     logger: SILENT_LOGGER,
     memberId: 1n,
     electionTicks: 10,
-    isWanted: over.isWanted ?? true,
+    isEnabled: over.isEnabled ?? true,
     memberCount: () => over.memberCount ?? 3,
     activePeers: () => state.active,
     tick: () => {
@@ -56,7 +56,7 @@ test("a member without connected peers stops polling after five seconds", () => 
 });
 
 test("election ticks are not advanced for a single member, or if the flag is off", () => {
-  for (const over of [{ memberCount: 1 }, { isWanted: false }]) {
+  for (const over of [{ memberCount: 1 }, { isEnabled: false }]) {
     const { clock, advance, state } = member(over);
     state.active = 2;
     advance.start();

@@ -12,10 +12,10 @@ import type { RaftDriver } from "./raft-driver.ts";
 
 export type ElectionTicksHost = Pick<MemberHost, "clock" | "config" | "logger" | "memberId" | "peers" | "state">;
 
-const LOOK_INTERVAL_MS = 50;
+const POLL_INTERVAL_MS = 50;
 /** How long to wait for peer connections. This is etcd's timeout for a connection between peers. */
-const LOOKING_MS = 5000;
-/** Ticks that are left before the election timeout. */
+const POLL_TIMEOUT_MS = 5000;
+/** The number of ticks that remain until the election timeout after the advance. */
 const TICKS_LEFT = 2;
 
 export interface ElectionTicksMember {
@@ -24,7 +24,7 @@ export interface ElectionTicksMember {
   readonly memberId: bigint;
   readonly electionTicks: number;
   /** The value of --initial-election-tick-advance. */
-  readonly isWanted: boolean;
+  readonly isEnabled: boolean;
   memberCount(): number;
   /** The number of connected peers. */
   activePeers(): number;
@@ -34,26 +34,26 @@ export interface ElectionTicksMember {
 export class ElectionTickAdvance {
   readonly #member: ElectionTicksMember;
   #timer: Timer | undefined;
-  #looks: number;
+  #polls: number;
 
   constructor(member: ElectionTicksMember) {
     this.#member = member;
     this.#timer = undefined;
-    this.#looks = 0;
+    this.#polls = 0;
   }
 
   /**
    * Call when the member starts. Does nothing in a single-member cluster, whose member campaigns at once (ADR 0003).
    */
   start(): void {
-    const { clock, logger, isWanted } = this.#member;
+    const { clock, logger, isEnabled } = this.#member;
     if (this.#member.memberCount() === 1) return;
-    if (!isWanted) {
+    if (!isEnabled) {
       logger.info("skipping initial election tick advance", this.#fields());
       return;
     }
     logger.info("starting initial election tick advance", this.#fields());
-    this.#timer = clock.setRepeating(LOOK_INTERVAL_MS, () => this.#look());
+    this.#timer = clock.setRepeating(POLL_INTERVAL_MS, () => this.#poll());
   }
 
   stop(): void {
@@ -61,7 +61,7 @@ export class ElectionTickAdvance {
     this.#timer = undefined;
   }
 
-  #look(): void {
+  #poll(): void {
     const { logger, electionTicks } = this.#member;
     const activePeers = this.#member.activePeers();
     if (activePeers > 1) {
@@ -73,7 +73,7 @@ export class ElectionTickAdvance {
         "active-remote-members": activePeers,
       });
       for (let i = 0; i < ticks; i++) this.#member.tick();
-    } else if (++this.#looks >= LOOKING_MS / LOOK_INTERVAL_MS) this.stop();
+    } else if (++this.#polls >= POLL_TIMEOUT_MS / POLL_INTERVAL_MS) this.stop();
   }
 
   #fields(): { "local-member-id": string; "election-ticks": number } {
@@ -88,11 +88,11 @@ export function electionTicksOf(member: ElectionTicksHost, driver: RaftDriver): 
     logger,
     memberId,
     electionTicks: config.electionTicks,
-    isWanted: config.initialElectionTickAdvance,
+    isEnabled: config.initialElectionTickAdvance,
     // A new cluster learns its members from the first entries that it applies.
     memberCount: () => member.state.cluster.members().length || config.initialCluster.size,
     activePeers: () =>
       member.state.cluster.members().filter(({ id }) => member.peers.activeSinceMs(id) !== undefined).length,
-    tick: () => driver.skipTick(),
+    tick: () => driver.fastForwardTick(),
   });
 }

@@ -8,7 +8,7 @@ test("forwarded proposals expire once their proposer has given up, even while th
   const late = newMessage(MessageType.MsgProp, 1n);
   held.add(newMessage(MessageType.MsgProp, 1n), 0);
   held.add(late, 4000);
-  held.forgetOld(6000);
+  held.dropExpired(6000);
   // Release at an early time, so that any proposal that is still buffered would be passed on.
   const taken: Message[] = [];
   held.release(0, () => false);
@@ -16,7 +16,7 @@ test("forwarded proposals expire once their proposer has given up, even while th
   assert.deepEqual(taken, [late]);
   assert.equal(held.isEmpty, true);
   held.add(late, 4000);
-  held.forgetOld(9001);
+  held.dropExpired(9001);
   assert.equal(held.isEmpty, true);
 });
 

@@ -48,7 +48,7 @@ export class HeldProposals {
   }
 
   /** Drops expired proposals. Without a leader they would never be released, and they may be large. */
-  forgetOld(nowMs: number): void {
+  dropExpired(nowMs: number): void {
     if (!this.isEmpty) this.#keep(({ sinceMs }) => nowMs - sinceMs <= AGE_MS_MAX);
   }
 
@@ -56,7 +56,7 @@ export class HeldProposals {
    * Offers each unexpired proposal to `take`, oldest first. A proposal for which `take` returns false stays buffered.
    */
   release(nowMs: number, take: (message: Message) => boolean): void {
-    this.forgetOld(nowMs);
+    this.dropExpired(nowMs);
     if (!this.isEmpty) this.#keep(({ message }) => !take(message));
   }
 

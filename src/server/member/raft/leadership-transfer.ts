@@ -71,18 +71,18 @@ export function logTransfer(member: TransferLogHost, transferee: bigint): () => 
 }
 
 /**
- * Picks the next leader among the connected voters that are not in `leftOut`: the voter that lacks the fewest committed
- * entries, and on a tie the one connected longest. Returns NONE if there is no candidate.
+ * Picks the next leader among the connected voters that are not in `excluded`: the voter that lacks the fewest
+ * committed entries, and on a tie the one connected longest. Returns NONE if there is no candidate.
  * DIVERGES: etcd considers only the connection time, although no write is accepted until the transferee has caught up
  * (ADR 0032).
  */
-export function successorOf(member: SuccessorHost, leftOut: ReadonlySet<bigint>): bigint {
+export function successorOf(member: SuccessorHost, excluded: ReadonlySet<bigint>): bigint {
   const { commit } = member.node.basicStatus().hardState;
-  const lacking = new Map<bigint, number>();
-  member.node.withProgress(({ id, match }) => lacking.set(id, Math.max(0, commit - match)));
+  const lagById = new Map<bigint, number>();
+  member.node.withProgress(({ id, match }) => lagById.set(id, Math.max(0, commit - match)));
   const candidates = member.state.cluster.votingMembers().flatMap(({ id }) => {
-    const sinceMs = id === member.memberId || leftOut.has(id) ? undefined : member.peers.activeSinceMs(id);
-    return sinceMs === undefined ? [] : [{ id, sinceMs, lacks: lacking.get(id) ?? commit }];
+    const sinceMs = id === member.memberId || excluded.has(id) ? undefined : member.peers.activeSinceMs(id);
+    return sinceMs === undefined ? [] : [{ id, sinceMs, lag: lagById.get(id) ?? commit }];
   });
-  return candidates.sort((a, b) => a.lacks - b.lacks || a.sinceMs - b.sinceMs)[0]?.id ?? NONE;
+  return candidates.sort((a, b) => a.lag - b.lag || a.sinceMs - b.sinceMs)[0]?.id ?? NONE;
 }

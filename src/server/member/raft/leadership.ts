@@ -46,9 +46,9 @@ export class Leadership {
   /**
    * True while this leader, after a pause as long as an election timeout, waits for a quorum to confirm its leadership.
    */
-  #asking: boolean;
+  #isConfirming: boolean;
   /** When the last leadership check after a pause finished. */
-  #answeredMs: number;
+  #confirmedMs: number;
 
   constructor(member: LeadershipHost, driver: RaftDriver) {
     this.#member = member;
@@ -56,8 +56,8 @@ export class Leadership {
     this.#leader = NONE;
     this.#sinceMs = Number.NEGATIVE_INFINITY;
     this.#ticksMs = [Number.NEGATIVE_INFINITY];
-    this.#asking = false;
-    this.#answeredMs = Number.NEGATIVE_INFINITY;
+    this.#isConfirming = false;
+    this.#confirmedMs = Number.NEGATIVE_INFINITY;
   }
 
   /** The ID of the leader, or NONE if no leader is known. */
@@ -68,13 +68,13 @@ export class Leadership {
   /** Called when Raft's soft state (the leader, or this member's role) has changed. */
   changed({ leader, isLeader }: { leader: bigint; isLeader: boolean }): void {
     const { metrics, state, clock, reads, onLeaderChange } = this.#member;
-    const isOther = leader !== this.#leader;
-    if (isOther) this.#tellLeader(leader);
+    const isNewLeader = leader !== this.#leader;
+    if (isNewLeader) this.#logLeaderChange(leader);
     this.#leader = leader;
     metrics.hasLeader = leader !== NONE;
     metrics.isLeader = isLeader;
     if (!isLeader) state.lessor.demote();
-    if (!isOther) return;
+    if (!isNewLeader) return;
     if (leader !== NONE) {
       metrics.leaderChangesSeen++;
       if (isLeader) {
@@ -87,7 +87,7 @@ export class Leadership {
   }
 
   /** Logs the leader change. Operators search logs for this line. */
-  #tellLeader(leader: bigint): void {
+  #logLeaderChange(leader: bigint): void {
     const { logger, node, memberId } = this.#member;
     const text = describeLeaderChange(memberId, this.#leader, leader, node.basicStatus().hardState.term);
     if (text !== undefined) logger.with({ logger: "raft" }).info(text);
@@ -100,7 +100,7 @@ export class Leadership {
     // A leadership transfer resets Raft's election timer, so earlier ticks no longer prove anything.
     if (this.#driver.node.isTransferring) this.#ticksMs = [Number.NEGATIVE_INFINITY];
     else if (this.#ticksMs.push(clock.now()) > 2 * config.electionTicks) this.#ticksMs.shift();
-    this.#askAfterStandstill();
+    this.#confirmAfterPause();
     if (this.#member.isLeader && this.#member.state.cluster.members().length > 1) this.#checkHeartbeatInTime();
     return isInTime;
   }
@@ -127,23 +127,23 @@ export class Leadership {
   get isInDoubt(): boolean {
     const { isLeader, state, peers } = this.#member;
     if (!isLeader) return state.cluster.isRemoved(this.#leader) || peers.isCutOff(this.#leader);
-    this.#askAfterStandstill();
-    return this.#asking;
+    this.#confirmAfterPause();
+    return this.#isConfirming;
   }
 
-  #askAfterStandstill(): void {
+  #confirmAfterPause(): void {
     const { clock, config, isLeader } = this.#member;
-    if (this.#asking || !isLeader) return;
+    if (this.#isConfirming || !isLeader) return;
     // The followers' last heartbeat may be one interval older than the leader's last tick, hence one tick less below.
-    const knownMs = Math.max(this.#driver.lastTickMs, this.#answeredMs);
+    const knownMs = Math.max(this.#driver.lastTickMs, this.#confirmedMs);
     if (clock.now() - knownMs < (config.electionTicks - 1) * config.heartbeatIntervalMs) return;
-    this.#asking = true;
-    const answered = (): void => {
-      this.#asking = false;
-      this.#answeredMs = clock.now();
+    this.#isConfirming = true;
+    const onConfirmed = (): void => {
+      this.#isConfirming = false;
+      this.#confirmedMs = clock.now();
       this.#driver.schedule();
     };
-    this.#member.linearizableRead().then(answered, answered);
+    this.#member.linearizableRead().then(onConfirmed, onConfirmed);
   }
 
   /**
@@ -155,14 +155,14 @@ export class Leadership {
     if (this.hasTickedInTime) return member.isLeader;
     // Raft may know of a new leader before `changed()` has been called.
     if (member.node.leader !== member.memberId) return false;
-    const askedMs = member.clock.now();
+    const requestedMs = member.clock.now();
     try {
       await member.linearizableRead();
     } catch (error) {
       member.logger.warn("Failed to check current member's leadership", { error: String(error) });
       return false;
     }
-    this.#ticksMs = [askedMs];
+    this.#ticksMs = [requestedMs];
     return member.isLeader;
   }
 

@@ -31,7 +31,7 @@ function readsAt(at: { own: number; applied: number }): {
   const turn = (): void => {
     if (!isScheduled) return;
     isScheduled = false;
-    reads.ask(0);
+    reads.sendRequest(0);
   };
   return { reads, asked, served, lines, turn };
 }
@@ -44,7 +44,7 @@ test("a sole voter serves a read at once, provided that all committed entries ar
   at.own = 8;
   reads.add((error) => served.push(error?.kind ?? "second"));
   assert.deepEqual(served, ["first"]);
-  reads.ask(0);
+  reads.sendRequest(0);
   assert.equal(asked.length, 1);
   reads.confirmed(asked[0]!, 8);
   assert.deepEqual(served, ["first"]);
@@ -56,7 +56,7 @@ test("with other voters every read waits for Raft's response, and a stopped memb
   const { reads, asked, served } = readsAt({ own: -1, applied: 100 });
   reads.add((error) => served.push(error?.kind ?? "read"));
   assert.equal(served.length, 0);
-  reads.ask(0);
+  reads.sendRequest(0);
   assert.equal(readContextId(asked[0]!), 1);
   reads.stop();
   reads.add((error) => served.push(error?.kind ?? "read"));
@@ -66,13 +66,13 @@ test("with other voters every read waits for Raft's response, and a stopped memb
 test("missing and late ReadIndex responses are logged with etcd's messages", () => {
   const { reads, asked, served, lines } = readsAt({ own: -1, applied: 100 });
   reads.add((error) => served.push(error?.kind ?? "read"));
-  reads.ask(0);
+  reads.sendRequest(0);
   for (const nowMs of [400, 500]) reads.tick(nowMs);
-  reads.ask(500);
+  reads.sendRequest(500);
   reads.tick(1000);
   assert.deepEqual(served, ["Timeout"]);
   reads.add((error) => served.push(error?.kind ?? "read"));
-  reads.ask(1000);
+  reads.sendRequest(1000);
   reads.confirmed(asked[0]!, 9);
   assert.deepEqual(lines, [
     "waiting for ReadIndex response took too long, retrying",

@@ -67,7 +67,7 @@ export class LinearizableReads {
   }
 
   /** Sends a ReadIndex request if one is due, shared by all waiting reads. The driver calls this each time it runs. */
-  ask(nowMs: number): void {
+  sendRequest(nowMs: number): void {
     const suffix = this.#rounds.takeRequest(nowMs);
     if (suffix >= 0) this.#driver.readIndex(readContext(this.#ids.id(suffix)));
   }

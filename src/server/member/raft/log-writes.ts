@@ -59,10 +59,10 @@ export interface LogWritesOwner {
  */
 interface Installation {
   /** The newest held MsgStorageAppendResp. It implies all earlier ones. */
-  newestAnswer: Message | undefined;
+  newestResponse: Message | undefined;
 }
 
-const isLogAnswer = ({ type }: Message): boolean => type === MessageType.MsgStorageAppendResp;
+const isStorageResponse = ({ type }: Message): boolean => type === MessageType.MsgStorageAppendResp;
 
 export class LogWrites {
   readonly #log: RaftLogWriter;
@@ -135,7 +135,7 @@ export class LogWrites {
     if (write === undefined && this.#writing === 0) {
       // Everything is durable already, so Raft can continue in this event-loop iteration.
       this.#consumer.appended(entries, undefined, hardState);
-      this.#answer(responses, isCommitOnly);
+      this.#respond(responses, isCommitOnly);
       return;
     }
     if (this.#writing++ === 0) this.#progressMs = this.#clock.now();
@@ -150,7 +150,7 @@ export class LogWrites {
         this.#progressMs = this.#clock.now();
         if (this.#stopped) return;
         this.#consumer.appended(entries, snapshot, hardState);
-        if (snapshot === undefined) this.#answer(responses, isCommitOnly);
+        if (snapshot === undefined) this.#respond(responses, isCommitOnly);
         else this.#install(snapshot, responses);
       },
       (error: unknown) => {
@@ -160,28 +160,28 @@ export class LogWrites {
     );
   }
 
-  #answer(responses: readonly Message[], isCommitOnly: boolean): void {
+  #respond(responses: readonly Message[], isCommitOnly: boolean): void {
     const installation = this.#installation;
     if (installation === undefined) this.#owner.deliver(responses, isCommitOnly);
     else {
-      installation.newestAnswer = responses.find(isLogAnswer) ?? installation.newestAnswer;
-      this.#answerOthers(responses);
+      installation.newestResponse = responses.find(isStorageResponse) ?? installation.newestResponse;
+      this.#respondToPeers(responses);
     }
   }
 
-  #answerOthers(responses: readonly Message[]): void {
-    const others = responses.filter((response) => !isLogAnswer(response));
+  #respondToPeers(responses: readonly Message[]): void {
+    const others = responses.filter((response) => !isStorageResponse(response));
     this.#owner.deliver(others, false);
   }
 
   #install(snapshot: Snapshot, responses: readonly Message[]): void {
-    const installation: Installation = { newestAnswer: undefined };
+    const installation: Installation = { newestResponse: undefined };
     this.#installation = installation;
-    this.#answerOthers(responses);
+    this.#respondToPeers(responses);
     this.#consumer.applySnapshot(snapshot, () => {
       if (this.#installation === installation) this.#installation = undefined;
-      this.#owner.deliver(responses.filter(isLogAnswer), false);
-      if (installation.newestAnswer !== undefined) this.#owner.deliver([installation.newestAnswer], false);
+      this.#owner.deliver(responses.filter(isStorageResponse), false);
+      if (installation.newestResponse !== undefined) this.#owner.deliver([installation.newestResponse], false);
     });
   }
 

@@ -33,6 +33,6 @@ test("the pause after a failed snapshot doubles up to eight seconds, and resets 
 test("an old failure is not reported while the next snapshot is in flight, because Raft would send a third", () => {
   const retries = new SnapshotRetries();
   for (const to of [2n, 3n]) retries.failed(to, 0);
-  retries.began(2n);
+  retries.started(2n);
   assert.deepEqual([retries.takeDue(0), retries.takeDue(0)], [[3n], []]);
 });

@@ -86,7 +86,7 @@ export class MemberRaft {
       log: this.log,
       transport: { send: (messages) => this.#send(messages) },
       consumer: {
-        turn: () => this.reads.ask(clock.now()),
+        turn: () => this.reads.sendRequest(clock.now()),
         isInDoubt: () => this.leadership.isInDoubt,
         cancelIfUnwanted: (suffix) => this.proposer.cancelIfUnwanted(suffix),
         dropped: (suffix) => this.proposer.dropped(suffix),
@@ -192,7 +192,7 @@ export class MemberRaft {
 
   async #sendSnapshot(message: Message): Promise<void> {
     const { to } = message;
-    this.#snapshotRetries.began(to);
+    this.#snapshotRetries.started(to);
     if (await this.#decisions.sendSnapshot(message)) {
       this.#snapshotRetries.delivered(to);
       this.driver.reportSnapshot(to, "finish");
@@ -261,7 +261,7 @@ export class SnapshotRetries {
   /**
    * Cancels a pending failure report, because Raft is already sending another snapshot (in a later term, for example).
    */
-  began(to: bigint): void {
+  started(to: bigint): void {
     this.#dueMs.delete(to);
   }
 

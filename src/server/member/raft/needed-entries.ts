@@ -16,14 +16,14 @@ export class NeededEntries {
    * The needed index according to the previous leader. It is assumed for followers that have not yet responded to this
    * leader.
    */
-  #heardIndex: number;
+  #inheritedIndex: number;
   #index: number;
   /** The first index in the WAL. A member that needs earlier entries gets a snapshot anyway, and is not counted. */
   #firstIndexOnDisk: number;
 
   constructor() {
     this.#snapshots = new Map();
-    this.#heardIndex = 0;
+    this.#inheritedIndex = 0;
     this.#index = 0;
     this.#firstIndexOnDisk = 0;
   }
@@ -42,7 +42,7 @@ export class NeededEntries {
   }
 
   received(message: Message): void {
-    if (message.type === MessageType.MsgHeartbeat) this.#index = this.#heardIndex = message.rejectHint;
+    if (message.type === MessageType.MsgHeartbeat) this.#index = this.#inheritedIndex = message.rejectHint;
   }
 
   sending(message: Message): void {
@@ -68,14 +68,14 @@ export class NeededEntries {
   update(node: RawNode, firstIndexInMemory: number): void {
     if (node.leader !== node.id) {
       this.#snapshots.clear();
-      this.#heardIndex = this.#index;
+      this.#inheritedIndex = this.#index;
       return;
     }
     let lowest = node.lastIndex;
     node.withProgress(({ id, match }) => {
       if (id === node.id) return;
       if (match + 1 >= firstIndexInMemory) this.#snapshots.delete(id);
-      const index = Math.max(match, this.#snapshots.get(id) ?? 0) || this.#heardIndex;
+      const index = Math.max(match, this.#snapshots.get(id) ?? 0) || this.#inheritedIndex;
       if (index === 0 || index >= this.#firstIndexOnDisk) lowest = Math.min(lowest, index);
     });
     this.#index = lowest;

@@ -43,7 +43,7 @@ export interface AppliedRequest {
 }
 
 export interface PendingSlot {
-  /** The suffix of the request ID. */
+  /** The low 48 bits of the request ID. */
   readonly id: number;
   readonly startMs: number;
   readonly request: PendingRequest;
@@ -92,7 +92,7 @@ export class PendingRequests {
   /**
    * Like {@link isWanted}, but also false if the client's call was cancelled. For requests that are not proposed yet.
    */
-  isWorthProposing(suffix: number): boolean {
+  shouldPropose(suffix: number): boolean {
     const request = this.#slots.get(suffix)?.request;
     return request !== undefined && !request.abandoned && request.call?.cancelled !== true;
   }

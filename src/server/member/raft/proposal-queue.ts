@@ -106,9 +106,9 @@ export class ProposalQueue {
 
   /** Drops cancelled and expired proposals, which would pile up while there is no leader. Call at every tick. */
   tick(nowMs: number): void {
-    if (this.#proposals.length > 0) this.#forgetUnwanted();
+    if (this.#proposals.length > 0) this.#dropCancelled();
     if (this.#changes.length > 0) this.#changes = this.#changes.filter((c) => !this.#owner.cancelIfUnwanted(c.suffix));
-    this.#held.forgetOld(nowMs);
+    this.#held.dropExpired(nowMs);
     if (this.#pauseTicks > 0 && this.#node.leader !== NONE && !this.#node.isTransferring) this.#pauseTicks--;
   }
 
@@ -140,7 +140,7 @@ export class ProposalQueue {
   }
 
   #submitProposals(): void {
-    this.#forgetUnwanted();
+    this.#dropCancelled();
     const proposals = this.#proposals;
     if (proposals.length === 0) return;
     this.#proposals = [];
@@ -157,7 +157,7 @@ export class ProposalQueue {
     }
   }
 
-  #forgetUnwanted(): void {
+  #dropCancelled(): void {
     const waiting = this.#proposals;
     // Start a new array, because the callback of a cancelled request may add another proposal during the loop.
     this.#proposals = [];

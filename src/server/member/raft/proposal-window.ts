@@ -98,7 +98,7 @@ export class ProposalWindow {
   /** Removes finished proposals from the window, and fills the free space with waiting proposals. */
   advance(nowMs: number): void {
     if (this.#inFlight.length === 0) return;
-    this.#forgetEnded(nowMs);
+    this.#removeFinished(nowMs);
     if (this.#waiting.size === 0) return;
     // Prefer proposals that can still meet their deadline, and then the newest. In plain FIFO order under overload,
     // each proposal would be submitted just before its deadline, and none would succeed.
@@ -122,7 +122,7 @@ export class ProposalWindow {
     return this.#inFlightBytes >= this.#size.bytes;
   }
 
-  #forgetEnded(nowMs: number): void {
+  #removeFinished(nowMs: number): void {
     this.#inFlight = this.#inFlight.filter(({ suffix, bytes, sinceMs }) => {
       if (nowMs - sinceMs < COUNTED_MS_MAX && this.#owner.isPending(suffix)) return true;
       this.#inFlightBytes -= bytes;

@@ -195,7 +195,7 @@ export class Proposer {
 
   /** Cancels a queued request if its caller no longer waits. Returns true if the request must not be proposed. */
   cancelIfUnwanted(suffix: number): boolean {
-    if (this.#pending.isWorthProposing(suffix)) return false;
+    if (this.#pending.shouldPropose(suffix)) return false;
     if (this.#pending.fail(suffix, this.#clock.now(), etcdError("Canceled"))) this.failed++;
     return true;
   }

@@ -359,7 +359,7 @@ test("without a leader, ticks are ignored while the WAL is writing, except for t
   turn();
   driver.tick();
   assert.equal(tick.mock.callCount(), 0);
-  driver.skipTick();
+  driver.fastForwardTick();
   assert.equal(tick.mock.callCount(), 1);
 });
 

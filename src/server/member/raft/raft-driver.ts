@@ -79,7 +79,7 @@ export class RaftDriver {
   #leader: bigint;
   #lastTickMs: number;
   /** The newest MsgStorageAppendResp that was passed to Raft. */
-  #logAnswer: Message | undefined;
+  #lastStorageResponse: Message | undefined;
 
   constructor(options: {
     id: bigint;
@@ -126,7 +126,7 @@ export class RaftDriver {
     this.#stopped = false;
     this.#leader = NONE;
     this.#lastTickMs = options.clock.now();
-    this.#logAnswer = undefined;
+    this.#lastStorageResponse = undefined;
   }
 
   get node(): RawNode {
@@ -208,7 +208,7 @@ export class RaftDriver {
    * An extra tick that advances the election timer (`election-ticks.ts`). Unlike `tick()`, it also counts while the WAL
    * is writing, which is common during startup.
    */
-  skipTick(): void {
+  fastForwardTick(): void {
     this.#node.tick();
     this.schedule();
   }
@@ -241,7 +241,7 @@ export class RaftDriver {
     this.schedule();
   }
 
-  /** Entries for a lagging follower have been read from the WAL. */
+  /** Resumes replication after entries for a lagging follower have been read from the WAL. */
   resumeReplication(): void {
     if (this.#stopped) return;
     this.#node.resumeReplication();
@@ -308,7 +308,7 @@ export class RaftDriver {
     const work: Message[] = [];
     for (const message of ready.messages) {
       if (message.to === LOCAL_APPEND_THREAD || message.to === LOCAL_APPLY_THREAD) work.push(message);
-      else if (this.#barrier.letsPass(message)) this.#transport.send([{ ...message, commit: 0 }]);
+      else if (this.#barrier.isExempt(message)) this.#transport.send([{ ...message, commit: 0 }]);
       else this.#outbox.add(message);
     }
     // Send first, because the followers' writes need a network round trip, and applying takes time.
@@ -352,7 +352,7 @@ export class RaftDriver {
     if (this.#stopped) return;
     for (const response of responses) {
       if (response.to === this.#id) this.#stepOwn(response);
-      else if (isCommitOnly) this.#outbox.addCommitAnswer(response);
+      else if (isCommitOnly) this.#outbox.addCommitResponse(response);
       else this.#outbox.add(response);
     }
     if (!this.#turning && (this.#outbox.isReady || this.#node.hasReady())) this.schedule();
@@ -365,7 +365,7 @@ export class RaftDriver {
    */
   #stepOwn(response: Message): void {
     if (response.type === MessageType.MsgStorageAppendResp) {
-      const last = this.#logAnswer;
+      const last = this.#lastStorageResponse;
       const isRepeated =
         last !== undefined &&
         response.snapshot === undefined &&
@@ -373,7 +373,7 @@ export class RaftDriver {
         response.logTerm === last.logTerm &&
         response.index <= last.index;
       if (isRepeated) return;
-      this.#logAnswer = response;
+      this.#lastStorageResponse = response;
     }
     this.#node.step(response);
   }

@@ -88,9 +88,9 @@ describe("RaftOutbox", () => {
     const outbox = new RaftOutbox();
     const { MsgAppResp, MsgProp } = MessageType;
     const repeated = `${MsgAppResp} to 1: 10+0 commit 0`;
-    outbox.addCommitAnswer(acknowledge(A, 10));
+    outbox.addCommitResponse(acknowledge(A, 10));
     assert.deepEqual(sent(outbox), [repeated], "the first is none");
-    outbox.addCommitAnswer(acknowledge(A, 10));
+    outbox.addCommitResponse(acknowledge(A, 10));
     assert.equal(outbox.isReady, false);
     assert.deepEqual(sent(outbox), []);
     outbox.add(message(MsgProp, B));
@@ -98,16 +98,16 @@ describe("RaftOutbox", () => {
     outbox.add(message(MsgProp, A));
     assert.deepEqual(sent(outbox), [`${MsgProp} to 1: 0+0 commit 0`, repeated]);
 
-    outbox.addCommitAnswer(acknowledge(A, 10));
+    outbox.addCommitResponse(acknowledge(A, 10));
     outbox.add(acknowledge(A, 11));
     assert.deepEqual(sent(outbox), [`${MsgAppResp} to 1: 11+0 commit 0`]);
 
-    outbox.addCommitAnswer(acknowledge(A, 11));
+    outbox.addCommitResponse(acknowledge(A, 11));
     outbox.tick();
     assert.deepEqual(sent(outbox), [`${MsgAppResp} to 1: 11+0 commit 0`]);
     outbox.tick();
     assert.deepEqual(sent(outbox), []);
-    outbox.addCommitAnswer(acknowledge(A, 11, { term: 4 }));
+    outbox.addCommitResponse(acknowledge(A, 11, { term: 4 }));
     assert.equal(outbox.isReady, true, "another leader has not heard of it");
   });
 });

@@ -56,7 +56,7 @@ export class RaftOutbox {
   /**
    * Adds the response to an append that only advanced the commit index. It is deferred if it acknowledges nothing new.
    */
-  addCommitAnswer(message: Message): void {
+  addCommitResponse(message: Message): void {
     const before = this.#acknowledged.get(message.to);
     const isRepeated =
       message.type === MessageType.MsgAppResp &&

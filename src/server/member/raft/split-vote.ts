@@ -13,18 +13,18 @@ import { type Message, MessageType } from "../../../core/raft/types.ts";
 
 export class SplitVote {
   readonly #node: RawNode;
-  #stoodAgain: boolean;
+  #hasCampaignedAgain: boolean;
   /** The number of ticks in this leaderless period at which a local WAL write was in progress. */
   #writeTicks: number;
 
   constructor(node: RawNode) {
     this.#node = node;
-    this.#stoodAgain = false;
+    this.#hasCampaignedAgain = false;
     this.#writeTicks = 0;
   }
 
   leaderKnown(): void {
-    this.#stoodAgain = false;
+    this.#hasCampaignedAgain = false;
     this.#writeTicks = 0;
   }
 
@@ -34,7 +34,7 @@ export class SplitVote {
 
   /** Call after Raft has stepped a message from a peer. */
   stepped(message: Message): void {
-    if (message.type !== MessageType.MsgVoteResp || !message.reject || this.#stoodAgain) return;
-    this.#stoodAgain = this.#node.standAgainSoon(2 * this.#writeTicks);
+    if (message.type !== MessageType.MsgVoteResp || !message.reject || this.#hasCampaignedAgain) return;
+    this.#hasCampaignedAgain = this.#node.standAgainSoon(2 * this.#writeTicks);
   }
 }

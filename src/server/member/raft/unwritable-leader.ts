@@ -49,7 +49,7 @@ export class UnwritableLeader {
   /** During a WAL stall: each member's match index at the last tick. */
   #written: Map<bigint, number>;
   readonly #late: LateFollowers;
-  readonly #toldStalls: Set<string>;
+  readonly #loggedStalls: Set<string>;
   /** The time since this member last led, counted in ticks. */
   #followedMs: number;
   /** The time since a slow database commit last delayed proposals, counted in ticks. */
@@ -60,7 +60,7 @@ export class UnwritableLeader {
     this.#tried = new Set();
     this.#written = new Map();
     this.#late = new LateFollowers((member.config.electionTicks * member.config.heartbeatIntervalMs) / 2);
-    this.#toldStalls = new Set();
+    this.#loggedStalls = new Set();
     this.#followedMs = 0;
     this.#keptUpMs = Number.POSITIVE_INFINITY;
   }
@@ -69,8 +69,8 @@ export class UnwritableLeader {
   tick(writeStallMs: number, isBacklogFull: boolean): void {
     const member = this.#member;
     const commitStallMs = member.state.backend.stallMs();
-    this.#noteStandstill("log", writeStallMs);
-    this.#noteStandstill("database", commitStallMs);
+    this.#checkStall("log", writeStallMs);
+    this.#checkStall("database", commitStallMs);
     const { heartbeatIntervalMs, electionTicks } = member.config;
     this.#followedMs = member.isLeader ? 0 : this.#followedMs + heartbeatIntervalMs;
     this.#late.tick(member.node, member.isLeader, heartbeatIntervalMs);
@@ -94,9 +94,9 @@ export class UnwritableLeader {
     // timer.
     if (!member.isLeader || member.node.basicStatus().leadTransferee !== NONE) return;
     const isOnlyDamaged = !(isLogStalled || isDatabaseStalled || isUnwritable);
-    const leftOut = isLogStalled && !refusesWrites ? this.#leftOut(writeStallMs) : this.#tried;
+    const excluded = isLogStalled && !refusesWrites ? this.#excludedVoters(writeStallMs) : this.#tried;
     const unfit = isOnlyDamaged ? member.voterDisks.unfitSuccessors() : [];
-    const transferee = successorOf(member, new Set([...leftOut, ...unfit]));
+    const transferee = successorOf(member, new Set([...excluded, ...unfit]));
     if (transferee === NONE) return;
     this.#tried.add(transferee);
     member.logger.warn(
@@ -115,11 +115,11 @@ export class UnwritableLeader {
    * Logs one warning when a stall reaches the request timeout, and resets the list of tried voters. The duration of the
    * write is logged elsewhere, when the write finishes.
    */
-  #noteStandstill(what: "log" | "database", stallMs: number): void {
+  #checkStall(what: "log" | "database", stallMs: number): void {
     const { config, logger } = this.#member;
-    if (stallMs < requestTimeoutMs(config)) this.#toldStalls.delete(what);
-    else if (!this.#toldStalls.has(what)) {
-      this.#toldStalls.add(what);
+    if (stallMs < requestTimeoutMs(config)) this.#loggedStalls.delete(what);
+    else if (!this.#loggedStalls.has(what)) {
+      this.#loggedStalls.add(what);
       this.#tried.clear();
       logger.warn(`a write of the ${what} has not ended: the disk stands still, and requests to this member may fail`, {
         "write-stall": goDurationTextMs(Math.round(stallMs)),
@@ -127,23 +127,23 @@ export class UnwritableLeader {
     }
   }
 
-  #leftOut(writeStallMs: number): ReadonlySet<bigint> {
+  #excludedVoters(writeStallMs: number): ReadonlySet<bigint> {
     const { config, memberId, node } = this.#member;
-    const patienceMs = requestTimeoutMs(config);
+    const timeoutMs = requestTimeoutMs(config);
     const before = this.#written;
     this.#written = new Map();
     node.withProgress(({ id, match }) => this.#written.set(id, match));
     const own = this.#written.get(memberId) ?? 0;
     const { commit } = node.basicStatus().hardState;
-    const leftOut = new Set(this.#tried);
+    const excluded = new Set(this.#tried);
     node.withProgress(({ id, match, next, state }) => {
       // If the follower's last entry is uncommitted, the disks of other members are stalled too.
       const hasWrittenAll = state === ProgressState.StateReplicate && match === next - 1 && match === commit;
       const isWriting = match > (before.get(id) ?? match);
-      const isSlowToo = writeStallMs < patienceMs && this.#late.wasLate(id, patienceMs);
-      if (match <= own || isSlowToo || !(hasWrittenAll || isWriting)) leftOut.add(id);
+      const isSlowToo = writeStallMs < timeoutMs && this.#late.wasLate(id, timeoutMs);
+      if (match <= own || isSlowToo || !(hasWrittenAll || isWriting)) excluded.add(id);
     });
-    return leftOut;
+    return excluded;
   }
 }
 

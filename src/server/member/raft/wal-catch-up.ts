@@ -11,19 +11,19 @@ import { catchUpLimits, segmentsToKeep } from "./catch-up-rules.ts";
 import { NeededEntries } from "./needed-entries.ts";
 import { WalEntries } from "./wal-entries.ts";
 
-type Member = Pick<MemberHost, "node" | "state">;
+type CatchUpHost = Pick<MemberHost, "node" | "state">;
 type Parts = Pick<MemberParts, "raft" | "config" | "logger" | "metrics" | "fileSystem" | "dirs">;
 
 export class WalCatchUp {
   readonly needed: NeededEntries;
   readonly entries: WalEntries;
-  readonly #member: Member;
+  readonly #member: CatchUpHost;
   readonly #parts: Parts;
   /** The peak size of the database since the last time that no member lagged. */
   #peakBytes: number;
 
   /** `loaded` is called when a WAL read has finished, so that Raft can resume replication to the waiting follower. */
-  constructor(member: Member, parts: Parts, loaded: () => void) {
+  constructor(member: CatchUpHost, parts: Parts, loaded: () => void) {
     const { raft, config, logger, metrics } = parts;
     this.#member = member;
     this.#parts = parts;
@@ -53,8 +53,8 @@ export class WalCatchUp {
     const { node, state } = this.#member;
     const firstIndex = this.#parts.raft.storage.firstIndex();
     this.needed.update(node, firstIndex);
-    const isLevel = this.needed.index + 1 >= firstIndex;
-    this.#peakBytes = Math.max(isLevel ? 0 : this.#peakBytes, state.backend.sizeBytes);
+    const allCaughtUp = this.needed.index + 1 >= firstIndex;
+    this.#peakBytes = Math.max(allCaughtUp ? 0 : this.#peakBytes, state.backend.sizeBytes);
     this.entries.tick();
   }
 
@@ -65,7 +65,7 @@ export class WalCatchUp {
     const freeDiskBytes = (await fileSystem.availableBytes?.(dirs.wal)) ?? Number.POSITIVE_INFINITY;
     const count = segmentsToKeep({
       segments,
-      keptAnyway: config.maxWals,
+      segmentsMin: config.maxWals,
       neededIndex: this.needed.index,
       lastIndex: raft.wal.lastIndex,
       catchupEntries: config.snapshotCatchupEntries,

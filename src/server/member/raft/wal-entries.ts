@@ -10,9 +10,12 @@ import type { Storage } from "../../../core/raft/storage.ts";
 import type { Entry } from "../../../core/raft/types.ts";
 import type { Logger } from "../../../io/logger.ts";
 import type { WalHistory } from "../../../storage/wal/wal-history.ts";
-import { bytesAfterSegmentOf, type CatchUpLimits, isWorthSending } from "./catch-up-rules.ts";
+import { bytesAfterSegmentOf, type CatchUpLimits, shouldSendEntries } from "./catch-up-rules.ts";
 
-/** More than Linux's largest default TCP window (6 MiB), so distance limits a catch-up no more than it limits TCP. */
+/**
+ * The limit on WAL entries in flight to one follower. It exceeds Linux's largest default TCP window (6 MiB), so latency
+ * slows a catch-up no more than it slows TCP.
+ */
 const INFLIGHT_BYTES_MAX = 8 << 20;
 /**
  * The number of spans per follower that are being read or wait to be sent. Node's thread pool has four threads, and the
@@ -76,7 +79,7 @@ export class WalEntries implements OlderEntries {
     const cursor = this.#cursorOf(follower);
     const term = history.index.termBefore(next);
     if (term !== undefined)
-      return this.#isWorthSending(follower, next, history.index.bytesFrom(next)!) ? term : "snapshot";
+      return this.#shouldSendEntries(follower, next, history.index.bytesFrom(next)!) ? term : "snapshot";
     if (!history.canExtend || cursor.unservedNext === next) return "snapshot";
     if (!this.#isSearching) this.#track(this.#search(follower, next));
     return "loading";
@@ -117,10 +120,10 @@ export class WalEntries implements OlderEntries {
     return cursor;
   }
 
-  #isWorthSending(follower: bigint, next: number, bytes: number): boolean {
+  #shouldSendEntries(follower: bigint, next: number, bytes: number): boolean {
     const parts = this.#parts;
     const entries = parts.storage.lastIndex() - next + 1;
-    return parts.followsSnapshot(follower) || isWorthSending({ entries, bytes }, parts.limits());
+    return parts.followsSnapshot(follower) || shouldSendEntries({ entries, bytes }, parts.limits());
   }
 
   /**
@@ -133,7 +136,7 @@ export class WalEntries implements OlderEntries {
     this.#isSearching = true;
     try {
       const bytes = bytesAfterSegmentOf(await history.segments(), next);
-      if (bytes !== undefined && this.#isWorthSending(follower, next, bytes))
+      if (bytes !== undefined && this.#shouldSendEntries(follower, next, bytes))
         while (isMissing() && history.canExtend && !this.#isClosed) await history.extend();
     } catch (error) {
       this.#warn(error, { to: idHex(follower) });

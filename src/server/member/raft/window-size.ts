@@ -34,7 +34,7 @@ const BASE_DELAY_UNIT_MS = 8;
  * The minimum size grows to at most what the last round's throughput delivers in this time, since a link with high
  * latency may also have low bandwidth.
  */
-const LEAST_DELAY_MS_MAX = 250;
+const MIN_SIZE_DELAY_MS_MAX = 250;
 
 export class WindowSize {
   readonly #bytesMin: number;
@@ -62,12 +62,12 @@ export class WindowSize {
   }
 
   get bytes(): number {
-    return Math.min(Math.max(this.#leastBytes, this.#grownBytes), GROWTH_MAX * this.#bytesMin);
+    return Math.min(Math.max(this.#minimumBytes, this.#grownBytes), GROWTH_MAX * this.#bytesMin);
   }
 
-  get #leastBytes(): number {
+  get #minimumBytes(): number {
     const forDelay = (this.#bytesMin * this.#baseDelay.ms) / BASE_DELAY_UNIT_MS;
-    return Math.max(this.#bytesMin, Math.min(forDelay, this.#bytesPerMs * LEAST_DELAY_MS_MAX));
+    return Math.max(this.#bytesMin, Math.min(forDelay, this.#bytesPerMs * MIN_SIZE_DELAY_MS_MAX));
   }
 
   /** Records the latency of a proposal that finished while other proposals waited for space in the window. */
@@ -87,7 +87,7 @@ export class WindowSize {
     this.#baseMs = this.#grownBytes === 0 ? delayMs : Math.min(this.#baseMs, delayMs);
     this.#bytesPerMs = bytes / delayMs;
     const wanted = (bytes * Math.min(DELAY_FACTOR * this.#baseMs, DELAY_MS_MAX)) / delayMs;
-    const beginsAnew = ++this.#rounds % ROUNDS_MAX === 0;
-    this.#grownBytes = beginsAnew || wanted <= this.#leastBytes ? 0 : wanted;
+    const shouldReset = ++this.#rounds % ROUNDS_MAX === 0;
+    this.#grownBytes = shouldReset || wanted <= this.#minimumBytes ? 0 : wanted;
   }
 }

@@ -24,27 +24,27 @@ export interface ReceivedDatabasesParts {
   /** Returns Raft's commit index, which is at least the index of every snapshot that Raft has accepted. */
   commitIndex(): number;
   /** Frees disk space by deleting old WAL segments. Resolves to true if any were deleted. See `SnapshotFiles`. */
-  makeRoom(): Promise<boolean>;
+  freeDiskSpace(): Promise<boolean>;
 }
 
 export class ReceivedDatabases {
   readonly #parts: ReceivedDatabasesParts;
   /** The transfers in progress, each keyed by a promise that resolves when the transfer finishes or fails. */
-  readonly #receipts: Map<Promise<void>, DatabaseTransfer>;
+  readonly #transfers: Map<Promise<void>, DatabaseTransfer>;
 
   constructor(parts: ReceivedDatabasesParts) {
     this.#parts = parts;
-    this.#receipts = new Map();
+    this.#transfers = new Map();
   }
 
   /** Resolves when the transfers in progress have finished or failed. */
   get idle(): Promise<unknown> {
-    return Promise.all(this.#receipts.keys());
+    return Promise.all(this.#transfers.keys());
   }
 
   /** The newest transfer in progress. */
   get transfer(): DatabaseTransfer | undefined {
-    return [...this.#receipts.values()].at(-1);
+    return [...this.#transfers.values()].at(-1);
   }
 
   /**
@@ -59,11 +59,11 @@ export class ReceivedDatabases {
     totalBytes?: number,
   ): Promise<number> {
     const transfer = new CountedTransfer(this.#parts.clock.now(), totalBytes);
-    const receipt = this.#save(index, transfer.count(chunks), check ?? ((path) => this.#check(path)));
-    const ended = (): void => void this.#receipts.delete(settled);
-    const settled = receipt.then(ended, ended);
-    this.#receipts.set(settled, transfer);
-    return receipt;
+    const saved = this.#save(index, transfer.count(chunks), check ?? ((path) => this.#check(path)));
+    const ended = (): void => void this.#transfers.delete(settled);
+    const settled = saved.then(ended, ended);
+    this.#transfers.set(settled, transfer);
+    return saved;
   }
 
   /** Removes the database of the snapshot at `index`, if it exists. Rejects with FileError. */
@@ -77,7 +77,7 @@ export class ReceivedDatabases {
    */
   removeUnused(): Promise<void> {
     const { snapshotter, commitIndex } = this.#parts;
-    return snapshotter.releaseDatabases((found) => found > commitIndex() && this.#receipts.size === 0);
+    return snapshotter.releaseDatabases((found) => found > commitIndex() && this.#transfers.size === 0);
   }
 
   async #save(
@@ -85,14 +85,14 @@ export class ReceivedDatabases {
     chunks: AsyncIterable<Uint8Array>,
     check: (path: string) => Promise<void>,
   ): Promise<number> {
-    const { snapshotter, wal, commitIndex, makeRoom } = this.#parts;
+    const { snapshotter, wal, commitIndex, freeDiskSpace } = this.#parts;
     // First remove unused databases, such as one from a leader that was deposed during the transfer.
-    await snapshotter.releaseDatabases((found) => found > commitIndex() && this.#receipts.size === 1);
+    await snapshotter.releaseDatabases((found) => found > commitIndex() && this.#transfers.size === 1);
     try {
-      return await snapshotter.saveDatabase(index, this.#behindTheLog(chunks), check);
+      return await snapshotter.saveDatabase(index, this.#yieldingToLog(chunks), check);
     } catch (error) {
       // Free disk space for the leader's next attempt.
-      if (isOutOfSpace(error) || wal.waitsForRoom) await makeRoom();
+      if (isOutOfSpace(error) || wal.waitsForRoom) await freeDiskSpace();
       throw error;
     }
   }
@@ -110,7 +110,7 @@ export class ReceivedDatabases {
     this.#yieldToLog();
   }
 
-  async *#behindTheLog(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+  async *#yieldingToLog(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
     for await (const chunk of chunks) {
       this.#yieldToLog();
       yield chunk;

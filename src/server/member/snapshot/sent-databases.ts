@@ -31,12 +31,12 @@ export class SentDatabases {
   readonly #member: SentDatabasesHost;
   readonly #storage: MemoryStorage;
   /** The members that were asked to take over the leadership since a database was last delivered. */
-  #asked: bigint[];
+  #triedVoters: bigint[];
 
   constructor(member: SentDatabasesHost, storage: MemoryStorage) {
     this.#member = member;
     this.#storage = storage;
-    this.#asked = [];
+    this.#triedVoters = [];
   }
 
   /**
@@ -67,7 +67,7 @@ export class SentDatabases {
       };
       logger.info("sending merged snapshot", { to: idHex(message.to), bytes: database.sizeBytes, index });
       if (await peers.sendSnapshot(merged, { totalBytes: database.sizeBytes, pieces: transfer.count(database) })) {
-        this.#asked = [];
+        this.#triedVoters = [];
         return true;
       }
     } finally {
@@ -90,7 +90,7 @@ export class SentDatabases {
   }
 
   get #mayHandOver(): boolean {
-    return this.#member.isLeader && !this.#member.isStopping && this.#asked.length < HANDOVERS_MAX;
+    return this.#member.isLeader && !this.#member.isStopping && this.#triedVoters.length < HANDOVERS_MAX;
   }
 
   async #handOverIfDamaged(follower: bigint): Promise<void> {
@@ -99,10 +99,10 @@ export class SentDatabases {
     const damage = await this.#findDamage();
     if (damage === undefined || !this.#mayHandOver) return;
     member.logger.error("the database is damaged: a follower cannot be given it", { error: damage.message });
-    const untried = successorOf(member, new Set([follower, ...this.#asked]));
+    const untried = successorOf(member, new Set([follower, ...this.#triedVoters]));
     const transferee = untried === NONE ? successorOf(member, new Set([follower])) : untried;
     if (transferee === NONE) return;
-    this.#asked.push(transferee);
+    this.#triedVoters.push(transferee);
     member.transferLeader(transferee);
   }
 

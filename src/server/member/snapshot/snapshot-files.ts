@@ -31,7 +31,7 @@ export class SnapshotFiles {
    * start uses the last record and reads the entries after that.
    */
   #recordedIndex: number;
-  readonly #room: RoomWait;
+  readonly #spaceWait: RoomWait;
   /** Resolves when the .snap file of a received snapshot has been written or has failed. Never rejects. */
   #saving: Promise<void>;
   /** The WAL's last segment as of the last {@link purgeSegments}, or undefined if segments were released since. */
@@ -68,13 +68,13 @@ export class SnapshotFiles {
       },
     });
     this.#recordedIndex = 0;
-    this.#room = new RoomWait(options.clock, options.logger, "a received snapshot");
+    this.#spaceWait = new RoomWait(options.clock, options.logger, "a received snapshot");
     this.#saving = Promise.resolve();
     this.#purgedTail = undefined;
     this.databases = new ReceivedDatabases({
       ...options,
       snapshotter: this.#snapshotter,
-      makeRoom: () => this.makeRoom(),
+      freeDiskSpace: () => this.makeRoom(),
     });
   }
 
@@ -104,9 +104,9 @@ export class SnapshotFiles {
    */
   async saveReceived(snapshot: Snapshot, hardState: HardState | undefined, entries: readonly Entry[]): Promise<void> {
     // A save that was queued after another one may only start after `close()`.
-    if (this.#room.isEnded) throw new Error("a received snapshot was not saved: the member stops");
+    if (this.#spaceWait.isEnded) throw new Error("a received snapshot was not saved: the member stops");
     // If the disk is full, wait for free space, as WAL writes do.
-    const saved = this.#room.write(() => this.#snapshotter.save(snapshot));
+    const saved = this.#spaceWait.write(() => this.#snapshotter.save(snapshot));
     this.#saving = saved.catch(() => undefined);
     await saved;
     await this.#record(snapshot);
@@ -128,7 +128,7 @@ export class SnapshotFiles {
    * Waits until no file is being written. Call after the peer connections have stopped, and before the WAL is closed.
    */
   async close(): Promise<void> {
-    this.#room.end();
+    this.#spaceWait.end();
     await Promise.all([this.#saving, this.databases.idle]);
   }
 

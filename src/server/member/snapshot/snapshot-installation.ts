@@ -85,12 +85,12 @@ export class SnapshotInstaller {
     this.#waiting = snapshot;
     this.#parts.loop.apply([], () => {
       this.#installed = this.#installed
-        .then(() => this.#begin(snapshot))
+        .then(() => this.#start(snapshot))
         .then(done, (error: unknown) => this.#member.fail(error));
     });
   }
 
-  async #begin(snapshot: Snapshot): Promise<void> {
+  async #start(snapshot: Snapshot): Promise<void> {
     if (snapshot !== this.#waiting) return;
     this.#waiting = undefined;
     await installSnapshot(this.#member, snapshot, this.#parts);

@@ -31,7 +31,7 @@ export class SnapshotKeeper {
   readonly #databases: SentDatabases;
   #diskIndex: number;
   /** The bytes of the entries applied since the last snapshot on disk. A restart has to read those entries again. */
-  #bytesBehind: number;
+  #bytesSinceSnapshot: number;
   #memoryIndex: number;
   /**
    * The memory size of each applied entry that is still in the log, oldest first. `#keptBytes` is their sum, and
@@ -60,7 +60,7 @@ export class SnapshotKeeper {
     this.#force = false;
     this.#saving = Promise.resolve();
     this.#unsaved = [];
-    this.#bytesBehind = 0;
+    this.#bytesSinceSnapshot = 0;
   }
 
   /** Settles when no snapshot is being saved. */
@@ -76,7 +76,7 @@ export class SnapshotKeeper {
   /** Resets the counters after a snapshot from the leader was installed at `index`. */
   installed(index: number): void {
     this.#diskIndex = index;
-    this.#bytesBehind = 0;
+    this.#bytesSinceSnapshot = 0;
     this.#memoryIndex = index;
     this.#lengths = [];
     this.#keptBytes = 0;
@@ -99,12 +99,12 @@ export class SnapshotKeeper {
     // snapshot releases WAL segments, so ten thousand entries of a megabyte would mean ten gigabytes. Bytes are counted
     // when applied rather than when written, because a slow database may be far behind the WAL.
     for (const { data } of entries) {
-      this.#bytesBehind += data.length;
+      this.#bytesSinceSnapshot += data.length;
       this.#lengths.push(data.length + ENTRY_OVERHEAD_BYTES);
       this.#keptBytes += data.length + ENTRY_OVERHEAD_BYTES;
       this.#newBytes += data.length;
     }
-    const isLong = this.#bytesBehind > config.snapshotBytes;
+    const isLong = this.#bytesSinceSnapshot > config.snapshotBytes;
     const toDisk =
       ((this.#force || isLong) && applied !== this.#diskIndex) || applied - this.#diskIndex > config.snapshotCount;
     const isDue = applied > this.#memoryIndex + MEMORY_COMPACTION_ENTRIES || this.#newBytes > KEPT_BYTES;
@@ -125,7 +125,7 @@ export class SnapshotKeeper {
       });
       this.#force = false;
       this.#diskIndex = applied;
-      this.#bytesBehind = 0;
+      this.#bytesSinceSnapshot = 0;
       if (this.#unsaved.length === 2) this.#unsaved.pop();
       else this.#saving = this.#saving.then(() => this.#save());
       this.#unsaved.push(snapshot);

@@ -33,7 +33,7 @@ function compactedStore(backend: Backend, puts = 900): { store: Store; job: Comp
 /** A compaction that pauses after each page of the database. */
 async function start(
   sleepMs: number,
-  { makeRoom = async (): Promise<boolean> => false, puts = 900 } = {},
+  { freeDiskSpace = async (): Promise<boolean> => false, puts = 900 } = {},
 ): Promise<{
   backend: BoltBackend;
   clock: HandClock;
@@ -46,7 +46,7 @@ async function start(
   const clock = new HandClock();
   const backend = await BoltBackend.open(options(new MemoryDisk()));
   const config = { compactionBatchLimit: 1, compactionSleepIntervalMs: sleepMs };
-  const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom });
+  const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, freeDiskSpace });
   const { store, job } = compactedStore(backend, puts);
   const settled = async (done: Promise<unknown>): Promise<void> => {
     let isDone = false;
@@ -112,7 +112,7 @@ test("a compaction that is stopped in the middle of a scan is not marked as fini
 });
 
 test("a compaction waits on a timer while an older revision is held, and retries at once after space was freed on a full disk", async (t) => {
-  const { backend, clock, runner, store, job, settled } = await start(10, { makeRoom: async () => true });
+  const { backend, clock, runner, store, job, settled } = await start(10, { freeDiskSpace: async () => true });
   store.hold(2);
   const done = runner.run(job, backend);
   const refused = assert.rejects(done, /compaction interrupted/);
@@ -217,7 +217,7 @@ test("batches that delete little keep their pauses, and share their commits", as
   const commits = t.mock.method(backend, "commit").mock;
   const clock = new HandClock();
   const config = { compactionBatchLimit: 100, compactionSleepIntervalMs: 10 };
-  const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom: async () => false });
+  const runner = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, freeDiskSpace: async () => false });
   const done = runner.run(job, backend);
   let pauses = 0;
   while (!job.isDone) {
@@ -269,7 +269,7 @@ test("a time slice of the index compaction takes a millisecond or two, even if r
   // Each key that is removed from the index takes 2 microseconds.
   t.mock.method(clock, "now", () => (keys.length + 1 - store.index.size) / 500);
   const config = { compactionBatchLimit: 100_000, compactionSleepIntervalMs: 0 };
-  const done = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, makeRoom: async () => false }).run(
+  const done = new CompactionRunner({ clock, logger: SILENT_LOGGER, config, freeDiskSpace: async () => false }).run(
     job,
     backend,
   );
@@ -300,7 +300,12 @@ test("a compaction verifies a leaf that it rewrites once, and looks up few keys"
   const checks = t.mock.method(pager.verifier, "isSound").mock;
   const lookups = t.mock.method(store.index, "get").mock;
   const config = { compactionBatchLimit: 1000, compactionSleepIntervalMs: 0 };
-  const runner = new CompactionRunner({ clock: realClock, logger: SILENT_LOGGER, config, makeRoom: async () => false });
+  const runner = new CompactionRunner({
+    clock: realClock,
+    logger: SILENT_LOGGER,
+    config,
+    freeDiskSpace: async () => false,
+  });
   await runner.run(job, backend);
   await backend.commit();
   assert.equal(job.deletedEntries, 198);

@@ -41,12 +41,12 @@ export class CompactionRunner {
   readonly #logger: Logger;
   readonly #batchLimit: number;
   readonly #sleepMs: number;
-  readonly #makeRoom: () => Promise<boolean>;
+  readonly #freeDiskSpace: () => Promise<boolean>;
   readonly #watchers: LaggingWatchers | undefined;
   /** This field and the next are the histograms etcd_debugging_mvcc_db_compaction_*. */
   readonly pauseMs: Histogram;
   readonly totalMs: Histogram;
-  /** etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds. */
+  /** The histogram etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds. */
   readonly indexPauseMs: Histogram;
   keysTotal: number;
   lastUnixSeconds: number;
@@ -66,21 +66,21 @@ export class CompactionRunner {
    * The completion promise of each job. The map is weak because a job references its store, which a snapshot may
    * replace.
    */
-  readonly #ends: WeakMap<CompactionJob, Promise<void>>;
+  readonly #completions: WeakMap<CompactionJob, Promise<void>>;
 
   constructor(options: {
     clock: Clock;
     logger: Logger;
     config: Pick<MemberConfig, "compactionBatchLimit" | "compactionSleepIntervalMs">;
     /** Called when the disk is full, to free space. Resolves to true if any file was removed. */
-    makeRoom(): Promise<boolean>;
+    freeDiskSpace(): Promise<boolean>;
     watchers?: LaggingWatchers;
   }) {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#batchLimit = options.config.compactionBatchLimit;
     this.#sleepMs = options.config.compactionSleepIntervalMs;
-    this.#makeRoom = options.makeRoom;
+    this.#freeDiskSpace = options.freeDiskSpace;
     this.#watchers = options.watchers;
     this.pauseMs = new Histogram(exponentialBounds(1, 2, 13));
     this.totalMs = new Histogram(exponentialBounds(100, 2, 14));
@@ -91,7 +91,7 @@ export class CompactionRunner {
     this.#backend = undefined;
     this.#pauses = new Pauses(options.clock);
     this.#running = Promise.resolve();
-    this.#ends = new WeakMap();
+    this.#completions = new WeakMap();
   }
 
   /** Switches to a new database, which aborts the compactions of the previous one. */
@@ -107,10 +107,10 @@ export class CompactionRunner {
    */
   run(job: CompactionJob, backend: CompactedBackend): Promise<void> {
     this.moveTo(backend);
-    const known = this.#ends.get(job);
+    const known = this.#completions.get(job);
     if (known !== undefined) return known;
     const done = this.#running.then(() => this.#steps(job, backend));
-    this.#ends.set(job, done);
+    this.#completions.set(job, done);
     this.#running = done.catch(() => undefined);
     return done;
   }
@@ -121,7 +121,7 @@ export class CompactionRunner {
     return this.#running;
   }
 
-  #isOver(backend: CompactedBackend): boolean {
+  #isAborted(backend: CompactedBackend): boolean {
     return this.#stopped || this.#backend !== backend;
   }
 
@@ -129,18 +129,18 @@ export class CompactionRunner {
    * Sleeps for `ms`. A pause may last for hours (--compaction-sleep-interval), so stopping the runner interrupts it.
    */
   #pause(backend: CompactedBackend, ms: number): Promise<void> {
-    return this.#isOver(backend) ? Promise.resolve() : this.#pauses.wait(ms);
+    return this.#isAborted(backend) ? Promise.resolve() : this.#pauses.wait(ms);
   }
 
   /** Commits the backend. On a full disk the deletions stay buffered, and this retries until there is space. */
   async #commit(backend: CompactedBackend): Promise<void> {
-    while (!this.#isOver(backend)) {
+    while (!this.#isAborted(backend)) {
       try {
         await backend.commit();
         return;
       } catch (error) {
         if (!(error instanceof BackendOutOfSpaceError)) throw error;
-        if (!(await this.#makeRoom())) await this.#pause(backend, OUT_OF_SPACE_RETRY_MS);
+        if (!(await this.#freeDiskSpace())) await this.#pause(backend, OUT_OF_SPACE_RETRY_MS);
       }
     }
   }
@@ -154,8 +154,8 @@ export class CompactionRunner {
     let next: Uint8Array | undefined = EMPTY_BYTES;
     while (next !== undefined) {
       await this.#commit(backend);
-      while (!this.#isOver(backend) && this.mustWait()) await this.#pause(backend, WAIT_MS);
-      if (this.#isOver(backend)) return;
+      while (!this.#isAborted(backend) && this.mustWait()) await this.#pause(backend, WAIT_MS);
+      if (this.#isAborted(backend)) return;
       const reader = backend.pinCommitted();
       const endMs = this.#clock.now() + READER_MS_MAX;
       let isOld = false;
@@ -165,7 +165,7 @@ export class CompactionRunner {
       next = undefined;
       job.beginSpan();
       const visit = (key: Uint8Array, value: Uint8Array): boolean => {
-        if (this.#isOver(backend)) return false;
+        if (this.#isAborted(backend)) return false;
         isOld ||= job.isSpanFull;
         if (isOld) next = key.slice();
         else job.add(key, value);
@@ -197,11 +197,11 @@ export class CompactionRunner {
       } finally {
         reader.release();
       }
-      if (next !== undefined && job.isSpanFull && !this.#isOver(backend)) this.#deleteBatch(job, false);
+      if (next !== undefined && job.isSpanFull && !this.#isAborted(backend)) this.#deleteBatch(job, false);
       // The scan only pauses between pages, so a batch that became full in the last page has not had its pause yet.
       if (next !== undefined || job.batchEntries >= this.#batchLimit) await this.#pause(backend, this.#sleepMs);
     }
-    if (!this.#isOver(backend)) this.#deleteBatch(job, true);
+    if (!this.#isAborted(backend)) this.#deleteBatch(job, true);
   }
 
   #deleteBatch(job: CompactionJob, isLast: boolean): void {
@@ -224,11 +224,11 @@ export class CompactionRunner {
     const grace = this.#watchers && new WatcherGrace(this.#watchers, this.#clock.now());
     const waits = (): boolean =>
       grace?.lasts({ revision: job.revision, isAwaited: this.awaiting > 0 }, this.#clock.now()) === true;
-    while (!this.#isOver(backend) && waits()) await this.#pause(backend, WAIT_MS);
+    while (!this.#isAborted(backend) && waits()) await this.#pause(backend, WAIT_MS);
     const startMs = this.#clock.now();
     const slices = new Slices(this.#clock);
     for (;;) {
-      if (this.#isOver(backend))
+      if (this.#isAborted(backend))
         throw new Error("compaction interrupted: the member stops, or its database was replaced");
       const step = this.#slice(job, slices);
       if (step === CompactionStep.Done) break;

@@ -37,7 +37,7 @@ export class DataDirWatch {
    * once.
    */
   #isDatabaseInPlace: boolean | undefined;
-  #isLooking: boolean;
+  #isChecking: boolean;
 
   constructor({ fileSystem, logger }: { fileSystem: FileSystem; logger: Logger }, databasePath: string) {
     this.refusal = undefined;
@@ -47,7 +47,7 @@ export class DataDirWatch {
     this.#databasePath = databasePath;
     this.#wasLogInPlace = false;
     this.#isDatabaseInPlace = undefined;
-    this.#isLooking = false;
+    this.#isChecking = false;
   }
 
   /**
@@ -55,14 +55,14 @@ export class DataDirWatch {
    * result unchanged.
    */
   async look(wal: Wal, database: Database): Promise<void> {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
+    if (this.#isChecking) return;
+    this.#isChecking = true;
     try {
       this.#found(await this.#missingPath(wal, database), wal);
     } catch (error) {
       if (!(error instanceof FileError)) throw error;
     } finally {
-      this.#isLooking = false;
+      this.#isChecking = false;
     }
   }
 

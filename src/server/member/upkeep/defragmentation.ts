@@ -59,7 +59,7 @@ export class Defragmentation {
     for (;;) {
       const { state } = member;
       try {
-        return await this.#defragmentInRoom(restRatio);
+        return await this.#defragmentFreeingSpace(restRatio);
       } catch (error) {
         if (!(error instanceof BackendClosedError || error instanceof DefragmentationCancelledError)) throw error;
       }
@@ -68,7 +68,7 @@ export class Defragmentation {
     }
   }
 
-  async #defragmentInRoom(restRatio: RestRatio): Promise<void> {
+  async #defragmentFreeingSpace(restRatio: RestRatio): Promise<void> {
     const { state, snapshotFiles } = this.#member;
     try {
       await state.backend.defragment(restRatio);

@@ -105,8 +105,8 @@ export class VersionKeeper {
     const { logger, memberId, state } = this.#member;
     const { cluster } = state;
     const others = cluster.members().filter(({ id }) => id !== memberId);
-    const asking = others.map(async ({ id, peerURLs }) => [id, await this.#requests.versions(peerURLs)] as const);
-    const known = new Map(await Promise.all(asking));
+    const requests = others.map(async ({ id, peerURLs }) => [id, await this.#requests.versions(peerURLs)] as const);
+    const known = new Map(await Promise.all(requests));
     known.set(memberId, {
       server: SERVER_VERSION_TEXT,
       cluster: cluster.version === undefined ? "not_decided" : versionText(cluster.version),
