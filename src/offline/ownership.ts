@@ -71,7 +71,7 @@ async function copyAttributes(path: string, before: Stats): Promise<void> {
   if ((await stat(systemPath(path))).ino === before.ino) return;
   const file = await open(systemPath(path), OPEN_ENTRY);
   await withClosing(file, async () => {
-    if (!isOurs(await file.stat())) return;
+    if (!isSafeToChown(await file.stat())) return;
     await file.chown(before.uid, before.gid);
     await file.chmod(before.mode & 0o777);
     await file.sync();
@@ -85,14 +85,14 @@ async function chownTree(path: string, owner: Owner): Promise<void> {
     const directory = pinnedPath(file, path);
     const names = found.isDirectory() ? await readdir(systemPath(directory)) : [];
     for (const name of names) if (name !== "lost+found") await chownTree(`${directory}/${name}`, owner);
-    if (!isOurs(found)) return;
+    if (!isSafeToChown(found)) return;
     await file.chown(owner.uid, owner.gid);
     await file.sync();
   });
 }
 
 /** True if it is safe to change the owner. A file with a second hard link could be any file on the machine. */
-function isOurs(found: Stats): boolean {
+function isSafeToChown(found: Stats): boolean {
   return found.uid === process.geteuid?.() && (found.isDirectory() || (found.isFile() && found.nlink === 1));
 }
 

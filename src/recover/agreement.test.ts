@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogRun } from "../offline/salvage/log-runs.ts";
 import { EntryType } from "../proto/generated/raft.ts";
-import { compareSources, type Witness } from "./agreement.ts";
+import { type ComparedSource, compareSources } from "./agreement.ts";
 
 /** A source whose Raft log has entries with these terms, and which has no database. */
-function log(name: string, terms: number[], commitIndex: number, applied?: Witness["applied"]): Witness {
+function log(name: string, terms: number[], commitIndex: number, applied?: ComparedSource["applied"]): ComparedSource {
   const entries = terms.map((term, at) => ({ index: at + 1, term, type: EntryType.EntryNormal, crc: term }));
   const run = { after: 0, entries, commitIndex } as LogRun;
   return { name, voter: name, databasePath: undefined, runs: [run], applied };
 }
 
-const compare = (...witnesses: Witness[]) => compareSources({} as never, witnesses);
+const compare = (...witnesses: ComparedSource[]) => compareSources({} as never, witnesses);
 
 test("a log with a later term that lacks another log's committed entry is a conflict, in either order", async () => {
   const pairs = [

@@ -22,11 +22,11 @@ import { type Entry, EntryType } from "../proto/generated/raft.ts";
 import { OfflineBolt } from "../storage/bolt/offline.ts";
 
 const RESTARTED = "as when a cluster was started again without its data";
-const FORGOTTEN = "as when a member has voted after losing entries";
+const LOST_ENTRIES = "as when a member has voted after losing entries";
 
 type Environment = Pick<ToolEnvironment, "fileSystem" | "clock">;
 
-export interface Witness {
+export interface ComparedSource {
   readonly name: string;
   /** Identifies the source's member, so that several copies of one member count as one vote. */
   readonly voter: unknown;
@@ -41,7 +41,7 @@ export interface Witness {
 
 export interface Agreement {
   /** The sources whose keys differ from the majority's, although they have the same Raft log. */
-  readonly outvoted: readonly Witness[];
+  readonly outvoted: readonly ComparedSource[];
   /** Messages about the comparison, to print in the recovery plan. */
   readonly findings: readonly string[];
 }
@@ -49,16 +49,16 @@ export interface Agreement {
 /** The sources conflict, and the operator must choose. */
 export class ConflictError extends ToolError {
   /** Groups of sources that do not conflict with each other. */
-  readonly groups: readonly (readonly Pick<Witness, "name">[])[];
+  readonly groups: readonly (readonly Pick<ComparedSource, "name">[])[];
 
-  constructor(conflicts: readonly string[], groups: readonly (readonly Pick<Witness, "name">[])[]) {
+  constructor(conflicts: readonly string[], groups: readonly (readonly Pick<ComparedSource, "name">[])[]) {
     super(`the sources conflict, and nothing shows which are right: ${conflicts.join("; ")}`);
     this.groups = groups;
   }
 }
 
 interface Comparison {
-  readonly pair: readonly [Witness, Witness];
+  readonly pair: readonly [ComparedSource, ComparedSource];
   readonly conflict: string | undefined;
   readonly isCompared: boolean;
   /** True if the two Raft logs have a client request in common, and no conflict. */
@@ -66,11 +66,11 @@ interface Comparison {
 }
 
 /** Compares all pairs of sources. Throws ConflictError if a majority cannot resolve a conflict. */
-export async function compareSources(environment: Environment, witnesses: readonly Witness[]): Promise<Agreement> {
+export async function compareSources(environment: Environment, sources: readonly ComparedSource[]): Promise<Agreement> {
   const hashes = new KeyHashes(environment);
   const comparisons: Comparison[] = [];
-  for (const [at, a] of witnesses.entries())
-    for (const b of witnesses.slice(at + 1)) {
+  for (const [at, a] of sources.entries())
+    for (const b of sources.slice(at + 1)) {
       const common = compareLogs(a.runs, b.runs);
       const logs = typeof common === "string" ? common : (replacedEntry(a, b) ?? replacedEntry(b, a) ?? common);
       const keys = typeof logs === "string" ? false : await hashes.compare(a.databasePath, b.databasePath);
@@ -83,28 +83,28 @@ export async function compareSources(environment: Environment, witnesses: readon
         isOneLog: logs === true,
       });
     }
-  return decide(witnesses, comparisons);
+  return decide(sources, comparisons);
 }
 
-function decide(witnesses: readonly Witness[], comparisons: readonly Comparison[]): Agreement {
-  const between = (a: Witness, b: Witness): Comparison | undefined =>
+function decide(sources: readonly ComparedSource[], comparisons: readonly Comparison[]): Agreement {
+  const between = (a: ComparedSource, b: ComparedSource): Comparison | undefined =>
     a === b ? undefined : comparisons.find(({ pair }) => pair.includes(a) && pair.includes(b));
-  const conflict = (a: Witness, b: Witness): boolean => between(a, b)?.conflict !== undefined;
-  const votes = (some: readonly Witness[]): number => new Set(some.map(({ voter }) => voter)).size;
-  const supporters = (a: Witness): Witness[] =>
-    witnesses.filter((b) => a === b || (between(a, b)!.isCompared && !conflict(a, b)));
-  const majority = witnesses.filter((a) => votes(supporters(a)) * 2 > votes(witnesses));
-  const isOutvoted = (a: Witness): boolean => majority.some((b) => conflict(a, b) && between(a, b)!.isOneLog);
-  const outvoted = witnesses.filter((a) => !majority.includes(a) && isOutvoted(a));
-  const kept = witnesses.filter((a) => !outvoted.includes(a));
+  const conflict = (a: ComparedSource, b: ComparedSource): boolean => between(a, b)?.conflict !== undefined;
+  const votes = (some: readonly ComparedSource[]): number => new Set(some.map(({ voter }) => voter)).size;
+  const supporters = (a: ComparedSource): ComparedSource[] =>
+    sources.filter((b) => a === b || (between(a, b)!.isCompared && !conflict(a, b)));
+  const majority = sources.filter((a) => votes(supporters(a)) * 2 > votes(sources));
+  const isOutvoted = (a: ComparedSource): boolean => majority.some((b) => conflict(a, b) && between(a, b)!.isOneLog);
+  const outvoted = sources.filter((a) => !majority.includes(a) && isOutvoted(a));
+  const kept = sources.filter((a) => !outvoted.includes(a));
   const conflicts = comparisons.flatMap((each) => each.conflict ?? []);
   if (kept.some((a) => kept.some((b) => conflict(a, b)))) {
-    const groups: Witness[][] = [];
-    for (const seed of witnesses) {
+    const groups: ComparedSource[][] = [];
+    for (const seed of sources) {
       if (groups.some((group) => group.includes(seed))) continue;
       const group = [seed];
-      for (const a of witnesses) if (a !== seed && !group.some((b) => conflict(a, b))) group.push(a);
-      groups.push(witnesses.filter((a) => group.includes(a)));
+      for (const a of sources) if (a !== seed && !group.some((b) => conflict(a, b))) group.push(a);
+      groups.push(sources.filter((a) => group.includes(a)));
     }
     throw new ConflictError(conflicts, groups);
   }
@@ -126,7 +126,7 @@ function decide(witnesses: readonly Witness[], comparisons: readonly Comparison[
  * proves that a log is newer only if no voter has lost entries. Otherwise a leader can be elected without a committed
  * entry, and its log would be chosen although it lacks an acknowledged write.
  */
-function replacedEntry(holder: Witness, other: Witness): string | undefined {
+function replacedEntry(holder: ComparedSource, other: ComparedSource): string | undefined {
   const committed = [...holder.runs.flatMap(committedEnds), ...(holder.applied?.term ? [holder.applied] : [])];
   // A log that would not be chosen may just be a deposed leader's, whose successor committed entries of an earlier
   // term.
@@ -136,12 +136,12 @@ function replacedEntry(holder: Witness, other: Witness): string | undefined {
       // The entry at that index, or the run's last entry if it ends before that index.
       const entry = entries[Math.min(index - after, entries.length) - 1];
       if (entry !== undefined && entry.term > term && (wouldWin || entry.index <= commitIndex))
-        return `different histories: ${holder.name} has committed entry ${index}, which a later leader lacked, ${FORGOTTEN}`;
+        return `different histories: ${holder.name} has committed entry ${index}, which a later leader lacked, ${LOST_ENTRIES}`;
     }
   return undefined;
 }
 
-function lastTerm({ runs, applied }: Witness): number {
+function lastTerm({ runs, applied }: ComparedSource): number {
   return Math.max(runs.at(-1)?.entries.at(-1)?.term ?? 0, applied?.term ?? 0);
 }
 

@@ -42,9 +42,9 @@ export async function readArchiveSource(
   );
   if (histories.length === 0) throw new ToolError(`this is not a backup of cluster ${idHex(clusterId!)}`);
   const restore = await (options.history === undefined
-    ? planOnLine(archive, catalog, histories, plan)
+    ? planInLineage(archive, catalog, histories, plan)
     : planRestore(archive, { history: options.history }, catalog));
-  requireOnLine(catalog, restore.history.id, plan.directories);
+  requireSameLineage(catalog, restore.history.id, plan.directories);
   const { index, timeMs, revision } = restore.point;
   const revisionsAhead = Math.max(...catalog.histories.map(({ end }) => end.revision)) - revision;
   const source = { history: restore.history.id, index, timeMs, revisionsAhead, origin: restore.origin };
@@ -67,18 +67,18 @@ export async function readArchiveSource(
  * Throws ConflictError if a directory has uploaded to a backup history in a different lineage than `id`. Terms and
  * indexes are not comparable across lineages.
  */
-function requireOnLine({ histories, lineage }: Catalog, id: string, directories: readonly MemberFiles[]): void {
-  const isOffLine = ({ history = id }: MemberFiles): boolean =>
+function requireSameLineage({ histories, lineage }: Catalog, id: string, directories: readonly MemberFiles[]): void {
+  const isInOtherLineage = ({ history = id }: MemberFiles): boolean =>
     histories.some((each) => each.id === history && each.clusterId === parseHistoryId(id)?.clusterId) &&
     !lineOf(lineage, id).includes(history) &&
     !lineOf(lineage, history).includes(id);
-  const strangers = directories.filter(isOffLine);
-  if (strangers.length === 0) return;
+  const unrelated = directories.filter(isInOtherLineage);
+  if (unrelated.length === 0) return;
   const names = (some: readonly MemberFiles[]) => some.map((each) => ({ name: witnessName(each) }));
-  const fitting = names(directories.filter((each) => !isOffLine(each)));
+  const fitting = names(directories.filter((each) => !isInOtherLineage(each)));
   throw new ConflictError(
-    strangers.map((each) => `${witnessName(each)} belongs to history ${each.history}, not to ${id}`),
-    [[...fitting, { name: ARCHIVE_NAME }], names(strangers)],
+    unrelated.map((each) => `${witnessName(each)} belongs to history ${each.history}, not to ${id}`),
+    [[...fitting, { name: ARCHIVE_NAME }], names(unrelated)],
   );
 }
 
@@ -86,7 +86,7 @@ function requireOnLine({ histories, lineage }: Catalog, id: string, directories:
  * Plans a restore of the newest state in the directories' lineage. `own` are the backup histories with the directories'
  * cluster ID. That ID distinguishes them from another cluster's, but not from those of a restart without data.
  */
-async function planOnLine(
+async function planInLineage(
   archive: Archive,
   catalog: Catalog,
   own: readonly History[],
@@ -102,9 +102,9 @@ async function planOnLine(
   const [head] = heads;
   const ownHeads = heads.filter((each) => own.includes(each));
   if (heads.length > 1 && ownHeads.length === heads.length) throw new HistoryChoiceError(SEVERAL_LINES, catalog, heads);
-  const line = head === undefined ? [] : lineOf(lineage, head.id);
+  const ancestors = head === undefined ? [] : lineOf(lineage, head.id);
   const successors = heads.filter((each) => !own.includes(each));
-  if (successors.length > 0 || (head !== undefined && remembered.some(({ id }) => !line.includes(id)))) {
+  if (successors.length > 0 || (head !== undefined && remembered.some(({ id }) => !ancestors.includes(id)))) {
     const newer = heads.filter((each) => !remembered.includes(each));
     const restores = newer.map(({ id, end }) => `${id}, until ${pointText(end)}`).join("; ");
     throw new HistoryChoiceError(

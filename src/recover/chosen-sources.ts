@@ -6,7 +6,7 @@ import { goQuote } from "../base/go/go-quote.ts";
 import { type LossReport, NO_LOSS } from "../offline/salvage/loss-report.ts";
 import { keysWrittenBy } from "../offline/salvage/safe-entries.ts";
 import type { ToolEnvironment } from "../offline/tool-environment.ts";
-import { compareSources, type Witness } from "./agreement.ts";
+import { type ComparedSource, compareSources } from "./agreement.ts";
 import { withAddedMembers } from "./log-members.ts";
 import { type ArchiveSource, planRecovery, type RecoveryPlan, type SourceState } from "./recovery-plan.ts";
 import type { MemberFiles } from "./stopped-member.ts";
@@ -19,7 +19,7 @@ export async function planFromSources(
   directories: readonly MemberFiles[],
   archive: ArchiveSource | undefined,
 ): Promise<RecoveryPlan> {
-  const witnesses: Witness[] = directories.map((each) => ({
+  const sources: ComparedSource[] = directories.map((each) => ({
     name: witnessName(each),
     voter: each.identity?.memberId ?? each,
     databasePath: each.loss === undefined ? each.databasePath : undefined,
@@ -27,8 +27,8 @@ export async function planFromSources(
     applied: each.loss === undefined ? (each.storedApplied ?? each.applied) : undefined,
   }));
   if (archive?.state !== undefined)
-    witnesses.push({ name: ARCHIVE_NAME, voter: archive, databasePath: archive.state.databasePath, runs: [] });
-  const { outvoted, findings } = await compareSources(environment, witnesses);
+    sources.push({ name: ARCHIVE_NAME, voter: archive, databasePath: archive.state.databasePath, runs: [] });
+  const { outvoted, findings } = await compareSources(environment, sources);
   const isKept = (name: string): boolean => !outvoted.some((each) => each.name === name);
   const kept = directories.filter((each) => isKept(witnessName(each)));
   const keptArchive = archive === undefined || isKept(ARCHIVE_NAME) ? archive : { ...archive, state: undefined };

@@ -7,7 +7,7 @@ import { isUnreadable } from "../../io/uncached.ts";
 import { BoltDamagedError, BoltLockedError } from "../../storage/bolt/errors.ts";
 import { DamagedDatabase, type EntryCheck } from "../../storage/survey/damaged-database.ts";
 import { verifySnapshot } from "../snapshot/snapshot-copy.ts";
-import { packingOf, readHead, refuseOtherFormat } from "../snapshot/snapshot-format.ts";
+import { compressionOf, readHead, refuseOtherFormat } from "../snapshot/snapshot-format.ts";
 import { unpackSnapshot } from "../snapshot/unpack.ts";
 import { requireFile, storageFailure } from "../tool-environment.ts";
 import { type LossReport, lossSentences, SALVAGE_HINT } from "./loss-report.ts";
@@ -38,17 +38,17 @@ export async function salvageSnapshot(
     const head = await readHead(file).catch((error: unknown) =>
       isUnreadable(error) ? new Uint8Array(0) : Promise.reject(error),
     );
-    const packing = packingOf(head);
-    if (packing === undefined) refuseOtherFormat(path, head);
+    const compression = compressionOf(head);
+    if (compression === undefined) refuseOtherFormat(path, head);
     try {
       let isSuspect = false;
-      if (packing !== undefined)
-        await unpackSnapshot(fileSystem, { path, packing }, unpacked).catch(async (error: unknown) => {
+      if (compression !== undefined)
+        await unpackSnapshot(fileSystem, { path, compression }, unpacked).catch(async (error: unknown) => {
           // If decompression failed partway, salvage the part that was already unpacked.
           if (!(error instanceof ToolError) || !(await fileSystem.stat(unpacked))?.size) throw error;
           isSuspect = true;
         });
-      const plain = packing === undefined ? path : unpacked;
+      const plain = compression === undefined ? path : unpacked;
       await verifySnapshot(fileSystem, plain).catch((error: unknown) => {
         if (!(error instanceof ToolError || isUnreadable(error))) throw error;
         isSuspect = true;

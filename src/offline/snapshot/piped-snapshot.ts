@@ -6,7 +6,7 @@ import { ToolError } from "../../base/errors/tool-error.ts";
 import { FileError, type FileSystem } from "../../io/file-system.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import { writeChunks } from "../replay/snapshot-checksum.ts";
-import { declaredBytes, HEAD_BYTES, packingOf, refuseOtherFormat } from "./snapshot-format.ts";
+import { compressionOf, declaredBytes, HEAD_BYTES, refuseOtherFormat } from "./snapshot-format.ts";
 
 const NAME = "stdin";
 const USAGE = 'pipe a snapshot into the command. Write ./- for a file named "-".';
@@ -48,7 +48,7 @@ async function* checkedChunks(input: AsyncIterable<Uint8Array>): AsyncGenerator<
 
 function requireSnapshot(head: Uint8Array): void {
   if (head.length === 0) throw new ToolError(`${NAME} is empty`).withHint(USAGE);
-  if (packingOf(head) !== undefined || declaredBytes(head) !== undefined) return;
+  if (compressionOf(head) !== undefined || declaredBytes(head) !== undefined) return;
   refuseOtherFormat(NAME, head);
   throw new ToolError(`invalid database: ${NAME} does not begin with an etcd snapshot`);
 }

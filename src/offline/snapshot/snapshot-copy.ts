@@ -16,7 +16,7 @@ import { IncrementalSync } from "../../io/incremental-sync.ts";
 import { wasNeverCreated } from "../../storage/bolt/database-path.ts";
 import { declaredBytes, readHead } from "./snapshot-format.ts";
 
-const PIECE_BYTES = 1 << 20;
+const CHUNK_BYTES = 1 << 20;
 const HASH_BYTES = 32;
 const SECTOR_BYTES = 512;
 
@@ -67,7 +67,7 @@ export async function copySnapshot(
   const target = await fileSystem.open(path, "truncate");
   await withClosing(target, async () => {
     const syncs = new IncrementalSync(() => target.datasync());
-    const write: Write = (piece, at) => target.writev([piece], at).then(() => syncs.wrote(piece.length));
+    const write: Write = (chunk, at) => target.writev([chunk], at).then(() => syncs.wrote(chunk.length));
     const found = await withClosing(syncs, () => copyBytes(file, write, bytes, hash !== undefined));
     if (hash !== undefined) requireHash(hash, found);
     // A member would treat such a file as not yet created, and start with an empty database.
@@ -123,31 +123,31 @@ async function whyNoHash(file: File, size: number): Promise<string> {
   return `the file ${cause} its checksum. --skip-hash-check accepts it unverified.`;
 }
 
-type Write = (piece: Uint8Array, at: number) => Promise<void>;
+type Write = (chunk: Uint8Array, at: number) => Promise<void>;
 
 /** Copies `bytes` bytes. Returns their SHA-256 if `hashes` is set, otherwise an empty array. */
 async function copyBytes(source: File, write: Write, bytes: number, hashes: boolean): Promise<Uint8Array> {
   const hash = createHash("sha256");
   // Three rotating buffers: one being read, one being hashed, one being written.
-  const pieces = [new Uint8Array(PIECE_BYTES), new Uint8Array(PIECE_BYTES), new Uint8Array(PIECE_BYTES)] as const;
-  const read = (at: number, turn: number): Promise<number> =>
+  const buffers = [new Uint8Array(CHUNK_BYTES), new Uint8Array(CHUNK_BYTES), new Uint8Array(CHUNK_BYTES)] as const;
+  const read = (at: number, step: number): Promise<number> =>
     at >= bytes
       ? Promise.resolve(0)
-      : source.read(pieces[turn % 3]!.subarray(0, Math.min(PIECE_BYTES, bytes - at)), at);
+      : source.read(buffers[step % 3]!.subarray(0, Math.min(CHUNK_BYTES, bytes - at)), at);
   let reading = read(0, 0);
   let writing: Promise<void> = Promise.resolve();
-  for (let at = 0, turn = 0; at < bytes; turn++) {
+  for (let at = 0, step = 0; at < bytes; step++) {
     // Await the write first, so that none is in flight when a failed read leads to the file being closed.
     await writing;
     const length = await reading;
     if (length === 0) throw new ToolError(`unexpected end of ${source.path}`);
-    const piece = pieces[turn % 3]!.subarray(0, length);
-    reading = read(at + length, turn + 1);
+    const chunk = buffers[step % 3]!.subarray(0, length);
+    reading = read(at + length, step + 1);
     // Avoid an unhandled rejection: if the write fails first, this read is never awaited.
     reading.catch(() => undefined);
-    writing = write(piece, at);
+    writing = write(chunk, at);
     writing.catch(() => undefined);
-    if (hashes) hash.update(piece);
+    if (hashes) hash.update(chunk);
     at += length;
   }
   await writing;

@@ -8,9 +8,9 @@ import type { File, FileSystem } from "../../io/file-system.ts";
 /** Covers both meta pages at the largest page size. */
 export const HEAD_BYTES: number = 65536 + META_BYTES;
 
-export type Packing = "gzip" | "zip" | "zstd";
+export type Compression = "gzip" | "zip" | "zstd";
 
-const PACKINGS: readonly (readonly [magic: string, Packing])[] = [
+const COMPRESSIONS: readonly (readonly [magic: string, Compression])[] = [
   ["\x1f\x8b", "gzip"],
   ["PK\x03\x04", "zip"],
   ["PK\x05\x06", "zip"],
@@ -30,8 +30,8 @@ export async function readHead(file: File): Promise<Uint8Array> {
   return head.subarray(0, await file.read(head, 0));
 }
 
-export function packingOf(head: Uint8Array): Packing | undefined {
-  return PACKINGS.find(([magic]) => hasMagic(head, 0, magic))?.[1];
+export function compressionOf(head: Uint8Array): Compression | undefined {
+  return COMPRESSIONS.find(([magic]) => hasMagic(head, 0, magic))?.[1];
 }
 
 /**
@@ -64,12 +64,12 @@ export function truncated(path: string, detail: string): ToolError {
  * Returns the file's compression format, or undefined for a plain snapshot. Throws ToolError if the file is truncated
  * or in an unsupported format.
  */
-export async function identifySnapshot(fileSystem: FileSystem, path: string): Promise<Packing | undefined> {
+export async function identifySnapshot(fileSystem: FileSystem, path: string): Promise<Compression | undefined> {
   const file = await fileSystem.open(path, "read");
   return await withClosing(file, async () => {
     const head = await readHead(file);
-    const packing = packingOf(head);
-    if (packing !== undefined) return packing;
+    const compression = compressionOf(head);
+    if (compression !== undefined) return compression;
     const [expected, size] = [declaredBytes(head), await file.size()];
     if (expected === undefined) refuseOtherFormat(path, head);
     else if (size < expected) throw truncated(path, `it has ${size} of ${expected} bytes`);

@@ -100,13 +100,13 @@ export async function withSnapshotSource(
   { snapshotPath: path, skipHashCheck }: Pick<RestoreOptions, "snapshotPath" | "skipHashCheck">,
   build: (fill: Fill) => Promise<void>,
 ): Promise<void> {
-  const packing = await identifySnapshot(fileSystem, path);
-  if (packing === undefined) {
+  const compression = await identifySnapshot(fileSystem, path);
+  if (compression === undefined) {
     const source = await openSnapshot(fileSystem, path, skipHashCheck);
     return await withClosing(source.file, () => build((target) => copySnapshot(fileSystem, source, target)));
   }
   await build(async (target) => {
-    await unpackSnapshot(fileSystem, { path, packing }, target);
+    await unpackSnapshot(fileSystem, { path, compression }, target);
     await stripHash(fileSystem, target, skipHashCheck);
   });
 }

@@ -18,11 +18,11 @@ import { systemPath } from "../../io/node/system-path.ts";
 import { withTemporaryDirectory } from "../../io/node/temporary-directory.ts";
 import { requireFile } from "../tool-environment.ts";
 import {
+  type Compression,
+  compressionOf,
   declaredBytes,
   HEAD_BYTES,
   identifySnapshot,
-  type Packing,
-  packingOf,
   refuseOtherFormat,
   truncated,
 } from "./snapshot-format.ts";
@@ -32,9 +32,9 @@ const DATABASE_GIB_MAX = 128;
 const PREALLOCATED_BYTES_MAX = 128 << 20;
 const CHUNK_BYTES = 1 << 20;
 
-export interface PackedSnapshot {
+export interface CompressedSnapshot {
   readonly path: string;
-  readonly packing: Packing;
+  readonly compression: Compression;
 }
 
 /**
@@ -47,17 +47,21 @@ export async function withUnpacked<T>(
   use: (plainPath: string) => Promise<T>,
 ): Promise<T> {
   await requireFile(fileSystem, path);
-  const packing = await identifySnapshot(fileSystem, path);
-  if (packing === undefined) return await use(path);
+  const compression = await identifySnapshot(fileSystem, path);
+  if (compression === undefined) return await use(path);
   return await withTemporaryDirectory(async (directory) => {
     const target = join(directory, "snapshot.db");
-    await unpackSnapshot(fileSystem, { path, packing }, target);
+    await unpackSnapshot(fileSystem, { path, compression }, target);
     return await use(target);
   });
 }
 
 /** Unpacks the snapshot over `target`. The caller must do the final fsync, and remove the file after a failure. */
-export async function unpackSnapshot(fileSystem: FileSystem, source: PackedSnapshot, target: string): Promise<void> {
+export async function unpackSnapshot(
+  fileSystem: FileSystem,
+  source: CompressedSnapshot,
+  target: string,
+): Promise<void> {
   const { path } = source;
   const file = await fileSystem.open(target, "truncate");
   const syncs = new IncrementalSync(() => file.datasync());
@@ -85,7 +89,7 @@ async function checkedSize(path: string, head: Uint8Array, directory: string): P
   if (bytes === undefined) {
     refuseOtherFormat(path, head);
     const why =
-      packingOf(head) === undefined ? "contains no etcd snapshot" : "is compressed twice: unpack it once first";
+      compressionOf(head) === undefined ? "contains no etcd snapshot" : "is compressed twice: unpack it once first";
     throw new ToolError(`invalid database: ${path} ${why}`);
   }
   const size = `${path} would unpack to ${humanBytes(bytes)}`;
@@ -97,7 +101,7 @@ async function checkedSize(path: string, head: Uint8Array, directory: string): P
 }
 
 /** Every chunk but the last has at least {@link CHUNK_BYTES}. */
-async function* unpackedChunks(source: PackedSnapshot): AsyncGenerator<Uint8Array> {
+async function* unpackedChunks(source: CompressedSnapshot): AsyncGenerator<Uint8Array> {
   let parts: Uint8Array[] = [];
   let bytes = 0;
   try {
@@ -114,11 +118,11 @@ async function* unpackedChunks(source: PackedSnapshot): AsyncGenerator<Uint8Arra
   if (bytes > 0) yield Buffer.concat(parts);
 }
 
-async function decompress({ path, packing }: PackedSnapshot): Promise<AsyncIterable<Uint8Array>> {
-  if (packing === "zip") return (await import("./zipped-snapshot.ts")).zippedSnapshot(path);
+async function decompress({ path, compression }: CompressedSnapshot): Promise<AsyncIterable<Uint8Array>> {
+  if (compression === "zip") return (await import("./zipped-snapshot.ts")).zippedSnapshot(path);
   type Create = (options: { chunkSize: number }) => Transform;
   const zlib: { createGunzip: Create; createZstdDecompress?: Create } = process.getBuiltinModule("node:zlib");
-  const create = packing === "gzip" ? zlib.createGunzip : zlib.createZstdDecompress;
+  const create = compression === "gzip" ? zlib.createGunzip : zlib.createZstdDecompress;
   if (create === undefined)
     throw new ToolError(`${path} is compressed with zstd, which Node.js ${process.version} cannot read`).withHint(
       "unpack it with `zstd -d` first, or use Node.js 22.15 or newer.",
@@ -128,11 +132,11 @@ async function decompress({ path, packing }: PackedSnapshot): Promise<AsyncItera
   return pipeline(input, create({ chunkSize: CHUNK_BYTES }), () => undefined);
 }
 
-function unpackError({ path, packing }: PackedSnapshot, error: unknown): Error {
+function unpackError({ path, compression }: CompressedSnapshot, error: unknown): Error {
   if (error instanceof ToolError) return error;
   if (error instanceof Error && "syscall" in error) return fileError("read", path, error as NodeJS.ErrnoException);
-  if (codeOf(error) === "Z_BUF_ERROR") return truncated(path, `its ${packing} data ends early`);
+  if (codeOf(error) === "Z_BUF_ERROR") return truncated(path, `its ${compression} data ends early`);
   return new ToolError(
-    `invalid database: ${packing} file ${path} is damaged or truncated: ${terminalText(reasonOf(error))}`,
+    `invalid database: ${compression} file ${path} is damaged or truncated: ${terminalText(reasonOf(error))}`,
   );
 }

@@ -19,8 +19,8 @@ for (const [operation, nth, code] of [
 ] as const)
   test(`a commit whose ${operation} ${nth} fails with ${code} is fatal: reported once, never retried, and reads continue`, async () => {
     const disk = new MemoryDisk();
-    const told: Error[] = [];
-    const backend = await BoltBackend.open(options(disk, { onFatal: (error) => void told.push(error) }));
+    const reported: Error[] = [];
+    const backend = await BoltBackend.open(options(disk, { onFatal: (error) => void reported.push(error) }));
     put(backend, 0, 100, "a");
     await backend.commit();
     put(backend, 50, 3000, "b");
@@ -28,8 +28,8 @@ for (const [operation, nth, code] of [
     let operations = 0;
     await assert.rejects(backend.commit(), BackendFatalError);
     disk.onOperation = (name) => void (name !== "read" && operations++);
-    assert.equal(told.length, 1);
-    assert.ok(told[0]!.cause instanceof FileError && told[0]!.cause.code === code);
+    assert.equal(reported.length, 1);
+    assert.ok(reported[0]!.cause instanceof FileError && reported[0]!.cause.code === code);
     assert.throws(() => backend.put(Bucket.Key, utf8("k"), utf8("v")), BackendFatalError);
     await assert.rejects(backend.commit(), BackendFatalError);
     assert.equal(utf8Text(backend.get(Bucket.Key, utf8("k000060"))!), "b60");
@@ -85,8 +85,8 @@ test("a snapshot is unaffected by concurrent writes, and opens as a database", a
   const snapshot = await backend.snapshot();
   const pieces: Uint8Array[] = [];
   let round = 0;
-  for await (const piece of snapshot) {
-    pieces.push(piece);
+  for await (const chunk of snapshot) {
+    pieces.push(chunk);
     put(backend, 0, 3000, `b${round++}`);
     await backend.commit();
   }

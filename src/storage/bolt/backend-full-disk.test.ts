@@ -16,8 +16,8 @@ for (const [operation, nth] of [
 ] as const)
   test(`a commit that runs out of space (${operation} ${nth}) is rolled back, keeps its writes and succeeds later`, async () => {
     const disk = new MemoryDisk();
-    const told: boolean[] = [];
-    const backend = await BoltBackend.open(options(disk, { onOutOfSpace: (full) => void told.push(full) }));
+    const reported: boolean[] = [];
+    const backend = await BoltBackend.open(options(disk, { onOutOfSpace: (full) => void reported.push(full) }));
     put(backend, 0, 500, "a");
     await backend.commit();
     const before = disk.contents(PATH).subarray(0, backend.sizeBytes);
@@ -38,7 +38,7 @@ for (const [operation, nth] of [
     put(backend, 400, 410, "c");
     await backend.commit();
     assert.equal(backend.outOfSpace, false);
-    assert.deepEqual(told, [true, false]);
+    assert.deepEqual(reported, [true, false]);
     await checked(backend);
     assert.equal(utf8Text(backend.get(Bucket.Key, utf8("k000405"))!), "c405");
     const count = countOf(backend);
@@ -174,8 +174,8 @@ for (const pageSize of [1024, 16384])
     // The disk gets free space again while the snapshot is being read.
     put(backend, 0, 9000, "c");
     const pieces: Uint8Array[] = [];
-    for await (const piece of snapshot) {
-      pieces.push(piece);
+    for await (const chunk of snapshot) {
+      pieces.push(chunk);
       put(backend, 0, 9000, `d${pieces.length}`);
       await backend.commit();
     }

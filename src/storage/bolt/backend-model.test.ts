@@ -19,7 +19,7 @@ import { checkBoltFile } from "./checker.ts";
 import type { BoltPinnedReader } from "./pinned-reader.ts";
 
 /** A clock that advances each time it is read. */
-class RestlessClock implements Clock {
+class AutoAdvancingClock implements Clock {
   #now = 0;
   now(): number {
     return (this.#now += 0.3);
@@ -88,7 +88,7 @@ class Run {
   options(): BackendOptions {
     return {
       fileSystem: this.disk,
-      clock: new RestlessClock(),
+      clock: new AutoAdvancingClock(),
       logger: SILENT_LOGGER,
       path: "data/db",
       pageSize: this.pageSize,
@@ -178,7 +178,7 @@ class Run {
   async check(): Promise<void> {
     const free = this.backend.file.freePages;
     assert.equal(this.backend.file.pager.cache.pinnedPages, 0, this.label);
-    const report = await checkBoltFile(this.backend.file.file, new RestlessClock(), free);
+    const report = await checkBoltFile(this.backend.file.file, new AutoAdvancingClock(), free);
     assert.deepEqual(report.problems, [], this.label);
     assert.equal(
       (report.pagesReachable + pending(free.pending) - free.pending.spareCount) * this.pageSize,

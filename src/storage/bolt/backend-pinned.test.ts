@@ -18,7 +18,7 @@ test("a stalled backup retains only its own pages, so the file does not grow wit
   assert.ok(backend.sizeBytes < 5 * snapshot.sizeBytes, `${backend.sizeBytes} bytes beside ${snapshot.sizeBytes}`);
   await checked(backend);
   const pieces: Uint8Array[] = [];
-  for await (const piece of snapshot) pieces.push(piece);
+  for await (const chunk of snapshot) pieces.push(chunk);
   const disk = new MemoryDisk();
   disk.setContents(PATH, concatBytes(pieces));
   const copy = await BoltBackend.open(options(disk));

@@ -214,7 +214,7 @@ test("a commit processes at most a thousand bulk-appended keys per event-loop it
   let most = 0;
   // With this clock, every time slice expires immediately.
   let nowMs = 0;
-  class RestlessClock extends NodeClock {
+  class AutoAdvancingClock extends NodeClock {
     override now(): number {
       return (nowMs += 3);
     }
@@ -225,7 +225,7 @@ test("a commit processes at most a thousand bulk-appended keys per event-loop it
       });
     }
   }
-  const backend = await BoltBackend.open(options({ clock: new RestlessClock() }));
+  const backend = await BoltBackend.open(options({ clock: new AutoAdvancingClock() }));
   // Append to an empty tree first, and then after a full leaf.
   for (const first of [0, 20_000]) {
     const keys = Array.from({ length: 20_000 }, (_, i) => utf8(`k${String(first + i).padStart(8, "0")}`));

@@ -46,7 +46,7 @@ export class BoltBackend implements Backend {
   /** True once another file is about to be renamed over this database. See {@link retire}. */
   #retired: boolean;
   /** True if the backend is closed, but its file stays open for readers that existed when it was retired. */
-  #isLeftToReaders: boolean;
+  #isKeptOpenForReaders: boolean;
   #closing: Promise<void> | undefined;
 
   private constructor(file: BoltFile, options: BackendOptions) {
@@ -62,7 +62,7 @@ export class BoltBackend implements Backend {
     });
     this.#snapshots = new Set();
     this.#retired = false;
-    this.#isLeftToReaders = false;
+    this.#isKeptOpenForReaders = false;
     this.#closing = undefined;
     this.#listenForDamage();
   }
@@ -296,7 +296,7 @@ export class BoltBackend implements Backend {
 
   /** Closes a replaced file once its last reader has been released. */
   #closeIfUnused(file: BoltFile): void {
-    if ((file === this.#writes.file && !this.#isLeftToReaders) || file.readerCount > 0) return;
+    if ((file === this.#writes.file && !this.#isKeptOpenForReaders) || file.readerCount > 0) return;
     file.close().catch((error: unknown) => {
       this.#log.warn("failed to close the replaced backend file", { path: this.path, error: String(error) });
     });
@@ -363,7 +363,7 @@ export class BoltBackend implements Backend {
 
   async #leaveFile(): Promise<void> {
     const { file } = this.#writes;
-    this.#isLeftToReaders = this.#retired && file.readerCount > 0;
-    if (!this.#isLeftToReaders) await file.close();
+    this.#isKeptOpenForReaders = this.#retired && file.readerCount > 0;
+    if (!this.#isKeptOpenForReaders) await file.close();
   }
 }

@@ -81,11 +81,11 @@ export class BoltFile {
   sync: boolean;
   #committing: boolean;
   /** The time at which the running commit last made progress. */
-  #steppedMs: number;
+  #lastProgressMs: number;
   /** True if both meta pages point to the newest tree. */
   #isInBothMetaPages: boolean;
   /** True if the tree that the older meta page points to, in the OS cache or on disk, may be partly overwritten. */
-  #olderIsUnsure: boolean;
+  #isOlderTreeSuspect: boolean;
   /** The damage that was found in one meta page when the file was opened, if any. */
   readonly damagedMeta: FoundMeta["damage"];
   /** Set only if the file was opened with a saved page map. */
@@ -114,9 +114,9 @@ export class BoltFile {
     this.#fileBytes = init.fileBytes;
     this.sync = init.sync;
     this.#committing = false;
-    this.#steppedMs = 0;
+    this.#lastProgressMs = 0;
     this.#isInBothMetaPages = false;
-    this.#olderIsUnsure = true;
+    this.#isOlderTreeSuspect = true;
     this.damagedMeta = init.damagedMeta;
     this.#prefetch = init.prefetch;
   }
@@ -272,10 +272,10 @@ export class BoltFile {
     assert(!this.#committing, "one commit at a time");
     this.#committing = true;
     const startMs = this.#clock.now();
-    this.#steppedMs = startMs;
+    this.#lastProgressMs = startMs;
     let buildMs = 0;
     try {
-      if (this.#olderIsUnsure && changes.size > 0) await this.#publishToOtherMetaPage();
+      if (this.#isOlderTreeSuspect && changes.size > 0) await this.#publishToOtherMetaPage();
       const transaction = new WriteTransaction(this.#state.meta.txid + 1, this.pager, this.#free, this.#clock);
       try {
         const next = await this.#build(transaction, changes);
@@ -286,12 +286,12 @@ export class BoltFile {
           await this.#publish(transaction, next);
         }
       } catch (error) {
-        if (foundNoSpace(error)) transaction.undo();
+        if (isWriteOutOfSpace(error)) transaction.undo();
         throw error;
       }
       if (options.bothMetaPages === true && !this.#isInBothMetaPages) await this.#publishToOtherMetaPage();
     } catch (error) {
-      throw foundNoSpace(error) ? new BackendOutOfSpaceError(this.file.path, error) : error;
+      throw isWriteOutOfSpace(error) ? new BackendOutOfSpaceError(this.file.path, error) : error;
     } finally {
       this.#committing = false;
       // Free the pages of readers that were released during the commit. A retry after a full disk may need that space.
@@ -303,7 +303,7 @@ export class BoltFile {
 
   /** Milliseconds for which the running commit has waited on a single disk operation, or 0 if no commit is running. */
   stallMs(): number {
-    return this.#committing ? this.#clock.now() - this.#steppedMs : 0;
+    return this.#committing ? this.#clock.now() - this.#lastProgressMs : 0;
   }
 
   async #publish(transaction: WriteTransaction, next: TransactionState): Promise<void> {
@@ -325,7 +325,7 @@ export class BoltFile {
     await this.#writeMeta(meta);
     this.#state = { ...this.#state, meta };
     this.#isInBothMetaPages = true;
-    this.#olderIsUnsure = false;
+    this.#isOlderTreeSuspect = false;
     this.#release();
   }
 
@@ -335,7 +335,7 @@ export class BoltFile {
    * separate steps, and only one sector is written. The rest of the page is never read.
    */
   async #writeMeta(meta: TransactionState["meta"]): Promise<void> {
-    this.#steppedMs = this.#clock.now();
+    this.#lastProgressMs = this.#clock.now();
     const sector = new Uint8Array(META_WRITE_BYTES);
     encodeMeta(meta, sector);
     await this.file.writev([sector], (meta.txid % 2) * this.pager.pageSize);
@@ -368,7 +368,7 @@ export class BoltFile {
     let writing: Promise<void> | undefined;
     try {
       for (;;) {
-        this.#steppedMs = this.#clock.now();
+        this.#lastProgressMs = this.#clock.now();
         transaction.slices.restart();
         const step = steps.next();
         if (step.done === true) {
@@ -393,7 +393,7 @@ export class BoltFile {
       this.#cold.end();
       // A failed fsync is fatal, so its error takes precedence over an out-of-space error.
       await earlySync.ended();
-      this.#steppedMs = this.#clock.now();
+      this.#lastProgressMs = this.#clock.now();
     }
   }
 
@@ -408,6 +408,6 @@ export class BoltFile {
 }
 
 /** True if a write ran out of space. A failed fsync does not count, because the state on disk is unknown after it. */
-function foundNoSpace(error: unknown): boolean {
+function isWriteOutOfSpace(error: unknown): boolean {
   return isOutOfSpace(error) && error.operation !== "datasync";
 }

@@ -150,10 +150,13 @@ test("a damaged meta page is reported with its offset, and repaired by the next 
   await first.close();
   const slot = first.file.state.meta.txid % 2;
   disk.setContents(PATH, damaged(disk.contents(PATH), slot, random));
-  const told: unknown[] = [];
-  const logger = { ...SILENT_LOGGER, warn: (message: string, fields: unknown) => void told.push([message, fields]) };
+  const reported: unknown[] = [];
+  const logger = {
+    ...SILENT_LOGGER,
+    warn: (message: string, fields: unknown) => void reported.push([message, fields]),
+  };
   const backend = await BoltBackend.open(options(disk, { logger }));
-  assert.match(JSON.stringify(told), new RegExp(`meta page.*data/db.*"offset":${slot * PAGE_BYTES}`));
+  assert.match(JSON.stringify(reported), new RegExp(`meta page.*data/db.*"offset":${slot * PAGE_BYTES}`));
   change(backend, random, "b.");
   await backend.close();
   const image = disk.contents(PATH);

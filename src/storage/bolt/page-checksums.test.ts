@@ -51,7 +51,7 @@ async function snapshotOf(backend: BoltBackend, pieceBytes = 2 * PAGE_BYTES): Pr
   const snapshot = await backend.snapshot();
   snapshot.pieceBytes = pieceBytes;
   const pieces = [];
-  for await (const piece of snapshot) pieces.push(piece);
+  for await (const chunk of snapshot) pieces.push(chunk);
   return new Uint8Array(Buffer.concat(pieces));
 }
 

@@ -69,22 +69,22 @@ export class BoltSnapshot {
       this.#at = pages.length;
       return pages;
     }
-    const piece = this.allocate(Math.min(this.pieceBytes, this.sizeBytes - this.#at));
-    const got = await this.reader.file.pager.reads.read(piece, this.#at);
-    if (got < piece.length) throw new FileError("read", this.reader.file.file.path, "EOF");
-    if (!this.#closed) this.#verify(piece);
-    this.#at += piece.length;
-    return this.#closed ? undefined : piece;
+    const chunk = this.allocate(Math.min(this.pieceBytes, this.sizeBytes - this.#at));
+    const got = await this.reader.file.pager.reads.read(chunk, this.#at);
+    if (got < chunk.length) throw new FileError("read", this.reader.file.file.path, "EOF");
+    if (!this.#closed) this.#verify(chunk);
+    this.#at += chunk.length;
+    return this.#closed ? undefined : chunk;
   }
 
-  #verify(piece: Uint8Array): void {
+  #verify(chunk: Uint8Array): void {
     const { verifier, pageSize, file } = this.reader.file.pager;
-    for (const id of this.#check?.add(piece, this.#at) ?? []) {
+    for (const id of this.#check?.add(chunk, this.#at) ?? []) {
       const { bytes } = verifier.reread(id);
       const at = id * pageSize - this.#at;
       // The reread was valid, but the node extends into another chunk, whose wrong bytes cannot be replaced.
-      if (at < 0 || at + bytes.length > piece.length) throw new FileError("read", file.path, "EIO");
-      piece.set(bytes, at);
+      if (at < 0 || at + bytes.length > chunk.length) throw new FileError("read", file.path, "EIO");
+      chunk.set(bytes, at);
     }
   }
 
@@ -95,9 +95,9 @@ export class BoltSnapshot {
    */
   async *pieces(check?: EntryVisitor): AsyncGenerator<Uint8Array, void, void> {
     try {
-      for (let piece = await this.read(); piece !== undefined; piece = await this.read()) {
+      for (let chunk = await this.read(); chunk !== undefined; chunk = await this.read()) {
         this.#isWaiting = true;
-        if (this.#cancellation === undefined) yield piece;
+        if (this.#cancellation === undefined) yield chunk;
         this.#isWaiting = false;
         if (this.#cancellation !== undefined) throw this.#cancellation;
       }

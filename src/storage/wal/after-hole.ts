@@ -28,7 +28,7 @@ export interface AfterHole {
  * Scans from `offset`, the first frame that is unreadable or zero. `key` identifies this segment's sync marks. Rejects
  * with FileError.
  */
-export async function lookAfterHole(
+export async function scanAfterHole(
   file: Pick<File, "read">,
   { offset, fileBytes, key }: { readonly offset: number; readonly fileBytes: number; readonly key: number },
   crc32c: Crc32c,
@@ -59,7 +59,7 @@ export async function lookAfterHole(
 }
 
 /** Logs a warning if resuming the WAL at `offset` drops intact records that follow the hole. */
-export function warnOfDroppedRecords(
+export function warnAboutDroppedRecords(
   log: Logger,
   { path, offset, droppedRecords }: { readonly path: string; readonly offset: number; readonly droppedRecords: number },
 ): void {

@@ -86,7 +86,11 @@ async function readTail(
  * True if `tail` is still everything that the locked `segments` contain after the snapshot `start`, that is, nothing
  * has been written since `tail` was read.
  */
-export async function holdsAll(tail: ReadTail, start: WalStart, segments: readonly SegmentFile[]): Promise<boolean> {
+export async function isTailCurrent(
+  tail: ReadTail,
+  start: WalStart,
+  segments: readonly SegmentFile[],
+): Promise<boolean> {
   if (segments.length !== tail.paths.length || segments.some(({ path }, i) => path !== tail.paths[i])) return false;
   const { start: read } = tail.collector;
   if (start.index !== read.index || start.term !== read.term) return false;

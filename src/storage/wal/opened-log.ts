@@ -15,8 +15,8 @@ import { discard, passFileError } from "../../io/discard.ts";
 import { FileError, isOutOfSpace } from "../../io/file-system.ts";
 import type { HardState } from "../../proto/generated/raft.ts";
 import { crc32c } from "../crc32c.ts";
-import { warnOfDroppedRecords } from "./after-hole.ts";
-import { holdsAll, type ReadTail } from "./newest-snapshot.ts";
+import { warnAboutDroppedRecords } from "./after-hole.ts";
+import { isTailCurrent, type ReadTail } from "./newest-snapshot.ts";
 import { spansOf } from "./outlined-entries.ts";
 import { type ReadEnd, readSegments, type SegmentFile } from "./segment-reader.ts";
 import type { Segment } from "./segment-writer.ts";
@@ -25,13 +25,13 @@ import type { WalProblem } from "./wal-problem.ts";
 import { ContentsCollector, selectSegments, type WalContents, type WalStart, walExists } from "./wal-reader.ts";
 
 /** A margin for the range that is rewritten at startup. It covers a write's non-entry records and its first block. */
-const UNSURE_MARGIN_BYTES = 256 * 1024;
+const REWRITE_MARGIN_BYTES = 256 * 1024;
 /**
  * An etcd follower applies a batch of committed entries while it is still writing them to the WAL. The batch has at
  * most this size (etcd's `maxSizePerMsg`), or is a single entry.
  */
 const APPLIED_EARLY_BYTES_MAX = 1 << 20;
-const REWRITE_PIECE_BYTES = 1 << 20;
+const REWRITE_CHUNK_BYTES = 1 << 20;
 
 /**
  * The last entry that was applied to the database. It was durable in the WAL before it was applied. If an etcd follower
@@ -127,7 +127,7 @@ export async function openLog(
     const path = selected.paths[locks.indexOf(false)];
     if (path !== undefined)
       return { ok: false, problem: { kind: "locked", path, offset: undefined, reason: "locked by another process" } };
-    const isRead = tail !== undefined && (await holdsAll(tail, start, files));
+    const isRead = tail !== undefined && (await isTailCurrent(tail, start, files));
     const collector = isRead ? tail.collector : new ContentsCollector(start);
     const end = isRead ? tail.end : await readSegments(files, crc32c, collector);
     const { lastIndex } = collector;
@@ -135,13 +135,13 @@ export async function openLog(
     const short = applied?.isRequired(contents.metadata) ? tooShort(end, lastIndex, applied.index) : undefined;
     const problem = short ?? end.problem ?? collector.missing(directory);
     if (problem !== undefined) return { ok: false, problem };
-    warnOfDroppedRecords(options.log, end);
+    warnAboutDroppedRecords(options.log, end);
     const segments = await allEnded(files.map(segmentOf));
-    const unsure = {
-      start: unsureOffset({ contents, replacedBytes: collector.replacedBytes, end }, applied),
+    const rewrite = {
+      start: rewriteOffset({ contents, replacedBytes: collector.replacedBytes, end }, applied),
       end: end.offset,
     };
-    const [last] = await allEnded([reserveTail(segments.pop()!, options), makeDurable(options, files, unsure)]);
+    const [last] = await allEnded([reserveTail(segments.pop()!, options), makeDurable(options, files, rewrite)]);
     segments.push(last);
     const { metadata, hardState } = contents;
     isOpen = true;
@@ -182,7 +182,7 @@ async function reserveTail(tail: Segment, { segmentBytes = SEGMENT_BYTES, log }:
  * Returns the offset from which the last segment may contain data of a write that failed on disk. The WAL stops at the
  * first failed write, and so does the application of entries, so the offset is near the applied entry.
  */
-function unsureOffset(
+function rewriteOffset(
   { contents: { log }, replacedBytes, end }: { contents: WalContents; replacedBytes: number; end: ReadEnd },
   applied: AppliedEntry | undefined,
 ): number {
@@ -196,28 +196,28 @@ function unsureOffset(
     if (batchBytes > 2 * APPLIED_EARLY_BYTES_MAX) break;
   }
   if (first !== undefined && first.path !== end.path) return 0;
-  return Math.max(0, (first?.offset ?? end.offset) - 2 * replacedBytes - UNSURE_MARGIN_BYTES);
+  return Math.max(0, (first?.offset ?? end.offset) - 2 * replacedBytes - REWRITE_MARGIN_BYTES);
 }
 
 /**
  * Makes the data that was read durable, before the member acknowledges anything based on it. Data and file names that a
  * killed process wrote may exist only in the OS page cache: they can be read, but a power failure loses them, and later
  * writes make only their own bytes durable. After a failed disk write, the OS marks the pages clean, so even fsync does
- * not flush them. Therefore the `unsure` range of the last segment is written again.
+ * not flush them. Therefore the `rewrite` range of the last segment is written again.
  */
 async function makeDurable(
   options: WalOptions,
   files: readonly SegmentFile[],
-  unsure: { readonly start: number; readonly end: number },
+  rewrite: { readonly start: number; readonly end: number },
 ): Promise<void> {
   if (options.noSync === true) return;
   const { file: tail } = files.at(-1)!;
-  const memory = new Uint8Array(Math.min(unsure.end - unsure.start, REWRITE_PIECE_BYTES));
+  const memory = new Uint8Array(Math.min(rewrite.end - rewrite.start, REWRITE_CHUNK_BYTES));
   try {
-    for (let at = unsure.start; at < unsure.end; at += memory.length) {
-      const piece = memory.subarray(0, unsure.end - at);
-      const readBytes = await tail.read(piece, at);
-      await tail.writev([piece.subarray(0, readBytes)], at);
+    for (let at = rewrite.start; at < rewrite.end; at += memory.length) {
+      const chunk = memory.subarray(0, rewrite.end - at);
+      const readBytes = await tail.read(chunk, at);
+      await tail.writev([chunk.subarray(0, readBytes)], at);
     }
   } catch (error) {
     // A copy-on-write file system can run out of space even when it overwrites existing bytes.

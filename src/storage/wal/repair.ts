@@ -10,7 +10,7 @@ import { withClosing } from "../../io/closing.ts";
 import { type File, type FileSystem, isOutOfSpace } from "../../io/file-system.ts";
 import type { Logger } from "../../io/logger.ts";
 import { crc32c } from "../crc32c.ts";
-import { warnOfDroppedRecords } from "./after-hole.ts";
+import { warnAboutDroppedRecords } from "./after-hole.ts";
 import { type RecordVisitor, readSegments } from "./segment-reader.ts";
 import type { WalProblem } from "./wal-problem.ts";
 import { isAllZero } from "./zeros.ts";
@@ -19,7 +19,7 @@ export type RepairResult =
   | { readonly ok: true; readonly path: string; readonly truncatedAt: number | undefined }
   | { readonly ok: false; readonly problem: WalProblem };
 
-const COPY_PIECE_BYTES = 1 << 20;
+const COPY_CHUNK_BYTES = 1 << 20;
 const NO_VISITOR: RecordVisitor = { record: () => undefined };
 
 /**
@@ -46,7 +46,7 @@ export async function repairWal(
     if (problem === undefined) return { ok: true, path, truncatedAt: undefined };
     const isEnd = problem.kind === "torn" || (cutsHole && problem.isHole === true);
     if (!isEnd || problem.offset === undefined) return { ok: false, problem };
-    warnOfDroppedRecords(log, end);
+    warnAboutDroppedRecords(log, end);
     const copy = `${path}.broken`;
     try {
       await keepCopy(fileSystem, file, copy);
@@ -68,9 +68,9 @@ async function keepCopy(fileSystem: FileSystem, from: File, path: string): Promi
   const copy = await fileSystem.open(path, "truncate");
   await withClosing(copy, async () => {
     await copy.truncate(size);
-    const piece = new Uint8Array(Math.min(COPY_PIECE_BYTES, size));
-    for (let at = 0; at < size; at += piece.length) {
-      const bytes = piece.subarray(0, await from.read(piece, at));
+    const chunk = new Uint8Array(Math.min(COPY_CHUNK_BYTES, size));
+    for (let at = 0; at < size; at += chunk.length) {
+      const bytes = chunk.subarray(0, await from.read(chunk, at));
       // Skip preallocated space that was never written, so that the copy is sparse.
       if (!isAllZero(bytes)) await copy.writev([bytes], at);
     }

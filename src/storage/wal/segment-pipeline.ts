@@ -13,7 +13,7 @@ const RETRY_MS = 1000;
 /**
  * Log a persistent failure once a minute. It prevents segment rotation, and so the purging that would free disk space.
  */
-const ATTEMPTS_PER_LINE = 60;
+const ATTEMPTS_PER_LOG_MESSAGE = 60;
 
 /** An empty, locked, preallocated file with a temporary name. */
 export interface PreparedSegment {
@@ -113,7 +113,7 @@ export class SegmentPipeline {
       (error: unknown) => {
         this.#preparing = undefined;
         if (!(error instanceof FileError)) throw error;
-        if (this.#failures++ % ATTEMPTS_PER_LINE === 0) {
+        if (this.#failures++ % ATTEMPTS_PER_LOG_MESSAGE === 0) {
           this.#options.log.error("failed to preallocate space when creating a new WAL", {
             size: this.#options.segmentBytes,
             error: error.message,

@@ -7,14 +7,14 @@ import type { Crc32c } from "../../codec/crc32c.ts";
 import { RecordType } from "../../codec/wal/record.ts";
 import { Decoded, RecordDecoder } from "../../codec/wal/record-decoder.ts";
 import type { File } from "../../io/file-system.ts";
-import { lookAfterHole } from "./after-hole.ts";
+import { scanAfterHole } from "./after-hole.ts";
 import type { RecordPlace } from "./log-index.ts";
 import type { WalProblem, WalProblemKind } from "./wal-problem.ts";
 
-const PIECE_BYTES = 256 * 1024;
-const LONG_PIECE_BYTES = 4 << 20;
+const CHUNK_BYTES = 256 * 1024;
+const LONG_CHUNK_BYTES = 4 << 20;
 /** For long records, the chunk grows to hold about this many. */
-const RECORDS_PER_PIECE = 16;
+const RECORDS_PER_CHUNK = 16;
 
 /** An open segment file and its current path. */
 export interface SegmentFile {
@@ -79,7 +79,7 @@ export async function readSegments(
     problem = await readSegment(segment, decoder, visitor);
     if (!isLast || !mayBeTail(problem)) continue;
     const hole = { offset: decoder.offset, fileBytes, key: decoder.markKey };
-    const { syncedTo, intactRecords } = await lookAfterHole(segment.file, hole, crc32c);
+    const { syncedTo, intactRecords } = await scanAfterHole(segment.file, hole, crc32c);
     if (syncedTo === undefined) droppedRecords = intactRecords;
     else problem = await readSynced(segment, decoder, visitor, syncedTo);
   }
@@ -112,8 +112,8 @@ async function readSegment(
   visitor: RecordVisitor,
 ): Promise<WalProblem | undefined> {
   const { fileBytes } = decoder;
-  let piece: Uint8Array = new Uint8Array(Math.min(PIECE_BYTES, fileBytes - decoder.offset));
-  let end = await segment.file.read(piece, decoder.offset);
+  let chunk: Uint8Array = new Uint8Array(Math.min(CHUNK_BYTES, fileBytes - decoder.offset));
+  let end = await segment.file.read(chunk, decoder.offset);
   let at = 0;
   // A nonzero offset is always past the segment's two header records (CRC and metadata).
   let records = decoder.offset === 0 ? 0 : 2;
@@ -125,7 +125,7 @@ async function readSegment(
       offset,
       reason,
     });
-    const step = decoder.step(piece, at, end);
+    const step = decoder.step(chunk, at, end);
     switch (step) {
       case Decoded.Record: {
         // A segment is renamed into place only after its header records are written, so they cannot be torn.
@@ -133,7 +133,7 @@ async function readSegment(
           return problem("damaged", "file does not begin with a crc and a metadata record");
         records++;
         const place = { path: segment.path, offset, crc, end: decoder.offset };
-        const wrong = visitor.record(decoder.type, piece, decoder.dataStart, decoder.dataEnd, place);
+        const wrong = visitor.record(decoder.type, chunk, decoder.dataStart, decoder.dataEnd, place);
         if (wrong !== undefined) return problem(wrong.kind, wrong.reason);
         at = decoder.next;
         break;
@@ -141,14 +141,14 @@ async function readSegment(
       case Decoded.More: {
         // Allocate a new buffer each time: entries that the visitor keeps are views of the old buffers.
         const left = end - at;
-        const several = Math.min(decoder.bytesNeeded * RECORDS_PER_PIECE, LONG_PIECE_BYTES);
-        const wanted = Math.max(decoder.bytesNeeded, several, PIECE_BYTES);
+        const several = Math.min(decoder.bytesNeeded * RECORDS_PER_CHUNK, LONG_CHUNK_BYTES);
+        const wanted = Math.max(decoder.bytesNeeded, several, CHUNK_BYTES);
         const grown = new Uint8Array(Math.min(wanted, fileBytes - offset));
-        grown.set(piece.subarray(at, end));
+        grown.set(chunk.subarray(at, end));
         const read = await segment.file.read(grown.subarray(left), offset + left);
         if (left + read < Math.min(decoder.bytesNeeded, grown.length) || read === 0)
           return problem("damaged", "file became shorter while it was read");
-        piece = grown;
+        chunk = grown;
         at = 0;
         end = left + read;
         break;

@@ -77,19 +77,19 @@ export class SegmentWriter {
    * before records overwrite them. Otherwise a second torn write could leave bytes that are neither the new records nor
    * zeros, which a reader treats as corruption.
    */
-  #mayHoldRemains: boolean;
+  #mayHaveTornBytes: boolean;
   readonly #zeros: Uint8Array;
   readonly #lastBlock: LastBlock;
   #bytesWritten: number;
   readonly #brief: BriefWrites;
-  readonly #room: RoomWait;
+  readonly #spaceWait: RoomWait;
   /** Set while {@link hold} has paused writes. Resolves when they may resume. */
   #release: Settlement<void> | undefined;
   /**
    * True once {@link endWaits} has aborted a waiting write. Remembered for the close, which may be called while that
    * write is still in progress.
    */
-  #gaveUp: boolean;
+  #abortedWait: boolean;
 
   /** `tail.isNew` is true if only zeros follow the records of the last segment. */
   constructor(options: WalOptions, segments: Segment[], tail: { readonly offset: number; readonly isNew: boolean }) {
@@ -97,15 +97,15 @@ export class SegmentWriter {
     this.#segments = segments;
     this.#tailEnd = tail.offset;
     this.#filledTo = tail.offset;
-    this.#mayHoldRemains = !tail.isNew;
+    this.#mayHaveTornBytes = !tail.isNew;
     this.#zeros = new Uint8Array(ZEROS_AHEAD_BYTES + BLOCK_BYTES);
     this.#lastBlock = new LastBlock();
     this.#bytesWritten = 0;
     this.#brief = new BriefWrites(options.clock);
-    this.#room = new RoomWait(options.clock, options.log, "WAL records");
+    this.#spaceWait = new RoomWait(options.clock, options.log, "WAL records");
     this.#release = undefined;
-    this.#gaveUp = false;
-    if (options.failsWhenFull === true) this.#room.end();
+    this.#abortedWait = false;
+    if (options.failsWhenFull === true) this.#spaceWait.end();
   }
 
   /** The last segment that has been renamed into place. */
@@ -128,7 +128,7 @@ export class SegmentWriter {
   }
 
   get waitsForRoom(): boolean {
-    return this.#room.isWaiting;
+    return this.#spaceWait.isWaiting;
   }
 
   /**
@@ -140,7 +140,7 @@ export class SegmentWriter {
    */
   write(chunk: Chunk): Promise<void> {
     if (this.#release !== undefined) return this.#release.promise.then(() => this.write(chunk));
-    return this.#room.write(
+    return this.#spaceWait.write(
       () => this.#writeChunk(chunk),
       ({ operation }) => !REPEATABLE_OPERATIONS.includes(operation),
     );
@@ -156,14 +156,14 @@ export class SegmentWriter {
     if (segment !== this.tail || this.#needsZeros(end) || this.#options.noSync === true) return false;
     if (this.#release !== undefined || batch.length > BRIEF_BYTES_MAX || !this.#brief.expectsBrief()) return false;
     const { parts, position } = this.#inBlocks(chunk, blockEnd(end, segment));
-    const began = this.#options.clock.now();
+    const startMs = this.#options.clock.now();
     try {
       if (!segment.file.writevDurableSync(parts, position)) return false;
     } catch (error) {
       if (isOutOfSpace(error)) return false;
       throw error;
     }
-    this.#synced(began, true);
+    this.#synced(startMs, true);
     this.#written(end, batch);
     return true;
   }
@@ -174,13 +174,13 @@ export class SegmentWriter {
     if (segment !== tail) {
       await this.#finishTail(tail);
       this.#filledTo = 0;
-      this.#mayHoldRemains = false;
+      this.#mayHaveTornBytes = false;
     }
     const end = offset + batch.length;
     const ahead = batch.length < LONG_BATCH_BYTES ? ZEROS_AHEAD_BYTES : SECTOR_BYTES;
     const filledTo = blockEnd(end, segment, this.#needsZeros(end) ? ahead : 0);
-    if (this.#mayHoldRemains) await this.#zeroTo(segment.file, Math.min(filledTo, segment.reservedBytes));
-    const { parts, position } = this.#inBlocks(chunk, this.#mayHoldRemains ? blockEnd(end, segment) : filledTo);
+    if (this.#mayHaveTornBytes) await this.#zeroTo(segment.file, Math.min(filledTo, segment.reservedBytes));
+    const { parts, position } = this.#inBlocks(chunk, this.#mayHaveTornBytes ? blockEnd(end, segment) : filledTo);
     await this.#writeParts(segment.file, parts, position);
     if (segment !== tail) await this.#publish(segment, end);
     this.#filledTo = Math.max(this.#filledTo, filledTo);
@@ -218,14 +218,14 @@ export class SegmentWriter {
 
   async #writeParts(file: File, parts: readonly Uint8Array[], offset: number): Promise<void> {
     if (this.#options.noSync === true) return file.writev(parts, offset);
-    const began = this.#options.clock.now();
+    const startMs = this.#options.clock.now();
     await file.writevDurable(parts, offset);
-    this.#synced(began, false);
+    this.#synced(startMs, false);
   }
 
-  #synced(beganMs: number, onLoop: boolean): void {
+  #synced(startMs: number, onLoop: boolean): void {
     const { clock, log } = this.#options;
-    const durationMs = clock.now() - beganMs;
+    const durationMs = clock.now() - startMs;
     this.#brief.ended(durationMs, onLoop);
     this.#options.observeSync?.(durationMs / 1000);
     if (durationMs > SLOW_SYNC_MS)
@@ -274,7 +274,7 @@ export class SegmentWriter {
 
   /** See `Wal.hold`. */
   hold(isHeld: boolean): void {
-    if (isHeld && !this.#room.isEnded) this.#release ??= settlement();
+    if (isHeld && !this.#spaceWait.isEnded) this.#release ??= settlement();
     else {
       this.#release?.resolve();
       this.#release = undefined;
@@ -283,10 +283,10 @@ export class SegmentWriter {
 
   /** See `Wal.endWaits`. */
   endWaits(): boolean {
-    this.#gaveUp ||= this.#release !== undefined || this.#room.isWaiting;
+    this.#abortedWait ||= this.#release !== undefined || this.#spaceWait.isWaiting;
     this.hold(false);
-    this.#room.end();
-    return this.#gaveUp;
+    this.#spaceWait.end();
+    return this.#abortedWait;
   }
 
   /**

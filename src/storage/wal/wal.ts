@@ -64,9 +64,9 @@ export class Wal {
   #hardState: HardState | undefined;
   #lastIndex: number;
   /** Settles when the next batch is durable. Undefined if no caller is waiting for that batch. */
-  #gathering: Settlement<void> | undefined;
+  #nextBatch: Settlement<void> | undefined;
   #writing: boolean;
-  #isCutDue: boolean;
+  #isRotationDue: boolean;
   #failure: WalWriteError | undefined;
   #closed: boolean;
 
@@ -84,9 +84,9 @@ export class Wal {
     this.#spare = undefined;
     this.#hardState = hardState;
     this.#lastIndex = lastIndex;
-    this.#gathering = undefined;
+    this.#nextBatch = undefined;
     this.#writing = false;
-    this.#isCutDue = false;
+    this.#isRotationDue = false;
     this.#failure = undefined;
     this.#closed = false;
     this.#pipeline = new SegmentPipeline({ ...options, segmentBytes: options.segmentBytes ?? SEGMENT_BYTES });
@@ -142,7 +142,7 @@ export class Wal {
 
   /** Makes the next batch start a new segment, if one is prepared by then. */
   cutSoon(): void {
-    this.#isCutDue = true;
+    this.#isRotationDue = true;
     this.#pipeline.hurry();
   }
 
@@ -183,7 +183,7 @@ export class Wal {
     const mustSync =
       entries.length !== 0 ||
       (state !== undefined && (previous === undefined || state.term !== previous.term || state.vote !== previous.vote));
-    this.#makeRoom(entries);
+    this.#rotateIfNeeded(entries);
     this.#marker.markIfDue(this.#offset);
     const encoder = this.#encoder;
     for (let i = 0; i < entries.length; i++) this.#encodeEntry(entries[i]!);
@@ -249,9 +249,9 @@ export class Wal {
     if (this.#closed) return;
     const flushed = this.#failure === undefined ? this.sync() : DONE;
     this.#closed = true;
-    const givesUp = this.endWaits();
+    const abortedWait = this.endWaits();
     await allTried([
-      () => (givesUp ? flushed.catch(() => undefined) : flushed),
+      () => (abortedWait ? flushed.catch(() => undefined) : flushed),
       () => this.#pipeline.close(),
       () => this.#writer.close(this.#target),
     ]);
@@ -266,12 +266,12 @@ export class Wal {
   }
 
   /** Rotates to the next segment if the batch may not fit in the preallocated space of the current one. */
-  #makeRoom(entries: readonly Entry[]): void {
+  #rotateIfNeeded(entries: readonly Entry[]): void {
     const markBytes = this.#marker.isDue(this.#offset) ? SYNC_MARK_BYTES_MAX : 0;
     const bytes = markBytes + entryRecordBytesMax(entries) + RECORD_OVERHEAD_BYTES_MAX;
     const length = this.#offset + this.#encoder.length;
     if (length + bytes > this.#target.reservedBytes / 2) this.#pipeline.hurry();
-    if (length + bytes <= this.#target.reservedBytes && !this.#isCutDue) return;
+    if (length + bytes <= this.#target.reservedBytes && !this.#isRotationDue) return;
     // Do not rotate while the previous rotation's segment still has its temporary name. Nor right after a segment
     // header: in that case the batch is larger than any segment.
     if (this.#target !== this.#writer.tail || length <= this.#headBytes) return;
@@ -280,7 +280,7 @@ export class Wal {
   }
 
   #cut(prepared: PreparedSegment): void {
-    this.#isCutDue = false;
+    this.#isRotationDue = false;
     this.#enqueue();
     const sequence = this.#target.sequence + 1;
     const index = this.#lastIndex + 1;
@@ -336,8 +336,8 @@ export class Wal {
    */
   #flush(): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    this.#gathering ??= settlement();
-    const { promise } = this.#gathering;
+    this.#nextBatch ??= settlement();
+    const { promise } = this.#nextBatch;
     if (!this.#writing) void this.#writeAll();
     return promise;
   }
@@ -345,9 +345,9 @@ export class Wal {
   /** Writes one batch after another until no caller is waiting. Never rejects. */
   async #writeAll(): Promise<void> {
     this.#writing = true;
-    while (this.#gathering !== undefined) {
-      const waiting = this.#gathering;
-      this.#gathering = undefined;
+    while (this.#nextBatch !== undefined) {
+      const waiting = this.#nextBatch;
+      this.#nextBatch = undefined;
       this.#enqueue();
       const chunks = this.#queue;
       this.#queue = [];
@@ -369,8 +369,8 @@ export class Wal {
     const failure = new WalWriteError(cause);
     this.#failure = failure;
     this.#options.log.error("failed to write the WAL; the member must stop", { error: String(cause) });
-    this.#gathering?.reject(failure);
-    this.#gathering = undefined;
+    this.#nextBatch?.reject(failure);
+    this.#nextBatch = undefined;
     this.#queue = [];
     return failure;
   }

@@ -71,7 +71,7 @@ export class PageCache {
   #turn: number;
   /** The last turn in which no frame could be evicted. */
   #exhaustedTurn: number;
-  #turnAsked: boolean;
+  #isTurnEndScheduled: boolean;
   #retired: CachedPage[];
   /** Spare buffers for multi-page nodes, by capacity. */
   readonly #pool: Map<number, ArrayBuffer[]>;
@@ -94,7 +94,7 @@ export class PageCache {
     this.#runBytes = 0;
     this.#turn = 0;
     this.#exhaustedTurn = -1;
-    this.#turnAsked = false;
+    this.#isTurnEndScheduled = false;
     this.#retired = [];
     this.#pool = new Map();
     this.#poolBytes = 0;
@@ -123,7 +123,7 @@ export class PageCache {
   }
 
   /** True if pages of `length` bytes can be added without soon evicting others. */
-  hasRoomFor(length: number): boolean {
+  hasSpaceFor(length: number): boolean {
     if (length > this.pageSize) return this.#runBytes < this.#runBytesMax * FULL_SHARE;
     return this.#freshFrame - this.#freeFrames.length < this.#frameCount * FULL_SHARE;
   }
@@ -160,7 +160,7 @@ export class PageCache {
       const page = this.tryAllocate(owner, id);
       if (page !== undefined) return page;
     }
-    return this.#allocateOwn(owner, id, length);
+    return this.#allocateOwnBuffer(owner, id, length);
   }
 
   /** Like {@link allocate}, for a single page that is optional to cache. Returns undefined if no frame is available. */
@@ -215,7 +215,7 @@ export class PageCache {
   /** Drops a page after the current event-loop iteration, when no code can hold a view of it. */
   retire(page: CachedPage): void {
     this.#retired.push(page);
-    this.#askTurn();
+    this.#scheduleTurnEnd();
   }
 
   /**
@@ -241,11 +241,11 @@ export class PageCache {
     const free = this.#freeFrames.pop();
     if (free !== undefined) return free;
     if (this.#freshFrame < this.#frameCount) {
-      if (this.#freshFrame * 8 > this.#frameCount * 7) this.#askTurn();
+      if (this.#freshFrame * 8 > this.#frameCount * 7) this.#scheduleTurnEnd();
       this.#slots[this.#freshFrame] = undefined;
       return this.#freshFrame++;
     }
-    this.#askTurn();
+    this.#scheduleTurnEnd();
     if (this.#exhaustedTurn === this.#turn) return -1;
     const limit = this.#frameCount * 2;
     for (let step = 0; step < limit; step++) {
@@ -268,8 +268,8 @@ export class PageCache {
     return -1;
   }
 
-  #allocateOwn(owner: PageOwner, id: number, length: number): CachedPage {
-    this.#askTurn();
+  #allocateOwnBuffer(owner: PageOwner, id: number, length: number): CachedPage {
+    this.#scheduleTurnEnd();
     if (this.#runBytes + length > this.#runBytesMax) this.#evictRuns(length);
     let slot = this.#freeSlots.pop();
     if (slot === undefined) {
@@ -304,11 +304,11 @@ export class PageCache {
     }
   }
 
-  #askTurn(): void {
-    if (this.#turnAsked) return;
-    this.#turnAsked = true;
+  #scheduleTurnEnd(): void {
+    if (this.#isTurnEndScheduled) return;
+    this.#isTurnEndScheduled = true;
     this.clock.nextTurn(() => {
-      this.#turnAsked = false;
+      this.#isTurnEndScheduled = false;
       this.#turn++;
       const retired = this.#retired;
       this.#retired = [];

@@ -23,7 +23,7 @@ import { ScatteredReads } from "./scattered-reads.ts";
 /** The size of one synchronous read. An uncached get costs 24 us with 64-kB reads, and 11 us with 16 kB. */
 const SYNC_READ_BYTES = 16384;
 /** The number of pages that `forgetAll()` drops between two checks of its time slice. */
-const FORGOTTEN_AT_ONCE = 1024;
+const PAGES_PER_TIME_CHECK = 1024;
 
 export class Pager implements PageOwner {
   readonly pageSize: number;
@@ -36,7 +36,7 @@ export class Pager implements PageOwner {
   readonly windowMemory: SpareMemory;
   readonly scatteredReads: ScatteredReads;
   readonly #table: PageTable;
-  readonly #passing: PassingLeaves;
+  readonly #dropBehindQueue: DropBehindQueue;
   readonly #scratchBytes: Uint8Array;
   readonly #scratchWords: Uint32Array;
   /** The first page of the scratch memory. */
@@ -64,7 +64,7 @@ export class Pager implements PageOwner {
     this.#scratchBytes = new Uint8Array(Math.max(SYNC_READ_BYTES, this.pageSize));
     this.#scratchWords = new Uint32Array(this.#scratchBytes.buffer);
     this.#scratchPage = this.#scratchBytes.subarray(0, this.pageSize);
-    this.#passing = new PassingLeaves((leaf) => this.#dropBehind(leaf));
+    this.#dropBehindQueue = new DropBehindQueue((leaf) => this.#dropBehind(leaf));
     this.#nextId = 0;
     this.pagesRead = 0;
     this.waitedMs = 0;
@@ -94,14 +94,14 @@ export class Pager implements PageOwner {
   lookUp(id: number): NodePage {
     if (this.#table.slotOf(id) >= 0) return this.page(id);
     const length = (this.spanOf(id) ?? 1) * this.pageSize;
-    if (!this.cache.hasRoomFor(length) && !this.#followsLastRead(id)) {
+    if (!this.cache.hasSpaceFor(length) && !this.#followsLastRead(id)) {
       if (this.#table.pagesSinceBypass(id) * this.pageSize <= this.cache.probationBytes) return this.page(id);
       const lent = this.cache.bypass.lend(id, length);
       if (lent !== undefined && this.#readLeaf(lent)) return lent;
     }
     const page = this.#readNow(id);
     this.cache.touch(page);
-    if (page.isLeaf && !this.cache.hasRoomFor(page.length)) this.cache.putOnProbation(page);
+    if (page.isLeaf && !this.cache.hasSpaceFor(page.length)) this.cache.putOnProbation(page);
     return page;
   }
 
@@ -112,11 +112,11 @@ export class Pager implements PageOwner {
    */
   nextLeaf(id: number): CachedPage {
     const { cache, pageSize } = this;
-    if (this.#table.slotOf(id) >= 0 || cache.hasRoomFor(pageSize)) return this.page(id);
+    if (this.#table.slotOf(id) >= 0 || cache.hasSpaceFor(pageSize)) return this.page(id);
     if (this.#table.pagesSinceBypass(id) * pageSize <= cache.repeatedListBytes) return this.page(id);
-    const page = this.#readNow(id, this.#passing);
+    const page = this.#readNow(id, this.#dropBehindQueue);
     cache.touch(page);
-    if (page.length === pageSize) this.#passing.add(page);
+    if (page.length === pageSize) this.#dropBehindQueue.add(page);
     return page;
   }
 
@@ -171,7 +171,7 @@ export class Pager implements PageOwner {
     const slices = new Slices(this.cache.clock);
     for (let id = 0; id < this.pageCount; id++) {
       this.forget(id);
-      if (id % FORGOTTEN_AT_ONCE === 0 && slices.isOver) await slices.next();
+      if (id % PAGES_PER_TIME_CHECK === 0 && slices.isOver) await slices.next();
     }
   }
 
@@ -210,21 +210,21 @@ export class Pager implements PageOwner {
     return this.verifier.isSound(leaf) && leaf.isLeaf;
   }
 
-  /** Reads the page into the cache. Neighbours that were cached by the same read are added to `passing`. */
-  #readNow(id: number, passing?: PassingLeaves): CachedPage {
+  /** Reads the page into the cache. Neighbours that were cached by the same read are added to `queue`. */
+  #readNow(id: number, queue?: DropBehindQueue): CachedPage {
     const { clock } = this.cache;
     const startMs = clock.now();
-    const page = this.#readIntoCache(id, passing);
+    const page = this.#readIntoCache(id, queue);
     this.waitedMs += clock.now() - startMs;
     return page;
   }
 
-  #readIntoCache(id: number, passing: PassingLeaves | undefined): CachedPage {
+  #readIntoCache(id: number, queue: DropBehindQueue | undefined): CachedPage {
     const pageSize = this.pageSize;
     // In a full cache, the neighbours of a randomly accessed page would only evict pages that are just as likely to be
     // read (ADR 0042).
     const wantsNeighbours =
-      this.#followsLastRead(id) || ((this.spanOf(id) ?? 1) === 1 && this.cache.hasRoomFor(pageSize));
+      this.#followsLastRead(id) || ((this.spanOf(id) ?? 1) === 1 && this.cache.hasSpaceFor(pageSize));
     const scratch = wantsNeighbours ? this.#scratchBytes : this.#scratchPage;
     const perRead = scratch.length / pageSize;
     const first = id - (id % perRead);
@@ -250,7 +250,7 @@ export class Pager implements PageOwner {
       neighbour.bytes.set(this.#scratchBytes.subarray(otherAt, otherAt + pageSize), neighbour.at);
       if (this.verifier.isSound(neighbour)) {
         this.#table.setSlot(other, neighbour.slot);
-        passing?.add(neighbour);
+        queue?.add(neighbour);
       } else this.cache.drop(neighbour);
     }
     page.pins--;
@@ -305,7 +305,7 @@ const LEAVES_MAX = 32;
  * collector to copy them. The probation queue would not work here, because the range read itself reads each leaf many
  * times.
  */
-class PassingLeaves {
+class DropBehindQueue {
   readonly #leave: (leaf: CachedPage) => void;
   /** The most recently added leaves, oldest first. */
   readonly #leaves: CachedPage[] = [];

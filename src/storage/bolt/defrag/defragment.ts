@@ -192,7 +192,7 @@ export class Defragmentation {
     let beganMs = clock.now();
     const flush = async (): Promise<void> => {
       this.#pace.copied(batch.count, batch.bytes);
-      const ratio = this.#pace.isOwing ? 0 : (restRatio?.() ?? 0);
+      const ratio = this.#pace.hasBacklog ? 0 : (restRatio?.() ?? 0);
       // WAL writes wait for each fsync of the copy. When writers are active, fsync after every batch to keep each one
       // short.
       await this.#writeAll(new Map([[name, batch.take()]]), ratio > 0 ? 0 : SYNC_STEP_BYTES);
@@ -252,37 +252,37 @@ export class Defragmentation {
 /** The fixed cost of handling one key, expressed in bytes copied. */
 const BYTES_PER_KEY = 256;
 /** The copy must be this many times as fast as the writers. */
-const LEAD = 2;
+const SPEED_RATIO = 2;
 /** Writers do not wait while the copy's backlog is below this size. */
-const OWED_BYTES_FREE = 32 << 20;
+const BACKLOG_BYTES_THRESHOLD = 32 << 20;
 /** The backlog is capped, so that one deletion of a million keys does not slow down all later writers. */
-const OWED_BYTES_MAX = 2 * OWED_BYTES_FREE;
+const BACKLOG_BYTES_MAX = 2 * BACKLOG_BYTES_THRESHOLD;
 /** The longest time that writers wait after a commit, however slow the copy is. */
 const WAIT_MS_MAX = 200;
 
 /**
  * Decides whether writers must wait for a defragmentation. Everything that they write has to be copied too, so the copy
- * finishes only if it is faster than they are (ADR 0004). The copy's backlog (`#owedBytes`) is counted in bytes.
+ * finishes only if it is faster than they are (ADR 0004). The copy's backlog (`#backlogBytes`) is counted in bytes.
  */
 export class CopyPace {
-  #owedBytes = 0;
+  #backlogBytes = 0;
   #committedMs = 0;
 
   committed(keys: number, bytes: number, nowMs: number): void {
-    this.#owedBytes = Math.min(OWED_BYTES_MAX, this.#owedBytes + LEAD * (keys * BYTES_PER_KEY + bytes));
+    this.#backlogBytes = Math.min(BACKLOG_BYTES_MAX, this.#backlogBytes + SPEED_RATIO * (keys * BYTES_PER_KEY + bytes));
     this.#committedMs = nowMs;
   }
 
   copied(keys: number, bytes: number): void {
-    this.#owedBytes = Math.max(0, this.#owedBytes - keys * BYTES_PER_KEY - bytes);
+    this.#backlogBytes = Math.max(0, this.#backlogBytes - keys * BYTES_PER_KEY - bytes);
   }
 
   /** True if the backlog is so large that the copy must not pause, or writers will soon have to wait. */
-  get isOwing(): boolean {
-    return this.#owedBytes > OWED_BYTES_FREE / 4;
+  get hasBacklog(): boolean {
+    return this.#backlogBytes > BACKLOG_BYTES_THRESHOLD / 4;
   }
 
   isOutpaced(nowMs: number): boolean {
-    return this.#owedBytes > OWED_BYTES_FREE && nowMs - this.#committedMs < WAIT_MS_MAX;
+    return this.#backlogBytes > BACKLOG_BYTES_THRESHOLD && nowMs - this.#committedMs < WAIT_MS_MAX;
   }
 }

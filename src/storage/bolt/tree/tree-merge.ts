@@ -30,7 +30,7 @@ import type { TreeRoot } from "./tree-read.ts";
 
 const UNCHANGED = "unchanged";
 /** The number of changes that are applied to one leaf between two checks of the time slice. */
-const OPS_AT_ONCE = 500;
+const OPS_PER_TIME_CHECK = 500;
 /**
  * The most appended changes that are collected before they are written. Growing arrays of a million blocked the event
  * loop for 100 ms (bench/stalls.ts).
@@ -84,7 +84,7 @@ export class TreeMerge {
     let changed = false;
     let at = 0;
     for (let op = from; op < to; op++) {
-      if (this.#isPauseDue(op - from)) yield undefined;
+      if (this.#shouldYield(op - from)) yield undefined;
       let exists = false;
       if (at < page.count) {
         const key = bytesOfKey(ops.keys.at(op)!);
@@ -116,7 +116,7 @@ export class TreeMerge {
     for (let first = from; first < to; first += APPENDED_OPS_MAX) {
       const content = new NodeContent(0);
       for (let op = first; op < Math.min(to, first + APPENDED_OPS_MAX); op++) {
-        if (this.#isPauseDue(op - first)) yield undefined;
+        if (this.#shouldYield(op - first)) yield undefined;
         if (this.#ops.values.at(op) !== null) content.addOp(this.#ops, op);
       }
       if (content.count === 0) continue;
@@ -126,8 +126,8 @@ export class TreeMerge {
     return changed;
   }
 
-  #isPauseDue(done: number): boolean {
-    return done % OPS_AT_ONCE === OPS_AT_ONCE - 1 && this.#transaction.slices.isOver;
+  #shouldYield(done: number): boolean {
+    return done % OPS_PER_TIME_CHECK === OPS_PER_TIME_CHECK - 1 && this.#transaction.slices.isOver;
   }
 
   /** Merges the changes from..to into a branch. `isLast` is true for the rightmost branch on its level. */
@@ -160,7 +160,7 @@ export class TreeMerge {
         const child = this.#pager.peek(id);
         const isLastChild = isLast && i === page.count - 1;
         if (!child.isLeaf) content = yield* this.#mergeBranch(child, level - 1, op, end, isLastChild);
-        else if (isLastChild && this.#isLeftBehind(child, op, end)) appendedFrom = op;
+        else if (isLastChild && this.#keepsLastLeaf(child, op, end)) appendedFrom = op;
         else {
           if (isLastChild && end - op > APPENDED_OPS_MAX) appendedFrom = this.#opsUpToLast(child, op, end);
           content = yield* this.#mergeLeaf(child, child, op, Math.min(end, appendedFrom));
@@ -222,7 +222,7 @@ export class TreeMerge {
    * and either it has no space for them or rewriting it would be costly. bbolt rewrites the leaf instead. It puts up to
    * four large values in a page, so it writes such a value four times (`appended-values.test.ts`).
    */
-  #isLeftBehind(leaf: CachedPage, op: number, to: number): boolean {
+  #keepsLastLeaf(leaf: CachedPage, op: number, to: number): boolean {
     const isCostly = leaf.length > KEPT_BYTES_MAX || to - op > APPENDED_OPS_MAX;
     if (!isCostly && leaf.count < KEYS_PER_PAGE_MIN) return false;
     const key = bytesOfKey(this.#ops.keys.at(op)!);
