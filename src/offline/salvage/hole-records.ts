@@ -12,7 +12,7 @@ import type { RevisionRange } from "./loss-report.ts";
 
 const FIRST_WRITTEN_REVISION = 2;
 
-/** The facts that filling the holes has revealed. */
+/** The results of filling the holes: the revisions that remain lost, and evidence of compaction. */
 export interface Findings {
   readonly lost: RevisionRange[];
   /** A lower bound on the revision that the database was compacted to. */

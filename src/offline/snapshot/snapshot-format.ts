@@ -5,7 +5,7 @@ import { decodeMeta, META_BYTES } from "../../codec/bolt/meta.ts";
 import { withClosing } from "../../io/closing.ts";
 import type { File, FileSystem } from "../../io/file-system.ts";
 
-/** Covers both meta pages at the largest page size. */
+/** The number of leading bytes to read: enough for both meta pages at the largest page size. */
 export const HEAD_BYTES: number = 65536 + META_BYTES;
 
 export type Compression = "gzip" | "zip" | "zstd";

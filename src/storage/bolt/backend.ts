@@ -31,7 +31,9 @@ import { BoltPinnedReader } from "./pinned-reader.ts";
 import { BoltSnapshot } from "./snapshot.ts";
 import type { Visit } from "./tree/tree-read.ts";
 
-/** The most buffered writes that `pinWithBuffers()` copies into a reader. With more, it waits for their commit. */
+/**
+ * The limits on the buffered writes that `pinWithBuffers()` copies into a reader. Above them, it waits for a commit.
+ */
 const KEPT_WRITES_MAX = 20_000;
 const KEPT_BYTES_MAX = 4 << 20;
 

@@ -209,7 +209,7 @@ export class BoltFile {
     return (pending.count - pending.spareCount) * this.pager.pageSize;
   }
 
-  /** Valid only when no unpublished commit has allocated pages. */
+  /** Computes `dataBytes`. Valid only while no running commit has allocated pages. */
   #countDataBytes(): number {
     return (this.#state.meta.pageCount - this.#free.freeCount - this.#free.pending.count) * this.pager.pageSize;
   }

@@ -40,7 +40,10 @@ export interface FoundMeta {
 
 /** Supplies a page map that was saved at the last clean shutdown. It is queried after the file is locked. */
 export interface PageMapSource {
-  /** The most bytes to prefetch when the file is opened with a map. The OS cannot cache more than the memory limit. */
+  /**
+   * The maximum number of bytes to prefetch when the file is opened with a map. The OS cannot cache more than the
+   * memory limit.
+   */
   readonly prefetchBytesMax: number;
   /**
    * Returns the saved map, but only if it is for exactly this transaction, and the file has checksums and two valid

@@ -13,7 +13,7 @@ import type { WalProblem, WalProblemKind } from "./wal-problem.ts";
 
 const CHUNK_BYTES = 256 * 1024;
 const LONG_CHUNK_BYTES = 4 << 20;
-/** For long records, the chunk grows to hold about this many. */
+/** For long records, the chunk grows to hold about this many records. */
 const RECORDS_PER_CHUNK = 16;
 
 /** An open segment file and its current path. */
@@ -47,7 +47,7 @@ export interface ReadEnd {
   readonly offset: number;
   /** Running CRC after the last good record. */
   readonly crc: number;
-  /** See `RecordDecoder.markKey`. */
+  /** The key that identifies the last segment's sync marks. See `RecordDecoder.markKey`. */
   readonly markKey: number;
   /**
    * The number of intact records that were dropped because they follow an unreadable range that may be a torn write.

@@ -24,7 +24,7 @@ export interface IntactLog {
   readonly start: WalSnapshot;
   readonly contents: WalContents;
   readonly end: ReadEnd;
-  /** See `ContentsCollector.isTermMarked`. */
+  /** True if this server, and not etcd, wrote in the last term. See `ContentsCollector.isTermMarked`. */
   readonly isTermMarked: boolean;
   /** The contents already read, which save `Wal.open()` a second pass. */
   readonly tail: ReadTail | undefined;

@@ -69,7 +69,7 @@ export class PageCache {
   #runHand: number;
   #runBytes: number;
   #turn: number;
-  /** The last turn in which no frame could be evicted. */
+  /** The last event-loop iteration (as counted by `#turn`) in which no frame could be evicted. */
   #exhaustedTurn: number;
   #isTurnEndScheduled: boolean;
   #retired: CachedPage[];

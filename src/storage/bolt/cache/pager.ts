@@ -39,7 +39,7 @@ export class Pager implements PageOwner {
   readonly #dropBehindQueue: DropBehindQueue;
   readonly #scratchBytes: Uint8Array;
   readonly #scratchWords: Uint32Array;
-  /** The first page of the scratch memory. */
+  /** A view of the first page of the buffer for synchronous reads. */
   readonly #scratchPage: Uint8Array;
   /** The number of the page that follows the last synchronous read. */
   #nextId: number;
@@ -296,7 +296,7 @@ export class Pager implements PageOwner {
   }
 }
 
-/** More leaves than a single read loads. */
+/** The queue's capacity, which exceeds the number of leaves that a single read loads. */
 const LEAVES_MAX = 32;
 
 /**

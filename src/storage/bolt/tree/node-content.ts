@@ -87,8 +87,8 @@ export class NodeContent {
   }
 
   /**
-   * Adds a newly written page as a child. The page is pinned for its first key, unless it is large or many pages are
-   * pinned already; then the key is copied instead. Many is possible because a tree's last branch gets all the leaves
+   * Adds a newly written page as a child. The page is pinned for its first key. The key is copied instead if the page
+   * is large, or if too many pages are pinned already, which happens because a tree's last branch gets all the leaves
    * that a commit appends.
    */
   addWritten(page: CachedPage): void {
@@ -137,7 +137,7 @@ export class NodeContent {
 /** Pages larger than this are evicted from the cache as soon as they are written. */
 export const KEPT_BYTES_MAX = 65536;
 
-/** The most newly written children that a node keeps pinned. */
+/** The maximum number of newly written children that a node keeps pinned. */
 const PINNED_PAGES_MAX = 256;
 
 /** Copies of the first keys of child pages, for use as separator keys. They are laid out like a leaf page. */

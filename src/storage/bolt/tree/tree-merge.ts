@@ -32,8 +32,8 @@ const UNCHANGED = "unchanged";
 /** The number of changes that are applied to one leaf between two checks of the time slice. */
 const OPS_PER_TIME_CHECK = 500;
 /**
- * The most appended changes that are collected before they are written. Growing arrays of a million blocked the event
- * loop for 100 ms (bench/stalls.ts).
+ * The maximum number of appended changes that are collected before they are written. Growing arrays of a million
+ * blocked the event loop for 100 ms (bench/stalls.ts).
  */
 const APPENDED_OPS_MAX = 10_000;
 

@@ -29,7 +29,7 @@ export interface WalkRange {
   readonly to?: Uint8Array | undefined;
 }
 
-/** The most pages that one step reads ahead. A step reads fewer if they are large. */
+/** The maximum number of pages that one step reads ahead. A step reads fewer if they are large. */
 const AHEAD_PAGES = 128;
 const AHEAD_BYTES = 2 << 20;
 
