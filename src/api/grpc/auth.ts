@@ -50,9 +50,9 @@ export function authMethods(gate: CallGate, server: AuthServer): Map<string, Grp
   ): [path: string, method: GrpcMethod] =>
     unaryMethod(gate, method, async (request, identity, call) => {
       const prepared = prepare === undefined ? request : await prepare(request, call);
-      const answer = (await server.proposeAuth(field, method.request.encode(prepared), identity, call)) as R;
-      answer.header = server.header();
-      return answer;
+      const response = (await server.proposeAuth(field, method.request.encode(prepared), identity, call)) as R;
+      response.header = server.header();
+      return response;
     });
 
   /** Returns a copy of the request with the password replaced by its hash. */
@@ -72,7 +72,7 @@ export function authMethods(gate: CallGate, server: AuthServer): Map<string, Grp
     // Ignore credentials here: clients still send their old token when they log in again.
     unaryMethod(
       gate,
-      { ...AuthService.authenticate, isForAnybody: true },
+      { ...AuthService.authenticate, skipsAuthentication: true },
       async ({ name, password }, _identity, call) => {
         const token = await server.login(name, password, call);
         return AuthenticateResponse.create({ header: server.header(), token });

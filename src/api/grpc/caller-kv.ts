@@ -40,7 +40,7 @@ export class CallerKv {
   }
 
   /** Returns a view that is detached from the call, for cleanup after the call has finished. */
-  outsideOfCall(): CallerKv {
+  detached(): CallerKv {
     return new CallerKv(this.#kv, this.#identity, undefined);
   }
 

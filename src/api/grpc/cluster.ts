@@ -33,7 +33,7 @@ const PEER_URLS_MAX = 100;
 const URL_LENGTH_MAX = 1024;
 
 export function clusterMethods(gate: CallGate, server: ClusterServer): Map<string, GrpcMethod> {
-  const answer = (members: readonly Member[]) => ({
+  const responseOf = (members: readonly Member[]) => ({
     header: server.clusterHeader(),
     members: members.map(memberMessage),
   });
@@ -50,11 +50,11 @@ export function clusterMethods(gate: CallGate, server: ClusterServer): Map<strin
       const id = memberId(peerURLs, "", server.unixSeconds());
       const member = createMember({ id, peerURLs, isLearner: request.isLearner });
       const members = await server.addMember(member, call);
-      return { ...answer(members), member: memberMessage(member) };
+      return { ...responseOf(members), member: memberMessage(member) };
     }),
     unaryMethod(gate, rpc.ClusterService.memberRemove, async (request, identity, call) => {
       gate.requireAdmin(identity);
-      return answer(await server.removeMember(request.id, call));
+      return responseOf(await server.removeMember(request.id, call));
     }),
     unaryMethod(gate, rpc.ClusterService.memberUpdate, async (request, identity, call) => {
       gate.requireAdmin(identity);
@@ -63,16 +63,16 @@ export function clusterMethods(gate: CallGate, server: ClusterServer): Map<strin
       const hasPeers = members.length > 1 && members.some(({ id }) => id === request.id);
       if (hasPeers ? validUrls(request.peerURLs) === undefined : areExcessive(request.peerURLs))
         throw etcdError("MemberBadURLs");
-      return answer(await server.updateMember(request.id, request.peerURLs, call));
+      return responseOf(await server.updateMember(request.id, request.peerURLs, call));
     }),
     unaryMethod(gate, rpc.ClusterService.memberPromote, async (request, identity, call) => {
       gate.requireAdmin(identity);
-      return answer(await server.promoteMember(request.id, call));
+      return responseOf(await server.promoteMember(request.id, call));
     }),
     unaryMethod(gate, rpc.ClusterService.memberList, async (request, identity, call) => {
       if (request.linearizable) await server.linearizableRead(call);
       gate.requireUser(identity);
-      return answer(server.members());
+      return responseOf(server.members());
     }),
   ]);
 }

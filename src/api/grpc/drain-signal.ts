@@ -26,8 +26,8 @@ export class DrainSignal {
   }
 
   /** Records the result of `send`, `beginMessage` or `continueMessage`. False means that the send buffer is full. */
-  sent(takesMore: boolean): void {
-    this.#isFull = !takesMore;
+  sent(canSendMore: boolean): void {
+    this.#isFull = !canSendMore;
   }
 
   /** Resolves when the send buffer is not full, or the call is cancelled. */

@@ -35,23 +35,23 @@ import { CallerKv } from "./caller-kv.ts";
 import { DrainSignal } from "./drain-signal.ts";
 import {
   firstKv,
-  lineKey,
-  linePrefix,
-  oldestBelow,
+  oldestUnder,
   putOp,
   rangeOp,
   WaitScope,
   waitDeletes,
+  waiterKey,
+  waiterPrefix,
   watchOfKey,
 } from "./key-wait.ts";
 import type { LocalKv, LocalWatch, LocalWatchRange } from "./local-kv.ts";
 import { isStopped, localError, localMethod } from "./local-method.ts";
+import { LockWaiters } from "./lock-waiters.ts";
 import { malformedMessage } from "./malformed-message.ts";
-import { PlacesInLine } from "./places-in-line.ts";
 import { copied, decoded } from "./received-message.ts";
 
 /** Identifies a candidate by its key, the key's create revision and its lease. */
-interface Place {
+interface Candidate {
   readonly key: Uint8Array;
   readonly createRevision: number;
   readonly lease: bigint;
@@ -59,21 +59,23 @@ interface Place {
 
 export function electionMethods(gate: CallGate, kv: LocalKv): Map<string, GrpcMethod> {
   const services = { gate, kv };
-  const places = new PlacesInLine();
+  const waiters = new LockWaiters();
   return new Map<string, GrpcMethod>([
-    localMethod(services, ElectionService.campaign, (request, caller, call) => campaign(request, caller, call, places)),
+    localMethod(services, ElectionService.campaign, (request, caller, call) =>
+      campaign(request, caller, call, waiters),
+    ),
     localMethod(services, ElectionService.proclaim, async ({ leader, value }, caller) => {
-      const place = await placeOf(caller, leader);
-      return ProclaimResponse.create({ header: await proclaim(caller, place, value) });
+      const candidate = await candidateOf(caller, leader);
+      return ProclaimResponse.create({ header: await proclaim(caller, candidate, value) });
     }),
     localMethod(services, ElectionService.leader, async ({ name }, caller) => {
-      const { header, kvs } = await caller.range(oldestBelow(linePrefix(name)));
+      const { header, kvs } = await caller.range(oldestUnder(waiterPrefix(name)));
       if (kvs.length === 0) throw etcdError("ElectionNoLeader");
       return LeaderResponse.create({ header, kv: kvs[0] });
     }),
     localMethod(services, ElectionService.resign, async ({ leader }, caller) => {
-      const place = await placeOf(caller, leader);
-      return ResignResponse.create({ header: await resign(caller, place) });
+      const candidate = await candidateOf(caller, leader);
+      return ResignResponse.create({ header: await resign(caller, candidate) });
     }),
     [ElectionService.observe.path, { kind: "stream", open: (call) => openObserve(gate, kv, call) }],
   ]);
@@ -83,7 +85,7 @@ export function electionMethods(gate: CallGate, kv: LocalKv): Map<string, GrpcMe
  * Returns the candidate that a request's leader key names. If the key has no lease, a new one is granted, as in etcd,
  * where each call opens a session.
  */
-async function placeOf(kv: CallerKv, leader: LeaderKey | undefined): Promise<Place> {
+async function candidateOf(kv: CallerKv, leader: LeaderKey | undefined): Promise<Candidate> {
   if (leader === undefined) throw etcdError("ElectionMissingLeaderKey");
   const lease = await kv.sessionLease(leader.lease);
   return { key: leader.key, createRevision: leader.rev, lease };
@@ -98,50 +100,50 @@ function notLeader(): EtcdError {
 }
 
 async function campaign(
-  { name, lease: givenLease, value }: CampaignRequest,
+  { name, lease: requestedLease, value }: CampaignRequest,
   kv: CallerKv,
   call: ServerCall,
-  places: PlacesInLine,
+  waiters: LockWaiters,
 ): Promise<CampaignResponse> {
   const scope = new WaitScope(call, name);
-  const lease = await kv.sessionLease(givenLease);
-  const prefix = linePrefix(name);
-  const key = lineKey(prefix, lease);
-  return await places.at(key, async (place) => {
-    const entered = await enterLine(kv, { key, value, lease });
-    scope.throwIfOver();
+  const lease = await kv.sessionLease(requestedLease);
+  const prefix = waiterPrefix(name);
+  const key = waiterKey(prefix, lease);
+  return await waiters.waitOn(key, async (waited) => {
+    const entered = await createWaiterKey(kv, { key, value, lease });
+    scope.throwIfFinished();
     const waiting = kv.lasting();
-    const afterwards = waiting.outsideOfCall();
+    const detached = waiting.detached();
     const { createRevision } = entered;
-    const giveUp = (): Promise<unknown> => resign(afterwards, { key, createRevision, lease });
+    const deleteKey = (): Promise<unknown> => resign(detached, { key, createRevision, lease });
     if (entered.hasOtherValue) {
       try {
         await proclaim(waiting, { key, createRevision, lease }, value);
       } catch (error) {
-        place.giveUp = giveUp;
+        waited.deleteKey = deleteKey;
         throw error;
       }
     }
-    let present: KeyValue | undefined;
+    let current: KeyValue | undefined;
     try {
       await waitDeletes(waiting, prefix, createRevision - 1, scope);
       // Check that the candidate's key still exists. This read is not traced, because etcd has no span for it.
       // DIVERGES: if a candidate's lease expires while it waits, etcd still reports it as elected, beside the real
       // leader.
-      present = firstKv(await scope.answered(afterwards.range(RangeRequest.create({ key }))));
+      current = firstKv(await scope.unlessFinished(detached.range(RangeRequest.create({ key }))));
     } catch (error) {
       // DIVERGES: after an error etcd leaves the key, which later wins the election without any client knowing. A key
       // that existed before this call may be the current leader's, so an ordinary error does not delete it.
-      if (entered.isNew || scope.isOver || isStopped(error)) place.giveUp = giveUp;
+      if (entered.isNew || scope.isFinished || isStopped(error)) waited.deleteKey = deleteKey;
       throw error;
     }
-    if (present?.createRevision !== createRevision) throw notLeader();
+    if (current?.createRevision !== createRevision) throw notLeader();
     const leader = LeaderKey.create({ name, key, rev: createRevision, lease });
     return CampaignResponse.create({ header: entered.header, leader });
   });
 }
 
-async function enterLine(
+async function createWaiterKey(
   kv: CallerKv,
   { key, value, lease }: { readonly key: Uint8Array; readonly value: Uint8Array; readonly lease: bigint },
 ): Promise<{ header: ResponseHeader | undefined; createRevision: number; isNew: boolean; hasOtherValue: boolean }> {
@@ -159,7 +161,7 @@ async function enterLine(
 
 async function proclaim(
   kv: CallerKv,
-  { key, createRevision, lease }: Place,
+  { key, createRevision, lease }: Candidate,
   value: Uint8Array,
 ): Promise<ResponseHeader | undefined> {
   const response = await kv.txn(
@@ -170,7 +172,7 @@ async function proclaim(
 }
 
 /** Deletes the candidate's key. Does nothing if the key is gone or was recreated. */
-async function resign(kv: CallerKv, { key, createRevision }: Place): Promise<ResponseHeader | undefined> {
+async function resign(kv: CallerKv, { key, createRevision }: Candidate): Promise<ResponseHeader | undefined> {
   const remove = RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) });
   const { header } = await kv.txn(
     TxnRequest.create({ compare: [isCreatedAt(key, createRevision)], success: [remove] }),
@@ -232,15 +234,15 @@ class ObserveSink {
  */
 async function observe(kv: CallerKv, name: Uint8Array, sink: ObserveSink): Promise<void> {
   const { call, scope } = sink;
-  const prefix = linePrefix(name);
+  const prefix = waiterPrefix(name);
   try {
     let caller = kv;
-    while (!scope.isOver) {
-      let { leader, revision } = await sendPresentLeader(caller, prefix, sink);
+    while (!scope.isFinished) {
+      let { leader, revision } = await sendCurrentLeader(caller, prefix, sink);
       caller = kv.lasting();
       if (leader === undefined) {
-        const line = { key: prefix, rangeEnd: prefixRangeEnd(prefix), startRevision: revision + 1 };
-        leader = await scope.watching(caller, line, (watch) => sendNextLeader(watch, sink));
+        const candidates = { key: prefix, rangeEnd: prefixRangeEnd(prefix), startRevision: revision + 1 };
+        leader = await scope.watching(caller, candidates, (watch) => sendNextLeader(watch, sink));
       }
       await sink.drained();
       await scope.watching(caller, leader, async (watch) => {
@@ -256,12 +258,12 @@ async function observe(kv: CallerKv, name: Uint8Array, sink: ObserveSink): Promi
 }
 
 /** Sends the current leader, if there is one. Returns the watch range for its key and the revision of the read. */
-async function sendPresentLeader(
+async function sendCurrentLeader(
   kv: CallerKv,
   prefix: Uint8Array,
   sink: ObserveSink,
 ): Promise<{ leader: LocalWatchRange | undefined; revision: number }> {
-  const { header = ResponseHeader.create(), kvs } = await kv.range(oldestBelow(prefix));
+  const { header = ResponseHeader.create(), kvs } = await kv.range(oldestUnder(prefix));
   return { leader: kvs[0] && sink.sendLeader(header, kvs[0]), revision: header.revision };
 }
 

@@ -26,7 +26,7 @@ const WAITING_BYTES = 32;
  */
 const STEPS_PER_TURN = 512;
 /** The maximum number of renewals that have started but whose responses are not sent yet. */
-const BEGUN_MAX = 128;
+const IN_FLIGHT_MAX = 128;
 /**
  * Clients count a TTL from the arrival of the response. If a response has been held back longer than this, the lease is
  * renewed again.
@@ -51,7 +51,7 @@ export class KeepAliveCall {
   readonly #streams: OpenStreams;
   readonly #waiting: Fifo<bigint>;
   /** The renewals in progress, in request order. Each is for a different lease. */
-  readonly #begun: Renewal[];
+  readonly #inFlight: Renewal[];
   /** True while `#next()` is running, or is scheduled for the next event-loop iteration. */
   #busy: boolean;
   /**
@@ -72,7 +72,7 @@ export class KeepAliveCall {
     this.#call = call;
     this.#streams = streams;
     this.#waiting = new Fifo();
-    this.#begun = [];
+    this.#inFlight = [];
     this.#busy = false;
     this.#unidentified = 0;
     this.#halfClosed = false;
@@ -126,9 +126,9 @@ export class KeepAliveCall {
     this.#busy = true;
     for (let left = STEPS_PER_TURN; left > 0; left--) {
       const isOpen = !this.#blocked && !this.#ended;
-      if (isOpen && (this.#answerFirst() || this.#beginNext())) continue;
+      if (isOpen && (this.#respondToOldest() || this.#startNext())) continue;
       this.#busy = false;
-      if (isOpen && this.#waiting.length === 0) this.#onAllBegun();
+      if (isOpen && this.#waiting.length === 0) this.#onAllStarted();
       return;
     }
     this.#server.nextTurn(() => {
@@ -137,9 +137,9 @@ export class KeepAliveCall {
     });
   }
 
-  #onAllBegun(): void {
+  #onAllStarted(): void {
     if (this.#isCounted) this.#count();
-    if (this.#halfClosed && this.#begun.length === 0) {
+    if (this.#halfClosed && this.#inFlight.length === 0) {
       this.#end();
       this.#call.end();
     } else if (this.#receivingPaused) {
@@ -149,18 +149,18 @@ export class KeepAliveCall {
   }
 
   /** Handles the result of the oldest renewal. Returns false if there is no result yet. */
-  #answerFirst(): boolean {
-    const first = this.#begun[0];
+  #respondToOldest(): boolean {
+    const first = this.#inFlight[0];
     if (first?.outcome === undefined) return false;
     const { header, id, outcome } = first;
     if (typeof outcome !== "number") this.fail(outcome);
     else if (this.#isStale(first)) {
       // Repeat the other stale renewals too, but only once each. Repeating them after every slow renewal would multiply
       // the load on a leader that is already slow.
-      for (const each of this.#begun)
+      for (const each of this.#inFlight)
         if (each === first || (each.attempts === 1 && this.#isStale(each))) this.#renew(each);
     } else {
-      this.#begun.shift();
+      this.#inFlight.shift();
       if (!this.#call.send(LeaseKeepAliveResponse.encode({ header, id, ttl: outcome }))) this.#blocked = true;
     }
     return true;
@@ -171,9 +171,9 @@ export class KeepAliveCall {
   }
 
   /** Starts the renewal for the next queued request. Returns false if there is none, or it must wait. */
-  #beginNext(): boolean {
+  #startNext(): boolean {
     const id = this.#waiting.peek();
-    if (id === undefined || (this.#begun.length > 0 && !this.#mayBeginBeside(id))) return false;
+    if (id === undefined || (this.#inFlight.length > 0 && !this.#canStartConcurrently(id))) return false;
     this.#waiting.shift();
     const renewal: Renewal = {
       id,
@@ -182,15 +182,16 @@ export class KeepAliveCall {
       heldSinceMs: undefined,
       attempts: 0,
     };
-    this.#begun.push(renewal);
+    this.#inFlight.push(renewal);
     this.#renew(renewal);
     return true;
   }
 
-  #mayBeginBeside(id: bigint): boolean {
-    if (this.#begun.length >= BEGUN_MAX || this.#unidentified > 0 || !this.#server.hasRoomForRenewals()) return false;
+  #canStartConcurrently(id: bigint): boolean {
+    if (this.#inFlight.length >= IN_FLIGHT_MAX || this.#unidentified > 0 || !this.#server.hasRoomForRenewals())
+      return false;
     // Clients repeat a request until they get a response. Forwarding the duplicates concurrently would gain nothing.
-    return this.#begun.every((each) => each.id !== id);
+    return this.#inFlight.every((each) => each.id !== id);
   }
 
   #renew(renewal: Renewal): void {
@@ -199,7 +200,7 @@ export class KeepAliveCall {
     renewal.heldSinceMs = undefined;
     const settle: RenewSettle = (ttlSeconds, error) => {
       renewal.outcome = error?.kind === "LeaseNotFound" ? 0 : (error ?? ttlSeconds);
-      if (error === undefined && (renewal !== this.#begun[0] || this.#blocked))
+      if (error === undefined && (renewal !== this.#inFlight[0] || this.#blocked))
         renewal.heldSinceMs = this.#server.now();
       this.#next();
     };

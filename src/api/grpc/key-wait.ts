@@ -51,7 +51,7 @@ export class WaitScope {
     this.#call.charge.set("watches", WAIT_BYTES + NAME_COPIES * Math.max(this.#nameBytes, keyBytes));
   }
 
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.#call.finished;
   }
 
@@ -60,14 +60,14 @@ export class WaitScope {
    * disconnected during the write keeps its key, as in etcd. The client may already be retrying with that key, and
    * deleting it would let the retry report a lock that the client does not hold.
    */
-  throwIfOver(): void {
-    if (this.isOver) throw etcdError("Canceled");
+  throwIfFinished(): void {
+    if (this.isFinished) throw etcdError("Canceled");
   }
 
   /** Awaits a result, but throws if the call finished meanwhile: a disconnected client must not acquire the lock. */
-  async answered<T>(answer: Promise<T>): Promise<T> {
-    const value = await answer;
-    this.throwIfOver();
+  async unlessFinished<T>(result: Promise<T>): Promise<T> {
+    const value = await result;
+    this.throwIfFinished();
     return value;
   }
 
@@ -77,7 +77,7 @@ export class WaitScope {
     this.#watch = watch;
     this.#count(range.key.length);
     try {
-      this.throwIfOver();
+      this.throwIfFinished();
       return await use(watch);
     } finally {
       this.#watch = undefined;
@@ -87,17 +87,17 @@ export class WaitScope {
 }
 
 /** Returns `name/`, the prefix of all keys of a lock or election. */
-export function linePrefix(name: Uint8Array): Uint8Array {
+export function waiterPrefix(name: Uint8Array): Uint8Array {
   return concatBytes([name, utf8("/")]);
 }
 
 /** Returns a waiter's key, `name/<lease in hexadecimal>`. A negative lease ID prints as "-1f", as in Go. */
-export function lineKey(prefix: Uint8Array, lease: bigint): Uint8Array {
+export function waiterKey(prefix: Uint8Array, lease: bigint): Uint8Array {
   return concatBytes([prefix, utf8(BigInt.asIntN(64, lease).toString(16))]);
 }
 
 /** Returns a range request for the oldest key under the prefix. */
-export function oldestBelow(prefix: Uint8Array): RangeRequest {
+export function oldestUnder(prefix: Uint8Array): RangeRequest {
   return RangeRequest.create({
     key: prefix,
     rangeEnd: prefixRangeEnd(prefix),
@@ -131,7 +131,7 @@ export async function waitDeletes(
   scope: WaitScope,
 ): Promise<void> {
   for (;;) {
-    const last = await scope.answered(newestBelow(kv, prefix, createRevisionMax));
+    const last = await scope.unlessFinished(newestUnder(kv, prefix, createRevisionMax));
     if (last === undefined) return;
     await scope.watching(kv, last, async (watch) => {
       while (!(await watch.next().then(({ events }) => events.some((event) => event.isDelete))));
@@ -139,7 +139,7 @@ export async function waitDeletes(
   }
 }
 
-async function newestBelow(
+async function newestUnder(
   kv: CallerKv,
   prefix: Uint8Array,
   createRevisionMax: number,

@@ -50,12 +50,12 @@ export class KvReads {
     }
     const span = rangeSpan(call.span, request);
     const read: TimedRead = { type: "Range", call, request, startMs, span, executedMs: -1 };
-    this.#serve(read, request.serializable, (identity) => this.#answerRange(read, request, identity));
+    this.#serve(read, request.serializable, (identity) => this.#respondToRange(read, request, identity));
   }
 
-  #serve(read: TimedRead, isSerializable: boolean, answer: (identity: AuthInfo | undefined) => void): void {
+  #serve(read: TimedRead, isSerializable: boolean, respond: (identity: AuthInfo | undefined) => void): void {
     const { call, span } = read;
-    const serve = this.#whenReady(call, span, (error) => this.#fail(read, error), answer);
+    const serve = this.#whenReady(call, span, (error) => this.#fail(read, error), respond);
     if (isSerializable) this.#server.waitTurn(serve, call, read.request);
     else this.#server.waitRead(serve, call, read.request);
   }
@@ -68,7 +68,7 @@ export class KvReads {
     call: ServerCall,
     span: Span | undefined,
     fail: (error: EtcdError) => void,
-    answer: (identity: AuthInfo | undefined) => void,
+    respond: (identity: AuthInfo | undefined) => void,
   ): (error: EtcdError | undefined) => void {
     return (error) => {
       if (error !== undefined) {
@@ -81,7 +81,7 @@ export class KvReads {
       }
       this.#gate.identify(call, (identity, identityError) => {
         if (identityError === undefined) {
-          answer(identity);
+          respond(identity);
           return;
         }
         span?.end();
@@ -90,13 +90,13 @@ export class KvReads {
     };
   }
 
-  #answerRange(read: TimedRead, request: RangeRequest, identity: AuthInfo | undefined): void {
+  #respondToRange(read: TimedRead, request: RangeRequest, identity: AuthInfo | undefined): void {
     read.executedMs = this.#server.now();
     try {
       this.#server.checkRange(identity, request);
       const plan = planRange(this.#server.store, request);
       if (plan.large !== undefined) {
-        this.#answerLarge(plan.large, read);
+        this.#streamLarge(plan.large, read);
         return;
       }
       const response = encodeRangeResponse(plan.result!, this.#server.header, read.call);
@@ -109,8 +109,8 @@ export class KvReads {
     }
   }
 
-  #answerLarge(answer: LargeAnswer, read: TimedRead): void {
-    this.#server.streamLarge(answer, read.call).then(
+  #streamLarge(large: LargeAnswer, read: TimedRead): void {
+    this.#server.streamLarge(large, read.call).then(
       () => {
         read.span?.end();
         this.#server.observe(read, undefined, undefined);
@@ -181,7 +181,7 @@ export class KvReads {
         this.#server.checkTxn(identity, request);
         const { response, large } = planReadonlyTxn(this.#server.store, request, this.#server.header);
         if (response === undefined) {
-          this.#answerLarge(large!, read);
+          this.#streamLarge(large!, read);
           return;
         }
         this.#server.checkIdentityFresh(identity);

@@ -25,7 +25,7 @@ import { KvReads } from "./kv-reads.ts";
 import type { KvServer, WaitingCall } from "./kv-server.ts";
 import { malformedRequest } from "./malformed-message.ts";
 import { copied, decoded } from "./received-message.ts";
-import { sendPieces } from "./send-pieces.ts";
+import { sendChunks } from "./send-chunks.ts";
 
 class ProposedCall implements WaitingCall {
   readonly call: ServerCall;
@@ -41,15 +41,15 @@ class ProposedCall implements WaitingCall {
   settle(response: EncodedResponse | undefined, error: EtcdError | undefined): void {
     this.span?.end();
     if (error !== undefined) this.call.fail(error);
-    else if (response instanceof EncodedPieces) this.#replyInPieces(response);
+    else if (response instanceof EncodedPieces) this.#replyInChunks(response);
     else this.call.reply(response!);
   }
 
-  #replyInPieces(response: EncodedPieces): void {
+  #replyInChunks(response: EncodedPieces): void {
     const { call } = this;
     const { pieces } = response;
-    if (pieces.every((piece) => piece instanceof Uint8Array)) {
-      sendPieces(call, pieces);
+    if (pieces.every((chunk) => chunk instanceof Uint8Array)) {
+      sendChunks(call, pieces);
       call.end();
       return;
     }

@@ -26,12 +26,12 @@ export function localError<E>(error: E): E | EtcdError {
 export function localMethod<Q extends object, R extends object>(
   services: { readonly gate: CallGate; readonly kv: LocalKv },
   method: MethodInfo<Q, R>,
-  answer: (request: Q, kv: CallerKv, call: ServerCall) => Promise<R>,
+  respond: (request: Q, kv: CallerKv, call: ServerCall) => Promise<R>,
 ): [path: string, method: GrpcMethod] {
   const signature = { ...method, identityError: (_request: Q, error: EtcdError) => localError(error) };
   return unaryMethod(services.gate, signature, async (request, identity, call) => {
     try {
-      return await answer(request, new CallerKv(services.kv, identity, call), call);
+      return await respond(request, new CallerKv(services.kv, identity, call), call);
     } catch (error) {
       throw localError(error);
     }

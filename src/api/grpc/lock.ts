@@ -19,15 +19,15 @@ import {
 } from "../../proto/generated/rpc.ts";
 import type { CallGate } from "./call-gate.ts";
 import type { CallerKv } from "./caller-kv.ts";
-import { firstKv, lineKey, linePrefix, oldestBelow, putOp, rangeOp, WaitScope, waitDeletes } from "./key-wait.ts";
+import { firstKv, oldestUnder, putOp, rangeOp, WaitScope, waitDeletes, waiterKey, waiterPrefix } from "./key-wait.ts";
 import type { LocalKv } from "./local-kv.ts";
 import { localMethod } from "./local-method.ts";
-import { PlacesInLine } from "./places-in-line.ts";
+import { LockWaiters } from "./lock-waiters.ts";
 
 export function lockMethods(gate: CallGate, kv: LocalKv): Map<string, GrpcMethod> {
-  const places = new PlacesInLine();
+  const waiters = new LockWaiters();
   return new Map<string, GrpcMethod>([
-    localMethod({ gate, kv }, LockService.lock, (request, caller, call) => lock(request, caller, call, places)),
+    localMethod({ gate, kv }, LockService.lock, (request, caller, call) => lock(request, caller, call, waiters)),
     localMethod({ gate, kv }, LockService.unlock, async ({ key }, caller) => {
       if (key.length === 0) throw etcdError("EmptyKey");
       const { header } = await caller.deleteRange(DeleteRangeRequest.create({ key }));
@@ -36,39 +36,39 @@ export function lockMethods(gate: CallGate, kv: LocalKv): Map<string, GrpcMethod
   ]);
 }
 
-async function lock(request: LockRequest, kv: CallerKv, call: ServerCall, places: PlacesInLine): Promise<LockResponse> {
+async function lock(request: LockRequest, kv: CallerKv, call: ServerCall, waiters: LockWaiters): Promise<LockResponse> {
   const scope = new WaitScope(call, request.name);
   const lease = await kv.sessionLease(request.lease);
-  const prefix = linePrefix(request.name);
-  const key = lineKey(prefix, lease);
-  return await places.at(key, async (place) => {
-    const entered = await enterLine(kv, { prefix, key, lease });
-    scope.throwIfOver();
+  const prefix = waiterPrefix(request.name);
+  const key = waiterKey(prefix, lease);
+  return await waiters.waitOn(key, async (waited) => {
+    const entered = await createWaiterKey(kv, { prefix, key, lease });
+    scope.throwIfFinished();
     if (entered.isFirst) return LockResponse.create({ header: entered.header, key });
 
     let own = entered.createRevision;
     const waiting = kv.lasting();
     // A client that stops waiting loses its key. The deletion is detached from the call, which may have finished.
-    place.giveUp = () => waiting.outsideOfCall().deleteRange(DeleteRangeRequest.create({ key }));
+    waited.deleteKey = () => waiting.detached().deleteRange(DeleteRangeRequest.create({ key }));
     for (;;) {
       await waitDeletes(waiting, prefix, own - 1, scope);
-      const { createRevision, header } = await scope.answered(creationOf(waiting, key));
+      const { createRevision, header } = await scope.unlessFinished(creationOf(waiting, key));
       if (createRevision === undefined) break;
       if (createRevision === own) return LockResponse.create({ header, key });
       // DIVERGES: the key was deleted and recreated, possibly after other waiters' keys, so wait again. etcd grants the
       // lock both to this call and to the first of those waiters.
       own = createRevision;
     }
-    place.giveUp = undefined;
+    waited.deleteKey = undefined;
     throw textError(GrpcCode.Unknown, "mutex: session is expired");
   });
 }
 
-async function enterLine(
+async function createWaiterKey(
   kv: CallerKv,
   { prefix, key, lease }: { readonly prefix: Uint8Array; readonly key: Uint8Array; readonly lease: bigint },
 ): Promise<{ header: ResponseHeader | undefined; createRevision: number; isFirst: boolean }> {
-  const owner = rangeOp(oldestBelow(prefix));
+  const owner = rangeOp(oldestUnder(prefix));
   const { header, succeeded, responses } = await kv.txn(
     TxnRequest.create({
       compare: [Compare.create({ key, result: CompareResult.EQUAL, target: CompareTarget.CREATE, createRevision: 0 })],

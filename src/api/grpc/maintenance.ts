@@ -43,11 +43,11 @@ const HASHES_MAX = 2;
  * The maximum number of snapshot chunks that are read and hashed concurrently, across all calls. A stalled client does
  * not occupy a slot.
  */
-const SNAPSHOT_PIECES_MAX = 4;
+const SNAPSHOT_CHUNKS_MAX = 4;
 
 export function maintenanceMethods(gate: CallGate, server: MaintenanceServer): Map<string, GrpcMethod> {
   const hashes = new Semaphore({ activeMax: HASHES_MAX });
-  const pieceReads = new Semaphore({ activeMax: SNAPSHOT_PIECES_MAX });
+  const chunkReads = new Semaphore({ activeMax: SNAPSHOT_CHUNKS_MAX });
   return new Map<string, GrpcMethod>([
     unaryMethod(gate, MaintenanceService.alarm, async (request, identity, call) => {
       if (request.action === AlarmAction.GET) gate.requireUser(identity);
@@ -88,7 +88,7 @@ export function maintenanceMethods(gate: CallGate, server: MaintenanceServer): M
     }),
     [
       MaintenanceService.snapshot.path,
-      { kind: "stream", open: (call) => openSnapshot(gate, server, pieceReads, call) },
+      { kind: "stream", open: (call) => openSnapshot(gate, server, chunkReads, call) },
     ],
   ]);
 }

@@ -49,9 +49,9 @@ export class MessageRun {
 
   /** Sends the run and starts a new one. Returns false if the call's send buffer is full. */
   send(call: ServerCall): boolean {
-    const hasRoom =
+    const canSendMore =
       this.#messages === 0 || call.sendRun(this.#buffer.subarray(0, this.#at), this.#messages, this.#repeatedEvents);
     this.begin(call);
-    return hasRoom;
+    return canSendMore;
   }
 }

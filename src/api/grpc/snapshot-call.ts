@@ -43,7 +43,7 @@ export interface DatabaseSnapshot {
 const BLOB_BYTES = 32 * 1024;
 
 /** Handles a Snapshot call. Nothing is sent until the client has sent its request and half-closed the stream. */
-export function openSnapshot(gate: CallGate, source: SnapshotSource, pieceReads: Semaphore, call: ServerCall): void {
+export function openSnapshot(gate: CallGate, source: SnapshotSource, chunkReads: Semaphore, call: ServerCall): void {
   const refusal = gate.admitStream(call, true);
   if (refusal !== undefined) {
     call.fail(refusal);
@@ -58,7 +58,7 @@ export function openSnapshot(gate: CallGate, source: SnapshotSource, pieceReads:
           return source.snapshot((bytes) => call.lend(bytes));
         };
         if (error !== undefined) call.fail(error);
-        else void streamSnapshot(open, pieceReads, call);
+        else void streamSnapshot(open, chunkReads, call);
       });
     },
   });
@@ -66,7 +66,7 @@ export function openSnapshot(gate: CallGate, source: SnapshotSource, pieceReads:
 
 async function streamSnapshot(
   open: () => Promise<DatabaseSnapshot>,
-  pieceReads: Semaphore,
+  chunkReads: Semaphore,
   call: ServerCall,
 ): Promise<void> {
   const drain = new DrainSignal(call);
@@ -82,11 +82,11 @@ async function streamSnapshot(
     };
     const pieces = snapshot.pieces[Symbol.asyncIterator]();
     for (;;) {
-      const { done, value: piece } = await pieceReads.run(() => pieces.next(), call);
+      const { done, value: chunk } = await chunkReads.run(() => pieces.next(), call);
       if (done) break;
-      call.charge.set("list", piece.length);
-      for (let at = 0; at < piece.length && !call.finished; at += BLOB_BYTES) {
-        const blob = piece.subarray(at, Math.min(piece.length, at + BLOB_BYTES));
+      call.charge.set("list", chunk.length);
+      for (let at = 0; at < chunk.length && !call.finished; at += BLOB_BYTES) {
+        const blob = chunk.subarray(at, Math.min(chunk.length, at + BLOB_BYTES));
         remaining -= blob.length;
         await send(blob);
       }

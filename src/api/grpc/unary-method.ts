@@ -17,19 +17,19 @@ export interface UnarySignature<Q extends object, R extends object> {
   /** True if learners serve this method too. */
   readonly learnerMay?: boolean;
   /** True if the method ignores the caller's credentials. */
-  readonly isForAnybody?: boolean;
+  readonly skipsAuthentication?: boolean;
   /** Maps an authentication error to the error that the caller receives. By default it is unchanged. */
   readonly identityError?: (request: Q, error: EtcdError) => EtcdError;
 }
 
 /** The handler of a unary method. It may retain views into `request`, which was decoded from a copy. */
-export type UnaryAnswer<Q, R> = (request: Q, identity: AuthInfo | undefined, call: ServerCall) => Promise<R> | R;
+export type UnaryHandler<Q, R> = (request: Q, identity: AuthInfo | undefined, call: ServerCall) => Promise<R> | R;
 
 /** Returns a router entry: the method's path and its implementation. */
 export function unaryMethod<Q extends object, R extends object>(
   gate: CallGate,
   signature: UnarySignature<Q, R>,
-  answer: UnaryAnswer<Q, R>,
+  handler: UnaryHandler<Q, R>,
 ): [path: string, method: UnaryMethod] {
   const method: UnaryMethod = {
     kind: "unary",
@@ -52,7 +52,7 @@ export function unaryMethod<Q extends object, R extends object>(
           call.fail(signature.identityError?.(request, error) ?? error);
           return;
         }
-        void reply(call, async () => signature.response.encode(await answer(request, identity, call))).then(
+        void reply(call, async () => signature.response.encode(await handler(request, identity, call))).then(
           (response) => {
             if (timing === undefined) return;
             const tookMs = timing.now() - startMs;
@@ -60,7 +60,7 @@ export function unaryMethod<Q extends object, R extends object>(
           },
         );
       };
-      if (signature.isForAnybody === true) serve(undefined);
+      if (signature.skipsAuthentication === true) serve(undefined);
       else gate.identify(call, serve);
     },
   };
@@ -68,9 +68,9 @@ export function unaryMethod<Q extends object, R extends object>(
 }
 
 /** Runs the handler and replies. Returns the encoded response, or undefined if the call failed. */
-async function reply(call: ServerCall, answer: () => Promise<Uint8Array>): Promise<Uint8Array | undefined> {
+async function reply(call: ServerCall, handler: () => Promise<Uint8Array>): Promise<Uint8Array | undefined> {
   try {
-    const response = await answer();
+    const response = await handler();
     call.reply(response);
     return response;
   } catch (error) {

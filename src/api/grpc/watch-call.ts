@@ -19,7 +19,7 @@ import { malformedMessage } from "./malformed-message.ts";
 import { MessageBacklog } from "./message-backlog.ts";
 import { type MessageRun, RUN_MESSAGE_BYTES_MAX } from "./message-run.ts";
 import { decoded } from "./received-message.ts";
-import { PIECES_AT_ONCE, sendPieces } from "./send-pieces.ts";
+import { CHUNKS_PER_CALL, sendChunks } from "./send-chunks.ts";
 import { refusalText, WatchCaller } from "./watch-caller.ts";
 import { SentCounts, type WatchSendSeconds } from "./watch-send-seconds.ts";
 import type { WatchServer } from "./watch-server.ts";
@@ -198,8 +198,8 @@ export class WatchCall implements WatchSignals {
   #sendParts(parts: readonly Uint8Array[], sent: SentCounts): void {
     sent.cost++;
     for (const part of parts) sent.cost += part.length / COST_BYTES;
-    const takesMore = parts.length > PIECES_AT_ONCE ? sendPieces(this.#call, parts) : this.#call.send(...parts);
-    if (!takesMore) this.#stream.blocked = true;
+    const canSendMore = parts.length > CHUNKS_PER_CALL ? sendChunks(this.#call, parts) : this.#call.send(...parts);
+    if (!canSendMore) this.#stream.blocked = true;
   }
 
   /**
@@ -223,7 +223,7 @@ export class WatchCall implements WatchSignals {
 
   #receive(message: Uint8Array): void {
     if (this.#ended) return;
-    if (this.#memoryWait !== undefined && this.#overtakes(message)) this.#handle(message.slice());
+    if (this.#memoryWait !== undefined && this.#skipsBacklog(message)) this.#handle(message.slice());
     else if (this.#isVerifying || this.#backlog !== undefined) (this.#backlog ??= new MessageBacklog()).push(message);
     // Copy the message, because the request may have to wait until its caller is identified.
     else this.#handle(message.slice());
@@ -234,7 +234,7 @@ export class WatchCall implements WatchSignals {
    * Returns true if a request may skip the backlog while a create request waits for memory. Progress requests may, and
    * so may cancellations of active watches, which free memory.
    */
-  #overtakes(message: Uint8Array): boolean {
+  #skipsBacklog(message: Uint8Array): boolean {
     const request = decoded(this, WatchRequest.decode, message, malformedMessage);
     if (request === undefined || request.createRequest !== undefined) return false;
     return request.cancelRequest === undefined || this.#stream.watchers.has(request.cancelRequest.watchId);

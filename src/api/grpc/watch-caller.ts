@@ -15,20 +15,20 @@ import type { WatchServer } from "./watch-server.ts";
 /** The errors that clients receive unchanged. Any other rejection is reported as PermissionDenied. */
 const NAMED_REFUSALS: readonly EtcdErrorName[] = ["InvalidAuthToken", "AuthOldRevision", "UserEmpty"];
 
-interface Authorities {
+interface AuthServices {
   readonly gate: CallGate;
   readonly server: WatchServer;
 }
 
 export class WatchCaller {
-  readonly #service: Authorities;
+  readonly #service: AuthServices;
   readonly #call: ServerCall;
   readonly #stream: WatchStream;
   /** The user whose watches were permitted. Undefined if they were created while authentication was off. */
   #identity: AuthInfo | undefined;
   #releaseToken: (() => void) | undefined;
 
-  constructor(service: Authorities, call: ServerCall, stream: WatchStream) {
+  constructor(service: AuthServices, call: ServerCall, stream: WatchStream) {
     this.#service = service;
     this.#call = call;
     this.#stream = stream;
@@ -56,7 +56,7 @@ export class WatchCaller {
     // its login, which is stale by this point.
     const caller =
       this.#identity === undefined
-        ? this.#identifyAtOnce()
+        ? this.#identifySync()
         : { identity: { username: this.#identity.username, revision: authRevision } };
     return caller !== undefined && watchers.every((watcher) => this.#check(watcher, caller.identity));
   }
@@ -64,7 +64,7 @@ export class WatchCaller {
   /**
    * Identifies the caller synchronously. Returns undefined if the token is invalid or needs asynchronous verification.
    */
-  #identifyAtOnce(): { identity: AuthInfo | undefined } | undefined {
+  #identifySync(): { identity: AuthInfo | undefined } | undefined {
     let caller: { identity: AuthInfo | undefined } | undefined;
     this.#service.gate.identify(this.#call, (identity, error) => {
       if (error === undefined) caller = { identity };

@@ -21,9 +21,9 @@ export class ArrivingMessage {
   position: number;
   readonly #onTaken: ((bytes: number) => void) | undefined;
   /** The contiguous buffered bytes that start at `position`. */
-  #atHand: Uint8Array;
+  #buffered: Uint8Array;
   readonly #waiting: Fifo<Uint8Array>;
-  #brokenOffFor: string | undefined;
+  #abortReason: string | undefined;
   #wake: (() => void) | undefined;
 
   /**
@@ -33,28 +33,28 @@ export class ArrivingMessage {
     this.length = length;
     this.position = 0;
     this.#onTaken = onTaken;
-    this.#atHand = EMPTY_BYTES;
+    this.#buffered = EMPTY_BYTES;
     this.#waiting = new Fifo();
-    this.#brokenOffFor = undefined;
+    this.#abortReason = undefined;
     this.#wake = undefined;
   }
 
   /** Wraps a message whose chunks have all arrived. */
-  static of(pieces: readonly Uint8Array[]): ArrivingMessage {
-    const message = new ArrivingMessage(totalLength(pieces));
-    for (const piece of pieces) message.add(piece);
+  static of(chunks: readonly Uint8Array[]): ArrivingMessage {
+    const message = new ArrivingMessage(totalLength(chunks));
+    for (const chunk of chunks) message.add(chunk);
     return message;
   }
 
   /** Appends a chunk. The caller must not modify it afterwards. */
-  add(piece: Uint8Array): void {
-    this.#waiting.push(piece);
+  add(chunk: Uint8Array): void {
+    this.#waiting.push(chunk);
     this.#wake?.();
   }
 
   /** Signals that no more chunks will arrive. Those already added can still be read. */
-  breakOff(reason: string): void {
-    this.#brokenOffFor = reason;
+  abort(reason: string): void {
+    this.#abortReason = reason;
     this.#wake?.();
   }
 
@@ -64,34 +64,34 @@ export class ArrivingMessage {
    */
   async peek(bytesMin: number): Promise<Uint8Array> {
     assert(this.position + bytesMin <= this.length, "nothing is read behind the message's end");
-    let bytes = this.#atHand.length;
-    if (bytes >= bytesMin) return this.#atHand;
-    const parts = bytes === 0 ? [] : [this.#atHand];
+    let bytes = this.#buffered.length;
+    if (bytes >= bytesMin) return this.#buffered;
+    const parts = bytes === 0 ? [] : [this.#buffered];
     while (bytes < bytesMin) {
-      const piece = await this.#nextPiece();
-      parts.push(piece);
-      bytes += piece.length;
+      const chunk = await this.#nextChunk();
+      parts.push(chunk);
+      bytes += chunk.length;
     }
-    this.#atHand = contiguous(parts);
-    return this.#atHand;
+    this.#buffered = contiguous(parts);
+    return this.#buffered;
   }
 
   /** Consumes bytes that {@link peek} has returned. */
   skip(bytes: number): void {
-    this.#atHand = this.#atHand.subarray(bytes);
+    this.#buffered = this.#buffered.subarray(bytes);
     this.position += bytes;
   }
 
-  async #nextPiece(): Promise<Uint8Array> {
+  async #nextChunk(): Promise<Uint8Array> {
     while (this.#waiting.length === 0) {
-      if (this.#brokenOffFor !== undefined) throw new BrokenOffError(this.#brokenOffFor);
+      if (this.#abortReason !== undefined) throw new BrokenOffError(this.#abortReason);
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
       this.#wake = undefined;
     }
-    const piece = this.#waiting.shift()!;
-    this.#onTaken?.(piece.length);
-    return piece;
+    const chunk = this.#waiting.shift()!;
+    this.#onTaken?.(chunk.length);
+    return chunk;
   }
 }

@@ -28,12 +28,12 @@ export interface GatewayReceiver {
    * reads them. Unless the call is unary, the receiver later passes that number to {@link GatewayCall.taken}.
    */
   message(parts: readonly Uint8Array[]): number;
-  readonly takesLongAnswer: boolean;
+  readonly canStreamResponse: boolean;
   /**
    * Called instead of `message` for a large unary response, which is produced as fast as it is read. The message is
    * aborted if the call finishes before it is complete.
    */
-  longAnswer(message: ArrivingMessage): void;
+  streamResponse(message: ArrivingMessage): void;
   /** Called once, when the call finishes. `failure` is undefined on success. */
   end(failure: GatewayFailure | undefined): void;
 }
@@ -220,7 +220,7 @@ export class GatewayCall implements ServerCall {
     this.onFinish?.();
     if (this.span !== undefined) endCallSpan(this.span, code, message);
     this.#timer?.cancel();
-    this.#long?.breakOff(message);
+    this.#long?.abort(message);
     const stats = this.#metrics.method(this.method);
     if (code !== GrpcCode.OK && this.#isUnary && this.#long === undefined) stats.messagesSent++;
     stats.handledByCode[code]!++;
@@ -253,24 +253,24 @@ export class GatewayCall implements ServerCall {
     return Math.max(0, HIGH_WATER_BYTES - this.bufferedBytes);
   }
 
-  afterCongestion(goOn: () => void): void {
-    this.#clock.nextTurn(goOn);
+  afterCongestion(resume: () => void): void {
+    this.#clock.nextTurn(resume);
   }
 
   sendRun(run: Uint8Array): boolean {
-    let hasRoom = true;
+    let canSendMore = true;
     forEachMessage(run, (message) => {
-      hasRoom = this.send(message.slice());
+      canSendMore = this.send(message.slice());
     });
-    return hasRoom;
+    return canSendMore;
   }
 
   beginMessage(messageBytes: number): boolean {
     if (this.#finished) return true;
-    if (messageBytes > HIGH_WATER_BYTES && this.#receiver.takesLongAnswer) {
+    if (messageBytes > HIGH_WATER_BYTES && this.#receiver.canStreamResponse) {
       this.#metrics.method(this.method).messagesSent++;
       this.#long = new ArrivingMessage(messageBytes, (bytes) => this.taken(bytes));
-      this.#receiver.longAnswer(this.#long);
+      this.#receiver.streamResponse(this.#long);
       return true;
     }
     this.#missingBytes = messageBytes;

@@ -14,7 +14,7 @@ import type { Clock } from "../../io/clock.ts";
 import type { JsonObject, MessageCodec } from "../../proto/message-codec.ts";
 import type { ArrivingMessage } from "./arriving-message.ts";
 import type { GatewayFailure } from "./gateway-call.ts";
-import { jsonPieces } from "./json-pieces.ts";
+import { jsonChunks } from "./json-chunks.ts";
 
 /** The HTTP status that grpc-gateway uses for each gRPC code. */
 const HTTP_STATUS: Readonly<Record<GrpcCode, number>> = {
@@ -56,14 +56,14 @@ export function streamLine(name: "result" | "error", json: string): Uint8Array {
   return utf8(`{"${name}":${escaped(json)}}\n`);
 }
 
-/** Yields the line for a large stream result in chunks, like {@link jsonPieces}. */
-export async function* resultLinePieces(
+/** Yields the line for a large stream result in chunks, like {@link jsonChunks}. */
+export async function* resultLineChunks(
   codec: MessageCodec<object>,
   message: ArrivingMessage,
   clock: Clock,
 ): AsyncGenerator<Uint8Array, void, void> {
   yield utf8('{"result":');
-  for await (const text of jsonPieces(codec, message, clock)) yield utf8(escaped(text));
+  for await (const text of jsonChunks(codec, message, clock)) yield utf8(escaped(text));
   yield utf8("}\n");
 }
 

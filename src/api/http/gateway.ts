@@ -20,9 +20,9 @@ import { ClientGoneError, type HttpExchange, type HttpHandler } from "../../net/
 import type { TransportMetrics } from "../../net/transport/server/transport-metrics.ts";
 import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 import { wireError } from "../grpc/call-gate.ts";
-import { GatewayAnswer, refuse } from "./gateway-answer.ts";
 import { CANCELED, EXPIRED, GatewayCall, type GatewayFailure } from "./gateway-call.ts";
 import { gatewayTimeoutMs } from "./gateway-metadata.ts";
+import { GatewayResponse, refuse } from "./gateway-response.ts";
 import { GATEWAY_ROUTES } from "./gateway-routes.ts";
 import { type InputResult, JsonInput } from "./json-input.ts";
 
@@ -83,12 +83,12 @@ export function gatewayHandler(options: GatewayOptions): HttpHandler {
       return;
     }
     const announcedBytes = Number(exchange.header("content-length")) || 0;
-    const body = { pieces: exchange.bodyStream(), announcedBytes, charge: exchange.charge, asker: exchange };
+    const body = { pieces: exchange.bodyStream(), announcedBytes, charge: exchange.charge, caller: exchange };
     const input = new JsonInput(body, route.request as MessageCodec<object>, inputs);
     // A timeout of zero counts as none, as in grpc-gateway.
     const deadlineMs = timeoutMs === undefined || timeoutMs === 0 ? undefined : clock.now() + timeoutMs;
     const request = new GatewayRequest(exchange, route, input, options, deadlineMs);
-    void request.run(method).catch((error: unknown) => request.broke(error));
+    void request.run(method).catch((error: unknown) => request.handleError(error));
   };
 }
 
@@ -178,7 +178,7 @@ class GatewayRequest {
       connection: exchange.connection,
       charge: exchange.charge,
       header: (name) => exchange.header(name),
-      receiverOf: (made) => new GatewayAnswer(made, exchange, this.#route, this.#options),
+      receiverOf: (made) => new GatewayResponse(made, exchange, this.#route, this.#options),
       metrics,
       clock,
       deadlineMs: this.#deadlineMs,
@@ -235,7 +235,7 @@ class GatewayRequest {
   }
 
   /** Handles an exception from a method, or from reading the body. */
-  broke(error: unknown): void {
+  handleError(error: unknown): void {
     if (error instanceof ClientGoneError) {
       this.#call?.cancel();
       return;

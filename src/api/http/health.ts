@@ -51,7 +51,7 @@ export class HealthPages {
 
   /** Installs a member's /health, /livez and /readyz. */
   install(router: HttpRouter, source: HealthSource): void {
-    this.installPage(router, "/health", (asked) => healthReason(source, this.#logger, asked));
+    this.installPage(router, "/health", (query) => healthReason(source, this.#logger, query));
     const reads: Readonly<Record<"serializable" | "linearizable", Check>> = {
       serializable: () => source.probeRead(true),
       linearizable: () => source.probeRead(false),
@@ -178,11 +178,11 @@ export class HealthPages {
 }
 
 /** Returns the reason why /health fails, or "" if the member is healthy. */
-async function healthReason(source: HealthSource, logger: Logger, asked: HealthQuery): Promise<string> {
+async function healthReason(source: HealthSource, logger: Logger, query: HealthQuery): Promise<string> {
   for (const { alarm } of source.alarms()) {
     // Alarms are excluded by their protobuf enum name, or by number if the type has no name.
     const name = AlarmTypeInfo.nameByValue.get(alarm) ?? String(alarm);
-    if (asked.excluded.has(name)) {
+    if (query.excluded.has(name)) {
       logger.debug("/health excluded alarm", { alarm: name });
       continue;
     }
@@ -191,15 +191,15 @@ async function healthReason(source: HealthSource, logger: Logger, asked: HealthQ
   }
   // Ignore damage for `serializable`, which liveness probes use. A damaged member still votes, and would fail to start
   // if the probe restarted it.
-  const damage = asked.serializable ? undefined : source.damage?.();
+  const damage = query.serializable ? undefined : source.damage?.();
   if (damage !== undefined) return `DISK DAMAGED:${damage}`;
-  if (!asked.serializable && !source.hasLeader()) {
+  if (!query.serializable && !source.hasLeader()) {
     logger.warn("serving /health false; no leader");
     return "RAFT NO LEADER";
   }
-  const error = await source.probeRead(asked.serializable);
+  const error = await source.probeRead(query.serializable);
   if (error === undefined)
-    return asked.serializable || source.servesClients?.() !== false ? "" : `NOT READY:${NOT_SERVING}`;
+    return query.serializable || source.servesClients?.() !== false ? "" : `NOT READY:${NOT_SERVING}`;
   logger.warn("serving /health false; Range fails", { error });
   return `RANGE ERROR:${error}`;
 }

@@ -36,7 +36,7 @@ function openStream(text: string, pieceBytes: number, clock: Clock, jobs = new L
     assert.fail("waits for more than was sent");
   })();
   return new JsonInput(
-    { pieces: source, announcedBytes: 0, charge: new Charge(), asker: new FakeCall() },
+    { pieces: source, announcedBytes: 0, charge: new Charge(), caller: new FakeCall() },
     TxnRequest as MessageCodec<object>,
     { bytesMax: 1 << 20, clock, jobs, conversions: new Semaphore({ activeMax: 2 }) },
   );
@@ -70,7 +70,7 @@ test("the input yields to the event loop while it converts a request with many s
       yield body;
     })();
     const input = new JsonInput(
-      { pieces: source, announcedBytes: 0, charge: new Charge(), asker: new FakeCall() },
+      { pieces: source, announcedBytes: 0, charge: new Charge(), caller: new FakeCall() },
       TxnRequest as MessageCodec<object>,
       {
         bytesMax: 1 << 20,

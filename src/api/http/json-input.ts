@@ -32,7 +32,7 @@ export interface JsonSource {
    */
   readonly charge: Charge;
   /** The requesting client. If it disconnects, a large value that is queued for conversion is dropped. */
-  readonly asker: Asker;
+  readonly caller: Asker;
 }
 
 export interface JsonInputOptions {
@@ -70,7 +70,7 @@ export class JsonInput {
   readonly #clock: Clock;
   readonly #jobs: LongJobs;
   readonly #conversions: Semaphore;
-  readonly #asker: Asker;
+  readonly #caller: Asker;
   readonly #announcedBytes: number;
   readonly #charge: Charge;
   readonly #scanner: JsonScanner;
@@ -89,7 +89,7 @@ export class JsonInput {
     this.#clock = options.clock;
     this.#jobs = options.jobs;
     this.#conversions = options.conversions;
-    this.#asker = source.asker;
+    this.#caller = source.caller;
     this.#charge = source.charge;
     this.#scanner = new JsonScanner();
     this.#buffer = new GrowingBytes();
@@ -121,10 +121,10 @@ export class JsonInput {
       }
       if (!isAll) continue;
       if (this.#final) return { kind: "end" };
-      const piece = await this.#source.next();
-      if (piece.done === true) this.#final = true;
-      else if (this.#buffer.bytes.length + piece.value.length > this.#bytesMax) return { kind: "oversized" };
-      else this.#append(piece.value);
+      const chunk = await this.#source.next();
+      if (chunk.done === true) this.#final = true;
+      else if (this.#buffer.bytes.length + chunk.value.length > this.#bytesMax) return { kind: "oversized" };
+      else this.#append(chunk.value);
     }
   }
 
@@ -138,8 +138,8 @@ export class JsonInput {
     }
   }
 
-  #append(piece: Uint8Array): void {
-    this.#buffer.append(piece, this.#announcedBytes);
+  #append(chunk: Uint8Array): void {
+    this.#buffer.append(chunk, this.#announcedBytes);
     this.#count();
   }
 
@@ -167,7 +167,7 @@ export class JsonInput {
       }
     };
     try {
-      return await (isLong ? this.#conversions.run(convert, this.#asker) : convert());
+      return await (isLong ? this.#conversions.run(convert, this.#caller) : convert());
     } catch (error) {
       if (error instanceof ProtoError) return { kind: "error", reason: error.message };
       // The only EtcdError possible here is Canceled, from the semaphore's queue.

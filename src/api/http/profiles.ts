@@ -14,7 +14,7 @@ export type ProfileFormat = "pprof" | "node";
 /** A profiling request. Sampling runs for `ms`, or until the client disconnects. */
 export interface Sampling {
   readonly ms: number;
-  readonly asker: Cancellable;
+  readonly caller: Cancellable;
   readonly format: ProfileFormat;
 }
 
@@ -93,7 +93,7 @@ export function installProfiles(router: HttpRouter, profiler: Profiler, clock: C
     sample: (sampling: Sampling) => Promise<Uint8Array>,
   ): HttpHandler => {
     const run = async (exchange: HttpExchange): Promise<void> => {
-      const profile = await sample({ ms: secondsOf(exchange, defaultSeconds) * 1000, asker: exchange, format });
+      const profile = await sample({ ms: secondsOf(exchange, defaultSeconds) * 1000, caller: exchange, format });
       const name = format === "pprof" ? path : `${Math.floor(clock.wallNow() / 1000)}.${path}`;
       const type = format === "pprof" ? "application/octet-stream" : "application/json";
       exchange.respond(200, attachment(name, type), profile);
@@ -125,7 +125,7 @@ export function installProfiles(router: HttpRouter, profiler: Profiler, clock: C
     "/debug/pprof/snapshot",
     exclusive(async (exchange) => {
       exchange.start(200, attachment("etcd.heapsnapshot", "application/json"));
-      for await (const piece of profiler.heapSnapshot()) await exchange.write(piece);
+      for await (const chunk of profiler.heapSnapshot()) await exchange.write(chunk);
       exchange.end();
     }),
   );

@@ -50,9 +50,9 @@ export class FrameReader {
     return this.#buffer.heldBytes + this.#fragments.heldBytes;
   }
 
-  push(piece: Uint8Array): void {
+  push(chunk: Uint8Array): void {
     if (this.#done) return;
-    this.#buffer.append(piece);
+    this.#buffer.append(chunk);
     while (!this.#done && this.#frame());
   }
 

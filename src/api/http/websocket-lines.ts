@@ -15,21 +15,21 @@ export class LineFramer {
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   /** True if a fragment of the current line has already been sent. */
-  #isBegun = false;
+  #isFragmented = false;
 
   constructor(send: (frame: Uint8Array) => void) {
     this.#send = send;
   }
 
   /** Appends a chunk of text, which may end in the middle of a line. The caller must not modify it afterwards. */
-  push(piece: Uint8Array): void {
+  push(chunk: Uint8Array): void {
     let start = 0;
-    for (let at = piece.indexOf(LINE_FEED); at >= 0; at = piece.indexOf(LINE_FEED, start)) {
-      this.#add(piece.subarray(start, at));
+    for (let at = chunk.indexOf(LINE_FEED); at >= 0; at = chunk.indexOf(LINE_FEED, start)) {
+      this.#add(chunk.subarray(start, at));
       this.endLine();
       start = at + 1;
     }
-    this.#add(piece.subarray(start));
+    this.#add(chunk.subarray(start));
   }
 
   /** Finishes the current line, as a line feed would. */
@@ -46,8 +46,8 @@ export class LineFramer {
 
   #flush(isFinal: boolean): void {
     const payload = contiguous(this.#waiting.splice(0));
-    this.#send(frame(this.#isBegun ? Opcode.Continuation : Opcode.Text, payload, isFinal));
+    this.#send(frame(this.#isFragmented ? Opcode.Continuation : Opcode.Text, payload, isFinal));
     this.#waitingBytes = 0;
-    this.#isBegun = !isFinal;
+    this.#isFragmented = !isFinal;
   }
 }

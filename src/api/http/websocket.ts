@@ -45,8 +45,8 @@ export interface WebSocketOptions {
 
 /** Returns a handler that accepts WebSocket handshakes under /v3/. Other requests continue as plain HTTP. */
 export function webSocketGateway(options: WebSocketOptions): UpgradeHandler {
-  return (asked) => {
-    const request = { ...asked, path: rewritten(asked.path) };
+  return (upgrade) => {
+    const request = { ...upgrade, path: rewritten(upgrade.path) };
     if (!request.path.startsWith("/v3/") || request.method !== "GET") return false;
     if (!hasToken(request.header("connection"), "upgrade") || !hasToken(request.header("upgrade"), "websocket"))
       return false;
@@ -143,27 +143,27 @@ class WebSocketExchange implements HttpExchange {
       {
         message: (payload) => this.#onMessage(payload),
         ping: (payload) => this.#onPing(payload),
-        closed: () => this.#gone(CloseCode.Normal),
+        closed: () => this.#close(CloseCode.Normal),
         failed: (code) => {
           options.logger.warn("error reading websocket message", {
             "remote-addr": this.connection.remoteAddress,
             code,
           });
-          this.#gone(code);
+          this.#close(code);
         },
       },
       options.messageBytesMax,
     );
-    this.#socket.on("data", (piece: Uint8Array) => {
+    this.#socket.on("data", (chunk: Uint8Array) => {
       // Cork the socket, so that the pongs for all pings in this chunk go out in one write.
       this.#socket.cork();
-      this.#reader.push(piece);
+      this.#reader.push(chunk);
       this.#socket.uncork();
       this.#countFrames();
-      if (piece.length >= FULL_READ_BYTES) this.#pauseForTurn(options.clock);
+      if (chunk.length >= FULL_READ_BYTES) this.#pauseForTurn(options.clock);
     });
-    this.#socket.on("error", () => this.#lost());
-    this.#socket.on("close", () => this.#lost());
+    this.#socket.on("error", () => this.#onDisconnect());
+    this.#socket.on("close", () => this.#onDisconnect());
     this.#socket.on("end", () => this.#socket.end());
     request.whenDraining(() => this.#dismissIfIdle());
   }
@@ -173,7 +173,7 @@ class WebSocketExchange implements HttpExchange {
     this.#state = "dismissed";
     // Do not wait for the client to close: there is no response that a TCP reset could discard.
     this.#socket.once("finish", () => this.#socket.destroy());
-    this.#gone(CloseCode.GoingAway);
+    this.#close(CloseCode.GoingAway);
   }
 
   #countFrames(): void {
@@ -205,12 +205,12 @@ class WebSocketExchange implements HttpExchange {
     const isWaiting = this.#ping !== undefined;
     this.#ping = payload;
     if (isWaiting) return;
-    const answer = (): void => {
+    const sendPong = (): void => {
       if (!this.#ended) this.#socket.write(frame(Opcode.Pong, this.#ping!));
       this.#ping = undefined;
     };
-    if (this.#socket.writableNeedDrain) this.#drained.wait().then(answer, () => this.#lost());
-    else answer();
+    if (this.#socket.writableNeedDrain) this.#drained.wait().then(sendPong, () => this.#onDisconnect());
+    else sendPong();
   }
 
   #wakeUp(): void {
@@ -220,12 +220,12 @@ class WebSocketExchange implements HttpExchange {
   }
 
   /** Sends a close frame and cancels the request, after a client's close, a protocol error or a server shutdown. */
-  #gone(code: CloseCode): void {
+  #close(code: CloseCode): void {
     if (!this.#ended) this.#socket.end(closeFrame(code));
-    this.#lost();
+    this.#onDisconnect();
   }
 
-  #lost(): void {
+  #onDisconnect(): void {
     this.#inputEnded = true;
     const wasEnded = this.#ended;
     this.#ended = true;
@@ -252,12 +252,12 @@ class WebSocketExchange implements HttpExchange {
 
   async *bodyStream(): AsyncGenerator<Uint8Array, void, void> {
     for (;;) {
-      const piece = this.#queue.shift();
-      if (piece !== undefined) {
-        this.#queuedBytes -= piece.length;
+      const chunk = this.#queue.shift();
+      if (chunk !== undefined) {
+        this.#queuedBytes -= chunk.length;
         this.#countFrames();
         if (this.#queue.length === 0) this.#socket.resume();
-        yield piece;
+        yield chunk;
       } else if (this.#state === "dismissed") throw new ClientGoneError("the server stops");
       else if (this.#inputEnded) return;
       else
@@ -268,7 +268,7 @@ class WebSocketExchange implements HttpExchange {
   }
 
   respond(_status: number, _headers: Readonly<Record<string, string>>, body: Uint8Array | string): void {
-    void this.write(typeof body === "string" ? utf8(body) : body).catch(() => this.#lost());
+    void this.write(typeof body === "string" ? utf8(body) : body).catch(() => this.#onDisconnect());
     this.end();
   }
 
@@ -276,9 +276,9 @@ class WebSocketExchange implements HttpExchange {
     // A WebSocket has no status or headers to send.
   }
 
-  write(piece: Uint8Array): Promise<void> {
+  write(chunk: Uint8Array): Promise<void> {
     if (this.#ended) return Promise.reject(new ClientGoneError("the client went away"));
-    this.#lines.push(piece);
+    this.#lines.push(chunk);
     return this.#socket.writableNeedDrain ? this.#drained.wait() : Promise.resolve();
   }
 

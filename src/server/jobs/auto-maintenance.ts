@@ -54,13 +54,13 @@ export function maintenanceJobs(
   };
   // Returns true while compaction must pause for an urgent defragmentation. The pause includes any wait for a leader,
   // and ends when the defragmentation finishes, even if it fails.
-  const holdsCompaction = (): boolean => {
+  const mustPauseCompaction = (): boolean => {
     guard.prepareSpan();
     keepReserve();
-    return defragmentation.isUrgent() && !holdsEvidence(member);
+    return defragmentation.isUrgent() && !mustPreserveFiles(member);
   };
   const startKeepingReserve = (): void => {
-    member.compactions.mustWait = holdsCompaction;
+    member.compactions.mustWait = mustPauseCompaction;
     // Check after every apply: other members admit writes based on their own file sizes, not this member's.
     member.onApplied.add(keepReserve);
   };
@@ -83,10 +83,10 @@ export function maintenanceJobs(
  * Returns true if the files must be preserved for diagnosis: the CORRUPT alarm is raised, the disk is damaged, or the
  * files were moved or deleted.
  */
-function holdsEvidence({ misplacement, state, damage }: EvidenceHost): boolean {
+function mustPreserveFiles({ misplacement, state, damage }: EvidenceHost): boolean {
   return damage.current !== undefined || misplacement !== undefined || state.alarms.isRaised(AlarmType.CORRUPT);
 }
 
 function mayMaintain(member: EvidenceHost & Pick<Member, "isPublished" | "leader">): boolean {
-  return member.isPublished && member.leader !== NONE && !holdsEvidence(member);
+  return member.isPublished && member.leader !== NONE && !mustPreserveFiles(member);
 }

@@ -57,8 +57,8 @@ class Scrubber {
     const { clock, damage, logger, metrics } = this.#member;
     if (damage.wal !== undefined && !this.#isNeeded(damage.wal.path)) damage.wal = undefined;
     const startMs = clock.now();
-    const mayGoOn = this.#failedReads.some((each) => each !== damage.database && each !== damage.wal);
-    if (startMs < this.#dueMs() && !mayGoOn) return;
+    const hasReadErrorCleared = this.#failedReads.some((each) => each !== damage.database && each !== damage.wal);
+    if (startMs < this.#dueMs() && !hasReadErrorCleared) return;
     this.#lastPassMs = startMs;
     const bytesBefore = metrics.disk.scrubbedBytes;
     this.#failedReads = [];

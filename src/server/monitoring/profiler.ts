@@ -64,10 +64,10 @@ export class NodeProfiler implements Profiler {
     return getHeapSnapshot();
   }
 
-  async #sample({ ms, asker }: Sampling): Promise<void> {
-    if (asker.cancelled) return;
+  async #sample({ ms, caller }: Sampling): Promise<void> {
+    if (caller.cancelled) return;
     const pauses = new Pauses(this.#clock);
-    whenCancelled(asker, () => pauses.end());
+    whenCancelled(caller, () => pauses.end());
     await pauses.wait(ms);
   }
 

@@ -51,7 +51,7 @@ export class MemberAuthServer implements AuthServer {
 /** Adapts a member to the `LoginServer` interface that `Authenticator` needs. */
 export function loginServer(member: Pick<Member, "linearizableRead" | "proposer">): LoginServer {
   return {
-    linearizableRead: (asker) => member.linearizableRead(asker),
+    linearizableRead: (caller) => member.linearizableRead(caller),
     async propose(field, body, span): Promise<AuthOutcome> {
       try {
         const { response } = await member.proposer.request(field, body, { span });

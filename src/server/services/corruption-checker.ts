@@ -30,7 +30,7 @@ import { BootstrapError } from "../../storage/bootstrap-error.ts";
 import { requestTimeoutMs } from "../config/member-config.ts";
 import type { Member } from "../member/member.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
-import { type AskedPeer, findingLine, initialComplaint, initialFields } from "./corruption-log.ts";
+import { findingLogEntry, initialCheckWarning, initialFields, type QueriedPeer } from "./corruption-log.ts";
 
 /**
  * The number of retries, and the delay between them, if hashes differ and a missing response could show which member is
@@ -111,8 +111,8 @@ export class CorruptionChecker {
     for (const peer of await this.#peerHashes(local.revision)) {
       const verdict = judgeInitially(local, peer);
       if (verdict === "different hash") mismatches++;
-      const complaint = initialComplaint(verdict);
-      if (complaint !== undefined) logger.warn(complaint, initialFields(localId, local, peer));
+      const warning = initialCheckWarning(verdict);
+      if (warning !== undefined) logger.warn(warning, initialFields(localId, local, peer));
     }
     if (mismatches > 0) {
       const reason = `${localId} found data inconsistency with peers`;
@@ -156,7 +156,7 @@ export class CorruptionChecker {
       compare,
       (verdict) => verdict.corrupt !== WHOLE_CLUSTER,
     );
-    for (const finding of findings) logger.warn(...findingLine(finding, leader));
+    for (const finding of findings) logger.warn(...findingLogEntry(finding, leader));
     if (corrupt !== undefined) this.#raiseAlarm(corrupt);
     logger.info("finished peer corruption check", { "number-of-peers-checked": checkedCount });
   }
@@ -265,13 +265,13 @@ export class CorruptionChecker {
   }
 
   /** Fetches all peers' hashes at a revision, in order of member ID. */
-  #peerHashes(revision: number): Promise<AskedPeer[]> {
+  #peerHashes(revision: number): Promise<QueriedPeer[]> {
     const { memberId, state } = this.#member;
     const others = state.cluster.members().filter(({ id, peerURLs }) => id !== memberId && peerURLs.length > 0);
-    return Promise.all(others.map(({ id, peerURLs }) => this.#askPeer(id, peerURLs, revision)));
+    return Promise.all(others.map(({ id, peerURLs }) => this.#queryPeer(id, peerURLs, revision)));
   }
 
-  async #askPeer(memberId: bigint, endpoints: readonly string[], revision: number): Promise<AskedPeer> {
+  async #queryPeer(memberId: bigint, endpoints: readonly string[], revision: number): Promise<QueriedPeer> {
     const { clusterId, logger, memberId: localId } = this.#member;
     try {
       const found = await this.#requests.hashKv(endpoints, clusterId, revision);
@@ -290,7 +290,7 @@ export class CorruptionChecker {
   }
 
   /** Runs `check` periodically while this member is the leader. Runs never overlap. */
-  #repeat(periodMs: number, complaint: string, check: () => Promise<void>): void {
+  #repeat(periodMs: number, warning: string, check: () => Promise<void>): void {
     const { clock, logger } = this.#member;
     let isRunning = false;
     const timer = clock.setRepeating(periodMs, () => {
@@ -298,7 +298,7 @@ export class CorruptionChecker {
       isRunning = true;
       check()
         .catch((error: unknown) => {
-          if (!this.#isStopped) logger.warn(complaint, { error: reasonOf(error) });
+          if (!this.#isStopped) logger.warn(warning, { error: reasonOf(error) });
         })
         .finally(() => {
           isRunning = false;

@@ -8,13 +8,13 @@ import type { LeaderHashes, PeriodicFinding } from "../../core/corruption/period
 import type { KeyValueHash } from "../../core/mvcc/hash.ts";
 import type { LogFields } from "../../io/logger.ts";
 
-export interface AskedPeer extends PeerHash {
+export interface QueriedPeer extends PeerHash {
   readonly endpoints: readonly string[];
   readonly error: string | undefined;
 }
 
 /** Returns the warning for one peer's result in the initial corruption check, or undefined if there is none. */
-export function initialComplaint(verdict: InitialVerdict): string | undefined {
+export function initialCheckWarning(verdict: InitialVerdict): string | undefined {
   switch (verdict) {
     case "different hash":
       return "found different hash values from remote peer";
@@ -33,7 +33,7 @@ export function initialComplaint(verdict: InitialVerdict): string | undefined {
   }
 }
 
-export function initialFields(localId: string, local: KeyValueHash, peer: AskedPeer): LogFields {
+export function initialFields(localId: string, local: KeyValueHash, peer: QueriedPeer): LogFields {
   const { answer } = peer;
   return {
     "local-member-id": localId,
@@ -53,7 +53,7 @@ export function initialFields(localId: string, local: KeyValueHash, peer: AskedP
 }
 
 /** Returns the log message and fields for a finding of the periodic check. */
-export function findingLine(finding: PeriodicFinding, leader: LeaderHashes): [string, LogFields] {
+export function findingLogEntry(finding: PeriodicFinding, leader: LeaderHashes): [string, LogFields] {
   const { first, second } = leader;
   const peerId = idHex(finding.memberId);
   switch (finding.kind) {

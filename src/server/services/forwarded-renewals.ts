@@ -7,16 +7,16 @@
 import { BATCH_LEASES_MAX, NOT_RENEWED } from "../../codec/lease-batch.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
-import { type Pace, type Question, RequestQueue } from "./request-queue.ts";
+import { type Query, type QueueLimits, RequestQueue } from "./request-queue.ts";
 
-const BATCHES: Pace = { questionsMax: BATCH_LEASES_MAX, requestsAtOnce: 4, growthMs: 250 };
-const SINGLES: Pace = { questionsMax: 1, requestsAtOnce: 16, growthMs: 50 };
+const BATCHES: QueueLimits = { queriesMax: BATCH_LEASES_MAX, requestsAtOnce: 4, growthMs: 250 };
+const SINGLES: QueueLimits = { queriesMax: 1, requestsAtOnce: 16, growthMs: 50 };
 /** How long batching stays off for a leader that does not support it. The leader may be upgraded meanwhile. */
 const WITHOUT_BATCHES_MS = 60_000;
 
 type LeaseRequests = Pick<PeerRequests, "renewLease" | "renewLeases">;
 
-interface Renewal extends Question<number> {
+interface Renewal extends Query<number> {
   readonly id: bigint;
 }
 

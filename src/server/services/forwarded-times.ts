@@ -6,19 +6,19 @@ import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Clock } from "../../io/clock.ts";
 import type { LeaseTimeToLiveRequest } from "../../proto/generated/rpc.ts";
 import type { PeerRequests } from "../member/peer-transport.ts";
-import { type Pace, type Question, RequestQueue } from "./request-queue.ts";
+import { type Query, type QueueLimits, RequestQueue } from "./request-queue.ts";
 
 /**
  * Concurrency grows quickly: with 100 ms to the leader, 1,000 requests per second need 100 in flight, and must reach
  * that before their deadlines.
  */
-const PACE: Pace = { questionsMax: 1, requestsAtOnce: 16, growthMs: 5 };
+const LIMITS: QueueLimits = { queriesMax: 1, requestsAtOnce: 16, growthMs: 5 };
 
 export class ForwardedTimes {
-  readonly #queue: RequestQueue<Question<LeaseTime> & LeaseTimeToLiveRequest>;
+  readonly #queue: RequestQueue<Query<LeaseTime> & LeaseTimeToLiveRequest>;
 
   constructor(peerUrls: readonly string[], requests: Pick<PeerRequests, "leaseTimeToLive">, clock: Clock) {
-    this.#queue = new RequestQueue(clock, PACE, async ([only]) =>
+    this.#queue = new RequestQueue(clock, LIMITS, async ([only]) =>
       only!.settle(await requests.leaseTimeToLive(peerUrls, only!.id, only!.keys)),
     );
   }
@@ -27,7 +27,7 @@ export class ForwardedTimes {
    * Like `PeerRequests.leaseTimeToLive`. Resolves to undefined, without sending, if `isWanted` returns false when the
    * request is dequeued.
    */
-  ask({ id, keys }: LeaseTimeToLiveRequest, isWanted: () => boolean): Promise<LeaseTime | undefined> {
+  forward({ id, keys }: LeaseTimeToLiveRequest, isWanted: () => boolean): Promise<LeaseTime | undefined> {
     return new Promise((settle, reject) => this.#queue.add({ id, keys, isWanted, settle, reject }));
   }
 }

@@ -59,7 +59,7 @@ const READS_MS_MIN = 1;
  * The target time for encoding one chunk of a large response. It is half a time slice, so that the last chunk of a
  * slice does not double the slice.
  */
-const PIECE_MS = 0.5;
+const CHUNK_MS = 0.5;
 /**
  * How long a slow client may pin an old read transaction. Pinned pages cannot be reused, so the database file grows by
  * every page that is replaced meanwhile.
@@ -159,20 +159,25 @@ export class MemberKvServer implements KvServer {
   }
 
   #inTurn<E>(waiter: (error: E) => void, error: E, call: ServerCall, request: RangeRequest | TxnRequest): void {
-    if (!this.#reads.isSpent || call.cancelled) this.#withRoom(waiter, error, call, request);
+    if (!this.#reads.isSpent || call.cancelled) this.#afterCongestion(waiter, error, call, request);
     else if (readsFewKeys(this.store, request)) this.#overtaking.run(this.#queued(waiter, error, call, request));
     else this.#reads.wait(this.#queued(waiter, error, call, request));
   }
 
   #queued<E>(waiter: (error: E) => void, error: E, call: ServerCall, request: RangeRequest | TxnRequest): () => void {
-    return earlyIfCancelled(call, () => this.#withRoom(waiter, error, call, request));
+    return earlyIfCancelled(call, () => this.#afterCongestion(waiter, error, call, request));
   }
 
   /**
    * The last wait of a read: a large read waits while its connection is congested. This check comes last, because only
    * then is it known how much unsent data the earlier reads have left.
    */
-  #withRoom<E>(waiter: (error: E) => void, error: E, call: ServerCall, request: RangeRequest | TxnRequest): void {
+  #afterCongestion<E>(
+    waiter: (error: E) => void,
+    error: E,
+    call: ServerCall,
+    request: RangeRequest | TxnRequest,
+  ): void {
     if (!call.isCongested || call.finished || error !== undefined || hasShortAnswer(this.store, request)) {
       waiter(error);
       return;
@@ -283,27 +288,27 @@ export class MemberKvServer implements KvServer {
         reader?.release();
         reader = undefined;
       });
-      let isBegun = false;
-      const pace = new PiecePace(PIECE_BYTES, PIECE_MS);
-      const sendPiece = (): boolean => {
+      let isStarted = false;
+      const pace = new PiecePace(PIECE_BYTES, CHUNK_MS);
+      const sendChunk = (): boolean => {
         if (call.cancelled) return true;
         // Declare the message length in the same event-loop iteration as the first chunk. Later, a new term could have
         // made the response header longer.
-        if (!isBegun) call.beginMessage(large.messageBytes(header));
-        isBegun = true;
+        if (!isStarted) call.beginMessage(large.messageBytes(header));
+        isStarted = true;
         const startMs = clock.now();
-        const piece = large.nextPiece(reader ?? this.#unpinned(large), header, pace.bytes, (bytes) =>
+        const chunk = large.nextPiece(reader ?? this.#unpinned(large), header, pace.bytes, (bytes) =>
           call.lend(bytes),
         )!;
-        pace.took(piece.length, clock.now() - startMs);
-        const takesMore = call.continueMessage(piece);
-        drain.sent(takesMore);
-        return !takesMore || large.isWritten;
+        pace.took(chunk.length, clock.now() - startMs);
+        const canSendMore = call.continueMessage(chunk);
+        drain.sent(canSendMore);
+        return !canSendMore || large.isWritten;
       };
       while (!large.isWritten) {
         await drain.wait();
         if (call.cancelled) return;
-        await this.#longReads.repeat(sendPiece);
+        await this.#longReads.repeat(sendChunk);
       }
       call.end();
     } finally {

@@ -15,8 +15,8 @@ import { LeaseLeasesResponse, type LeaseTimeToLiveRequest } from "../../proto/ge
 import { committedApplied } from "../member/apply/when-applied.ts";
 import type { Member } from "../member/member.ts";
 import type { ForwardedTimes } from "./forwarded-times.ts";
-import type { LeaderRequestHost } from "./leader-answer.ts";
-import { answerOfLeader } from "./leader-answer.ts";
+import type { LeaderRequestHost } from "./leader-request.ts";
+import { requestFromLeader } from "./leader-request.ts";
 
 /** The number of leases that are listed per time slice, which takes a few milliseconds. */
 const LEASES_PER_SLICE = 5000;
@@ -62,7 +62,7 @@ export class LeaseReads {
     const { auth } = this.#member.state;
     const { revision } = auth;
     const check = (attached?: () => Iterable<string>): Promise<void> =>
-      this.#inLine(this.#listedKeys(request), call, () => this.#checkRead([request.id], identity, attached));
+      this.#limitConcurrency(this.#listedKeys(request), call, () => this.#checkRead([request.id], identity, attached));
     if (request.keys && auth.enabled) await check();
     const response = await this.timeToLive(request, call);
     if (request.keys && auth.enabled) {
@@ -80,18 +80,18 @@ export class LeaseReads {
    * memory.
    */
   timeToLive(request: LeaseTimeToLiveRequest, call?: ServerCall): Promise<LeaseTime> {
-    return answerOfLeader(this.#member, {
-      here: async () => {
+    return requestFromLeader(this.#member, {
+      local: async () => {
         await committedApplied(this.#member);
         // DIVERGES: confirm that the lease is missing with a linearizable read. A newer leader may have granted it.
         if (!this.#member.state.lessor.has(request.id)) await this.#member.linearizableRead(call);
-        return this.#inLine(this.#listedKeys(request), call, () => this.#timeToLiveHere(request));
+        return this.#limitConcurrency(this.#listedKeys(request), call, () => this.#timeToLiveHere(request));
       },
       check: () => undefined,
       call,
-      ask: async (peerUrls, isWanted) => {
+      forward: async (peerUrls, isWanted) => {
         if (request.keys) await this.#checkOwnMemory(request, call);
-        return this.#timesOf(peerUrls).ask(request, isWanted);
+        return this.#timesOf(peerUrls).forward(request, isWanted);
       },
     });
   }
@@ -106,9 +106,9 @@ export class LeaseReads {
       const lease = lessor.lookup(request.id);
       return lease && (await this.#measure(lessor.visibleKeys(lease))).refusal;
     };
-    if ((await this.#inLine(this.#listedKeys(request), call, measure)) === undefined) return;
+    if ((await this.#limitConcurrency(this.#listedKeys(request), call, measure)) === undefined) return;
     await this.#member.linearizableRead(call);
-    const refusal = await this.#inLine(this.#listedKeys(request), call, measure);
+    const refusal = await this.#limitConcurrency(this.#listedKeys(request), call, measure);
     if (refusal !== undefined) throw refusal;
   }
 
@@ -156,7 +156,7 @@ export class LeaseReads {
    * Builds a response with `entries` items. A long list takes a time slice of every event-loop iteration, so only a few
    * are built concurrently, and each starts in a new iteration.
    */
-  #inLine<T>(entries: number, call: ServerCall | undefined, make: () => Promise<T>): Promise<T> {
+  #limitConcurrency<T>(entries: number, call: ServerCall | undefined, make: () => Promise<T>): Promise<T> {
     if (entries <= SHORT_LIST_MAX) return make();
     return this.#lists.run(() => yieldTurn(this.#member.clock).then(make), call);
   }
@@ -165,7 +165,9 @@ export class LeaseReads {
   list(identity: AuthInfo | undefined, call?: ServerCall): Promise<Uint8Array> {
     const { lessor, auth } = this.#member.state;
     // With authentication on, the keys of every lease are checked, so the list always counts as long.
-    return this.#inLine(auth.enabled ? Number.POSITIVE_INFINITY : lessor.size, call, () => this.#listLeases(identity));
+    return this.#limitConcurrency(auth.enabled ? Number.POSITIVE_INFINITY : lessor.size, call, () =>
+      this.#listLeases(identity),
+    );
   }
 
   async #listLeases(identity: AuthInfo | undefined): Promise<Uint8Array> {

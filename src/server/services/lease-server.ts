@@ -33,7 +33,7 @@ import type { PeerRequests } from "../member/peer-transport.ts";
 import type { AskingCall } from "../member/raft/pending-requests.ts";
 import { ForwardedRenewals } from "./forwarded-renewals.ts";
 import { ForwardedTimes } from "./forwarded-times.ts";
-import { answerOfLeader } from "./leader-answer.ts";
+import { requestFromLeader } from "./leader-request.ts";
 import type { LeaseReadHost } from "./lease-reads.ts";
 import { LeaseReads } from "./lease-reads.ts";
 
@@ -187,7 +187,8 @@ export class MemberLeaseServer implements LeaseServer {
 
   /** Renews several leases for a peer, without permission checks. Implements `PeerServer.renewLeases`. */
   async renewBatch(ids: readonly bigint[]): Promise<number[]> {
-    // Even a follower responds to an empty batch. Peers use that to tell etcd-ts from Go etcd (`member-kinds.ts`).
+    // Even a follower responds to an empty batch. Peers use that to tell etcd-ts from Go etcd
+    // (`implementation-probe.ts`).
     if (ids.length === 0) return [];
     const member = this.#member;
     if (!member.config.features.FastLeaseKeepAlive) await committedApplied(member);
@@ -202,11 +203,11 @@ export class MemberLeaseServer implements LeaseServer {
   }
 
   #renew(id: bigint, check: () => void, call?: ServerCall): Promise<number> {
-    return answerOfLeader(this.#member, {
-      here: async () =>
+    return requestFromLeader(this.#member, {
+      local: async () =>
         (await this.#member.leadership.confirm()) ? await this.#renewHere(id, check, call) : undefined,
       check,
-      ask: (peerUrls, isWanted) => this.#forwardedTo(peerUrls).renewals.renew(id, isWanted),
+      forward: (peerUrls, isWanted) => this.#forwardedTo(peerUrls).renewals.renew(id, isWanted),
     });
   }
 

@@ -46,7 +46,7 @@ const HASH_KEYS_PER_STEP = 1000;
  * The size of the snapshot chunk that is hashed and sent in one event-loop iteration. Without SHA instructions, the
  * p99.9 iteration takes 3 ms with this size and 7 ms with 512 KiB (bench/stalls.ts).
  */
-const BACKUP_PIECE_BYTES = 128 * 1024;
+const BACKUP_CHUNK_BYTES = 128 * 1024;
 /** The keys of the meta bucket that Hash skips, because they can differ between members with the same data. */
 const UNHASHED_META: ReadonlySet<string> = new Set(["consistent_index", "term", "storageVersion"]);
 
@@ -127,8 +127,8 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     return AlarmResponse.create({ alarms: [...toldAlarms(member, request.alarm)] });
   }
 
-  defragment(asker?: Asker): Promise<void> {
-    return this.#member.defragmentation.run({ caller: asker, around: (work) => this.#defragment(work) });
+  defragment(caller?: Asker): Promise<void> {
+    return this.#member.defragmentation.run({ caller: caller, around: (work) => this.#defragment(work) });
   }
 
   async #defragment(work: () => Promise<void>): Promise<void> {
@@ -179,7 +179,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const storageVersion = version === undefined ? "" : versionText(version);
     const snapshot = await state.backend.snapshot();
     if (allocate !== undefined) snapshot.allocate = allocate;
-    snapshot.pieceBytes = BACKUP_PIECE_BYTES;
+    snapshot.pieceBytes = BACKUP_CHUNK_BYTES;
     logger.info("sending database snapshot to client", {
       "total-bytes": snapshot.sizeBytes,
       "storage-version": storageVersion,
@@ -188,7 +188,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     return {
       totalBytes: snapshot.sizeBytes,
       storageVersion,
-      pieces: this.#checkedPieces(snapshot, digest),
+      pieces: this.#checkedChunks(snapshot, digest),
       digest: () => {
         logger.info("successfully sent database snapshot to client", {
           "total-bytes": snapshot.sizeBytes,
@@ -205,12 +205,12 @@ export class MemberMaintenanceServer implements MaintenanceServer {
    * DIVERGES: etcd checksums whatever the disk returns, so a damaged backup is only discovered on restore
    * (docs/reference/compat/failures.md).
    */
-  async *#checkedPieces(snapshot: BoltSnapshot, digest: Hash): AsyncGenerator<Uint8Array, void, void> {
+  async *#checkedChunks(snapshot: BoltSnapshot, digest: Hash): AsyncGenerator<Uint8Array, void, void> {
     const { logger, state } = this.#member;
     try {
-      for await (const piece of snapshot.pieces(entryCheck(state.backend.path))) {
-        digest.update(piece);
-        yield piece;
+      for await (const chunk of snapshot.pieces(entryCheck(state.backend.path))) {
+        digest.update(chunk);
+        yield chunk;
       }
     } catch (error) {
       if (error instanceof BoltDamagedError)

@@ -9,9 +9,9 @@ import type { Clock, Timer } from "../../io/clock.ts";
  * The limits on batching and concurrency. Each request in flight needs a connection, and hundreds of simultaneous TLS
  * handshakes would take longer than a lease's TTL.
  */
-export interface Pace {
+export interface QueueLimits {
   /** The maximum number of queries in one request. */
-  readonly questionsMax: number;
+  readonly queriesMax: number;
   readonly requestsAtOnce: number;
   /**
    * While queries are queued, one more concurrent request starts at this interval. The leader may be far away, or a
@@ -23,34 +23,34 @@ export interface Pace {
 /** The hard limit on concurrent requests per queue. */
 const REQUESTS_MAX = 256;
 
-export interface Question<Answer> {
+export interface Query<Result> {
   readonly isWanted: () => boolean;
   /** Receives the response, or undefined if `isWanted` returned false when the query was dequeued. */
-  readonly settle: (answer: Answer | undefined) => void;
+  readonly settle: (result: Result | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
 
-export class RequestQueue<Q extends Question<never>> {
+export class RequestQueue<Q extends Query<never>> {
   readonly #clock: Clock;
-  readonly #pace: Pace;
-  readonly #send: (questions: readonly Q[]) => Promise<void>;
+  readonly #limits: QueueLimits;
+  readonly #send: (queries: readonly Q[]) => Promise<void>;
   readonly #waiting: Fifo<Q>;
   #requests: number;
   #growth: Timer | undefined;
 
-  constructor(clock: Clock, pace: Pace, send: (questions: readonly Q[]) => Promise<void>) {
+  constructor(clock: Clock, limits: QueueLimits, send: (queries: readonly Q[]) => Promise<void>) {
     this.#clock = clock;
-    this.#pace = pace;
+    this.#limits = limits;
     this.#send = send;
     this.#waiting = new Fifo();
     this.#requests = 0;
     this.#growth = undefined;
   }
 
-  add(question: Q): void {
-    this.#waiting.push(question);
-    if (this.#requests < this.#pace.requestsAtOnce) void this.#sendAll();
-    else this.#growth ??= this.#clock.setRepeating(this.#pace.growthMs, () => void this.#sendAll());
+  add(query: Q): void {
+    this.#waiting.push(query);
+    if (this.#requests < this.#limits.requestsAtOnce) void this.#sendAll();
+    else this.#growth ??= this.#clock.setRepeating(this.#limits.growthMs, () => void this.#sendAll());
   }
 
   /** Sends requests one after another until the queue is empty. */
@@ -71,10 +71,10 @@ export class RequestQueue<Q extends Question<never>> {
 
   #take(): Q[] {
     const taken: Q[] = [];
-    while (taken.length < this.#pace.questionsMax && this.#waiting.length > 0) {
-      const question = this.#waiting.shift()!;
-      if (question.isWanted()) taken.push(question);
-      else question.settle(undefined);
+    while (taken.length < this.#limits.queriesMax && this.#waiting.length > 0) {
+      const query = this.#waiting.shift()!;
+      if (query.isWanted()) taken.push(query);
+      else query.settle(undefined);
     }
     if (this.#waiting.length === 0) {
       this.#growth?.cancel();

@@ -261,7 +261,7 @@ export class ContinuousBackup implements Job {
     if (comparison === "different") return this.#tracker.abandon();
     if (tip === undefined || comparison !== "same" || !(await this.#hasEntryAfter(tip))) {
       if ((tip !== undefined || hasUndecided) && !mayLeaveGap) return;
-      await this.#segments.startAnew();
+      await this.#segments.startFromCurrentState();
     }
     await this.#lineage.confirm(this.#tracker.knownTip.history);
     await this.#bases.refresh(this.#tracker.knownTip, true);

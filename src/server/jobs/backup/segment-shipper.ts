@@ -18,7 +18,7 @@ import type { RunningTime } from "./running-time.ts";
 /** A standby's outage shorter than this is not announced in the archive. A restore to a time within it still warns. */
 const OUTAGE_MS_MIN = 5000;
 
-interface Neighbours {
+interface Dependencies {
   readonly tracker: HistoryTracker;
   readonly bases: BaseKeeper;
   readonly lineage: LineageKeeper;
@@ -34,7 +34,7 @@ export class SegmentShipper {
   /** The revision of the last compaction whose hash was uploaded. */
   #hashedRevision = 0;
 
-  constructor(parts: BackupParts, { tracker, bases, lineage, runningTime }: Neighbours) {
+  constructor(parts: BackupParts, { tracker, bases, lineage, runningTime }: Dependencies) {
     this.#parts = parts;
     this.#tracker = tracker;
     this.#bases = bases;
@@ -102,7 +102,7 @@ export class SegmentShipper {
    * Starts uploading from the member's current state, either after a gap in the current backup history or in a new one.
    * A base (database snapshot) must be uploaded afterwards.
    */
-  async startAnew(): Promise<void> {
+  async startFromCurrentState(): Promise<void> {
     const { member, log, writerId } = this.#parts;
     await member.linearizableRead();
     const before = this.#tracker.tip;

@@ -11,7 +11,7 @@ import { SEGMENT_BYTES } from "../../../storage/wal/wal-options.ts";
 import type { Member } from "../../member/member.ts";
 import type { PeerRequests } from "../../member/peer-transport.ts";
 import type { BlameFile } from "./blame-file.ts";
-import { MemberKinds } from "./member-kinds.ts";
+import { ImplementationProbe } from "./implementation-probe.ts";
 
 /** The guard's reserve above the quota must leave enough disk space for this many more WAL segments. */
 const SPARE_WAL_SEGMENTS = 2;
@@ -20,7 +20,7 @@ type GuardHost = Pick<Member, "clock" | "logger" | "config" | "memberId" | "stat
 
 export class GuardKeeper {
   readonly #member: GuardHost;
-  readonly #kinds: MemberKinds;
+  readonly #probe: ImplementationProbe;
   readonly #freeDiskBytes: () => Promise<number>;
   #conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
   readonly #blameFile: BlameFile;
@@ -33,7 +33,7 @@ export class GuardKeeper {
   constructor(member: GuardHost, requests: PeerRequests, freeDiskBytes: () => Promise<number>, blameFile: BlameFile) {
     this.#blameFile = blameFile;
     this.#member = member;
-    this.#kinds = new MemberKinds(member, requests);
+    this.#probe = new ImplementationProbe(member, requests);
     this.#freeDiskBytes = freeDiskBytes;
   }
 
@@ -99,7 +99,7 @@ export class GuardKeeper {
 
   #probeMembers(): void {
     this.#hasProbed = true;
-    this.#kinds.probe(() => this.#judgeMembers());
+    this.#probe.probe(() => this.#judgeMembers());
     this.#judgeMembers();
   }
 
@@ -107,7 +107,7 @@ export class GuardKeeper {
     const guard = this.#member.state.admission!.guard!;
     // While the guard is rejecting writes, only a member known to be Go etcd turns it off, not a silent one. The file
     // is already above the quota.
-    const members = this.#kinds.foreignNames(!guard.isRestricting);
+    const members = this.#probe.goEtcdMemberNames(!guard.isRestricting);
     const hasForeignMember = members.length > 0;
     if (hasForeignMember === this.#conditions.hasForeignMember) return;
     this.#conditions = { ...this.#conditions, hasForeignMember };

@@ -29,7 +29,7 @@ import { VerifiedCredentials } from "./verified-credentials.ts";
 /** The server operations that a login needs. */
 export interface LoginServer {
   /** Resolves once this member has applied everything that was committed before the call. Rejects with an EtcdError. */
-  linearizableRead(asker: Cancellable | undefined): Promise<void>;
+  linearizableRead(caller: Cancellable | undefined): Promise<void>;
   /** Proposes a request without credentials. Resolves once this member has applied it. Rejects with an EtcdError. */
   propose(field: RequestField, body: Uint8Array, span: Span | undefined): Promise<AuthOutcome>;
 }
@@ -55,7 +55,7 @@ export class Authenticator {
   readonly #logger: Logger;
   readonly #server: LoginServer;
   readonly #clientCertAuth: boolean;
-  readonly #catchUp: (asker: Cancellable | undefined) => Promise<void>;
+  readonly #catchUp: (caller: Cancellable | undefined) => Promise<void>;
 
   constructor(options: AuthenticatorOptions) {
     this.#store = options.store;
@@ -66,7 +66,7 @@ export class Authenticator {
     this.#logger = options.logger;
     this.#server = options.server;
     this.#clientCertAuth = options.clientCertAuth;
-    this.#catchUp = (asker) => options.server.linearizableRead(asker);
+    this.#catchUp = (caller) => options.server.linearizableRead(caller);
   }
 
   /** Logs the user in and returns a token. Rejects with an EtcdError. */
@@ -89,7 +89,7 @@ export class Authenticator {
    * Verifies the password, and returns the auth revision at which it was checked. Rejects with an EtcdError if it is
    * wrong.
    */
-  async checkPassword(username: string, password: string, asker?: Asker): Promise<number> {
+  async checkPassword(username: string, password: string, caller?: Asker): Promise<number> {
     const found = this.#store.credential(username);
     if (!found.ok) {
       const error = etcdError(found.refusal);
@@ -99,22 +99,22 @@ export class Authenticator {
     const { hash, revision } = found.value;
     const digest = this.#verified.digest(username, hash, password);
     if (this.#verified.has(revision, username, digest)) return revision;
-    const check = async (askers: Asker): Promise<boolean> => {
-      const isRight = await this.#passwords.compare(password, hash, askers);
+    const check = async (callers: Asker): Promise<boolean> => {
+      const isRight = await this.#passwords.compare(password, hash, callers);
       // Cache the result even if all callers have left, so that a client whose deadline is shorter than a bcrypt check
       // succeeds on its next attempt.
       if (isRight) this.#verified.remember(revision, username, digest);
       return isRight;
     };
-    if (await this.#checks.run(latin1(digest), check, asker)) return revision;
+    if (await this.#checks.run(latin1(digest), check, caller)) return revision;
     const error = etcdError("AuthFailed");
     this.#warnOfLogin(username, error);
     throw error;
   }
 
   /** Returns the bcrypt hash of a new password in base64, the form that auth requests use. */
-  async hashPassword(password: string, asker?: Asker): Promise<string> {
-    return base64(await this.#passwords.hash(password, asker));
+  async hashPassword(password: string, caller?: Asker): Promise<string> {
+    return base64(await this.#passwords.hash(password, caller));
   }
 
   /**

@@ -135,7 +135,7 @@ export class JwtTokens implements TokenProvider {
     return () => undefined;
   }
 
-  identify(token: string, _revision: number, settle: (info: AuthInfo | undefined) => void, asker?: Asker): void {
+  identify(token: string, _revision: number, settle: (info: AuthInfo | undefined) => void, caller?: Asker): void {
     const known = this.#known(token);
     if (known !== undefined) {
       settle(known);
@@ -151,7 +151,7 @@ export class JwtTokens implements TokenProvider {
       // back: thousands from one socket read, at almost a millisecond each.
       await yieldTurn(this.#clock);
     };
-    this.#verifications.run(verify, asker).then(settle, () => settle(undefined));
+    this.#verifications.run(verify, caller).then(settle, () => settle(undefined));
   }
 
   #known(token: string): AuthInfo | undefined {

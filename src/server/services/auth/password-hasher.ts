@@ -120,12 +120,12 @@ export class PasswordHasher {
   }
 
   /** Hashes a password with a new salt. Rejects a password over 72 bytes with the error text of Go's bcrypt. */
-  async hash(password: string, asker?: Asker): Promise<Uint8Array> {
+  async hash(password: string, caller?: Asker): Promise<Uint8Array> {
     if (utf8(password).length > PASSWORD_BYTES_MAX) {
       throw textError(GrpcCode.Unknown, "bcrypt: password length exceeds 72 bytes");
     }
     const salt = this.#random.bytes(SALT_BYTES);
-    return utf8(await this.#threads.run(() => this.#bcrypt.hash(password, salt, this.cost), asker));
+    return utf8(await this.#threads.run(() => this.#bcrypt.hash(password, salt, this.cost), caller));
   }
 
   /** A synchronous {@link hash}, which blocks the event loop. Only for Raft entries from etcd before 3.5. */
@@ -137,7 +137,7 @@ export class PasswordHasher {
    * Returns whether the password matches. An invalid hash never matches. As in Go, bytes after the hash (often a
    * newline) are ignored.
    */
-  compare(password: string, hash: Uint8Array, asker?: Asker): Promise<boolean> {
-    return this.#threads.run(() => this.#bcrypt.compare(password, utf8Text(hash.subarray(0, HASH_BYTES))), asker);
+  compare(password: string, hash: Uint8Array, caller?: Asker): Promise<boolean> {
+    return this.#threads.run(() => this.#bcrypt.compare(password, utf8Text(hash.subarray(0, HASH_BYTES))), caller);
   }
 }

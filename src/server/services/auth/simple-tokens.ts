@@ -52,7 +52,7 @@ interface Token {
   expiresMs: number;
   /** The number of streams that keep this token alive through `hold()`. */
   holders: number;
-  isVoid: boolean;
+  isRevoked: boolean;
 }
 
 export class SimpleTokens implements TokenProvider {
@@ -103,7 +103,7 @@ export class SimpleTokens implements TokenProvider {
 
   invalidateUser(username: string): void {
     for (const token of this.#byUser.get(username) ?? []) {
-      token.isVoid = true;
+      token.isRevoked = true;
       this.#tokens.delete(token.text);
     }
     this.#byUser.delete(username);
@@ -119,7 +119,7 @@ export class SimpleTokens implements TokenProvider {
     const text = `${prefix}.${index}`;
     if (this.#sweep === undefined) return text;
     if (this.#tokens.size >= this.#tokensMax) this.#endOldest();
-    const token: Token = { text, username, expiresMs: this.#clock.now() + this.#ttlMs, holders: 0, isVoid: false };
+    const token: Token = { text, username, expiresMs: this.#clock.now() + this.#ttlMs, holders: 0, isRevoked: false };
     this.#tokens.set(text, token);
     let own = this.#byUser.get(username);
     if (own === undefined) {
@@ -139,8 +139,8 @@ export class SimpleTokens implements TokenProvider {
     text: string,
     revision: number,
     settle: (info: AuthInfo | undefined) => void,
-    asker?: Asker,
-    catchUp?: (asker: Asker | undefined) => Promise<void>,
+    caller?: Asker,
+    catchUp?: (caller: Asker | undefined) => Promise<void>,
   ): void {
     const username = this.#use(text);
     if (username !== undefined) {
@@ -149,7 +149,7 @@ export class SimpleTokens implements TokenProvider {
     }
     const index = indexOf(text);
     // The login's entry has the token's index + 1. If that entry is already applied, the unknown token is invalid.
-    if (index === undefined || this.#appliedIndex.applied > index || asker?.cancelled) {
+    if (index === undefined || this.#appliedIndex.applied > index || caller?.cancelled) {
       settle(undefined);
       return;
     }
@@ -159,7 +159,7 @@ export class SimpleTokens implements TokenProvider {
       isFinished = true;
       timer.cancel();
       forget();
-      forgetAsker?.();
+      removeCancelListener?.();
       const late = this.#use(text);
       settle(late === undefined ? undefined : { username: late, revision });
     };
@@ -167,9 +167,9 @@ export class SimpleTokens implements TokenProvider {
     const forget = this.#appliedIndex.whenApplied(index + 1, finish);
     // Stop waiting only if the client cancelled. A stream that is failed because there is no leader must report that
     // error, not an invalid token.
-    const forgetAsker = asker && whenCancelled(asker, () => asker.cancelled && finish());
+    const removeCancelListener = caller && whenCancelled(caller, () => caller.cancelled && finish());
     // Ignore a failed linearizable read. It proves nothing, and the login may still be applied.
-    catchUp?.(asker).then(finish, () => undefined);
+    catchUp?.(caller).then(finish, () => undefined);
   }
 
   hold(text: string): () => void {
@@ -229,7 +229,7 @@ export class SimpleTokens implements TokenProvider {
   #end(due: readonly Token[], beforeMs: number): void {
     const nowMs = this.#clock.now();
     for (const token of due) {
-      if (token.isVoid) continue;
+      if (token.isRevoked) continue;
       if (token.holders > 0) token.expiresMs = nowMs + this.#ttlMs;
       if (token.holders > 0 || token.expiresMs >= beforeMs) this.#schedule(token);
       else this.#remove(token);

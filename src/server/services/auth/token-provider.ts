@@ -29,8 +29,8 @@ export interface TokenProvider {
     token: string,
     revision: number,
     settle: (info: AuthInfo | undefined) => void,
-    asker?: Asker,
-    catchUp?: (asker: Asker | undefined) => Promise<void>,
+    caller?: Asker,
+    catchUp?: (caller: Asker | undefined) => Promise<void>,
   ): void;
   /** Keeps the token from expiring through inactivity, until the returned function is called. */
   hold(token: string): () => void;

@@ -17,12 +17,12 @@ const SILENT_MS_MAX = 60_000;
 interface Probe {
   readonly firstMs: number;
   lastMs: number;
-  isOurs: boolean | undefined;
+  isEtcdTs: boolean | undefined;
 }
 
 type PeerProbeHost = Pick<Member, "clock" | "memberId" | "state">;
 
-export class MemberKinds {
+export class ImplementationProbe {
   readonly #member: PeerProbeHost;
   readonly #requests: PeerRequests;
   readonly #probes = new Map<bigint, Probe>();
@@ -33,19 +33,19 @@ export class MemberKinds {
   }
 
   /** Probes the members that are due, in the background. Calls the callback after each response. */
-  probe(onAnswer: () => void): void {
+  probe(onResponse: () => void): void {
     const { clock, state } = this.#member;
     const nowMs = clock.now();
     for (const id of this.#probes.keys()) if (state.cluster.member(id) === undefined) this.#probes.delete(id);
     for (const { id, peerURLs } of this.#peers()) {
-      const probe = this.#probes.get(id) ?? { firstMs: nowMs, lastMs: Number.NEGATIVE_INFINITY, isOurs: undefined };
+      const probe = this.#probes.get(id) ?? { firstMs: nowMs, lastMs: Number.NEGATIVE_INFINITY, isEtcdTs: undefined };
       this.#probes.set(id, probe);
       if (nowMs - probe.lastMs < REPEAT_MS) continue;
       probe.lastMs = nowMs;
       this.#requests.renewLeases(peerURLs, []).then(
         (response) => {
-          probe.isOurs = response !== undefined;
-          onAnswer();
+          probe.isEtcdTs = response !== undefined;
+          onResponse();
         },
         // An unreachable member keeps its last known result.
         () => undefined,
@@ -53,15 +53,17 @@ export class MemberKinds {
     }
   }
 
-  /** Returns the names of the members that run Go etcd. `countsSilent` includes those that have never responded. */
-  foreignNames(countsSilent: boolean): string[] {
+  /**
+   * Returns the names of the members that run Go etcd. `includesUnresponsive` includes those that have never responded.
+   */
+  goEtcdMemberNames(includesUnresponsive: boolean): string[] {
     const nowMs = this.#member.clock.now();
-    const isForeign = (probe: Probe | undefined): boolean => {
-      if (probe?.isOurs !== undefined) return !probe.isOurs;
-      return countsSilent && probe !== undefined && nowMs - probe.firstMs >= SILENT_MS_MAX;
+    const isGoEtcd = (probe: Probe | undefined): boolean => {
+      if (probe?.isEtcdTs !== undefined) return !probe.isEtcdTs;
+      return includesUnresponsive && probe !== undefined && nowMs - probe.firstMs >= SILENT_MS_MAX;
     };
     return this.#peers()
-      .filter(({ id }) => isForeign(this.#probes.get(id)))
+      .filter(({ id }) => isGoEtcd(this.#probes.get(id)))
       .map(({ name }) => name);
   }
 

@@ -7,8 +7,8 @@ import { ClientGoneError, type HttpExchange } from "../../net/transport/http/htt
 import type { MessageCodec, MethodInfo } from "../../proto/message-codec.ts";
 import { ArrivingMessage } from "./arriving-message.ts";
 import type { GatewayCall, GatewayFailure, GatewayReceiver } from "./gateway-call.ts";
-import { failureJson, httpStatusOf, resultLinePieces, streamLine } from "./gateway-output.ts";
-import { jsonPieces, wholeJson } from "./json-pieces.ts";
+import { failureJson, httpStatusOf, resultLineChunks, streamLine } from "./gateway-output.ts";
+import { jsonChunks, wholeJson } from "./json-chunks.ts";
 
 const JSON_TYPE = "application/json";
 /** The writer yields to the event loop after this many bytes. A fast client would otherwise never make it yield. */
@@ -17,9 +17,9 @@ const WRITTEN_BYTES_PER_TURN = 512 * 1024;
  * A JSON chunk always contains whole values, however large, and is in memory three times: as protobuf, as a string and
  * as UTF-8 bytes.
  */
-const PIECE_COPIES = 3;
+const CHUNK_COPIES = 3;
 /** The HTTP headers of a successful response, as grpc-gateway derives them from the gRPC metadata. */
-const ANSWERED: Readonly<Record<string, string>> = {
+const SUCCESS_HEADERS: Readonly<Record<string, string>> = {
   "content-type": JSON_TYPE,
   "grpc-metadata-content-type": "application/grpc",
 };
@@ -31,7 +31,7 @@ export function refuse(exchange: HttpExchange, failure: GatewayFailure): void {
   exchange.respond(httpStatusOf(failure.code), headers, failureJson(failure));
 }
 
-export class GatewayAnswer implements GatewayReceiver {
+export class GatewayResponse implements GatewayReceiver {
   readonly #call: GatewayCall;
   readonly #exchange: HttpExchange;
   readonly #route: MethodInfo;
@@ -40,7 +40,7 @@ export class GatewayAnswer implements GatewayReceiver {
   /** True once the HTTP status and headers have been sent. */
   #started: boolean;
   /** The encoded response of a unary call. */
-  #answer: readonly Uint8Array[];
+  #unaryResponse: readonly Uint8Array[];
   /**
    * The number of stream messages that are queued or being written asynchronously. These are large messages, and any
    * messages that arrived after one.
@@ -55,14 +55,14 @@ export class GatewayAnswer implements GatewayReceiver {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#started = false;
-    this.#answer = [];
+    this.#unaryResponse = [];
     this.#unwritten = 0;
     this.#lastWritten = Promise.resolve();
   }
 
   message(parts: readonly Uint8Array[]): number {
     if (!this.#route.serverStreaming) {
-      this.#answer = parts;
+      this.#unaryResponse = parts;
       return totalLength(parts);
     }
     const codec = this.#route.response as MessageCodec<object>;
@@ -89,25 +89,25 @@ export class GatewayAnswer implements GatewayReceiver {
    */
   async #writeLarge(codec: MessageCodec<object>, message: ArrivingMessage): Promise<void> {
     try {
-      const pieces: Uint8Array[] = [];
-      for await (const piece of resultLinePieces(codec, message, this.#clock)) {
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of resultLineChunks(codec, message, this.#clock)) {
         if (this.#exchange.cancelled) throw new ClientGoneError("the client went away");
-        pieces.push(piece);
+        chunks.push(chunk);
       }
-      await this.#writeChunk(pieces);
+      await this.#writeChunk(chunks);
     } catch (error) {
-      this.#lost(error);
+      this.#onWriteError(error);
     }
     this.#unwritten--;
     this.#call.taken(message.length);
   }
 
-  async #writeChunk(pieces: Uint8Array[]): Promise<void> {
-    this.#exchange.beginChunk?.(totalLength(pieces));
+  async #writeChunk(chunks: Uint8Array[]): Promise<void> {
+    this.#exchange.beginChunk?.(totalLength(chunks));
     let turnBytes = 0;
-    for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
-      await this.#exchange.write(piece);
-      turnBytes += piece.length;
+    for (let chunk = chunks.shift(); chunk !== undefined; chunk = chunks.shift()) {
+      await this.#exchange.write(chunk);
+      turnBytes += chunk.length;
       if (turnBytes < WRITTEN_BYTES_PER_TURN) continue;
       turnBytes = 0;
       await yieldTurn(this.#clock);
@@ -118,7 +118,7 @@ export class GatewayAnswer implements GatewayReceiver {
    * True if a unary response may be streamed. HTTP/1.0 has no chunked encoding, so its clients could not tell a
    * truncated response from a complete one.
    */
-  get takesLongAnswer(): boolean {
+  get canStreamResponse(): boolean {
     return !this.#route.serverStreaming && this.#exchange.httpVersion !== "1.0";
   }
 
@@ -127,15 +127,15 @@ export class GatewayAnswer implements GatewayReceiver {
    * DIVERGES: etcd builds the whole response before it sends the headers. Here a call that fails later truncates its
    * response (ADR 0005).
    */
-  longAnswer(message: ArrivingMessage): void {
-    this.#respondInPieces(message).catch((error: unknown) => this.#lost(error));
+  streamResponse(message: ArrivingMessage): void {
+    this.#respondInChunks(message).catch((error: unknown) => this.#onWriteError(error));
   }
 
   end(failure: GatewayFailure | undefined): void {
     if (!this.#route.serverStreaming) {
       if (this.#started) return;
       if (failure !== undefined) refuse(this.#exchange, failure);
-      else void this.#respond(this.#answer).catch((error: unknown) => this.#lost(error));
+      else void this.#respond(this.#unaryResponse).catch((error: unknown) => this.#onWriteError(error));
       return;
     }
     if (this.#unwritten > 0) {
@@ -158,7 +158,7 @@ export class GatewayAnswer implements GatewayReceiver {
   #start(): void {
     if (this.#started) return;
     this.#started = true;
-    this.#exchange.start(200, ANSWERED);
+    this.#exchange.start(200, SUCCESS_HEADERS);
   }
 
   #write(line: Uint8Array): void {
@@ -174,22 +174,22 @@ export class GatewayAnswer implements GatewayReceiver {
     // Yield, so that other pending requests are read first and the responses are written together. This gives 1.1 to
     // 1.6 times the read throughput (bench/beside-floods.ts).
     await yieldTurn(this.#clock);
-    if (json === undefined) await this.#respondInPieces(ArrivingMessage.of(parts));
-    else this.#exchange.respond(200, ANSWERED, json);
+    if (json === undefined) await this.#respondInChunks(ArrivingMessage.of(parts));
+    else this.#exchange.respond(200, SUCCESS_HEADERS, json);
   }
 
-  async #respondInPieces(message: ArrivingMessage): Promise<void> {
+  async #respondInChunks(message: ArrivingMessage): Promise<void> {
     const codec = this.#route.response as MessageCodec<object>;
     this.#start();
-    for await (const text of jsonPieces(codec, message, this.#clock)) {
-      this.#exchange.charge.set("json", PIECE_COPIES * text.length);
+    for await (const text of jsonChunks(codec, message, this.#clock)) {
+      this.#exchange.charge.set("json", CHUNK_COPIES * text.length);
       await this.#exchange.write(utf8(text));
     }
     this.#exchange.end();
   }
 
   /** Cancels the call after a failed write. The error is logged unless the client simply disconnected. */
-  #lost(error: unknown): void {
+  #onWriteError(error: unknown): void {
     this.#call.cancel();
     if (error instanceof ClientGoneError || this.#exchange.cancelled) return;
     this.#logger.error("gateway response failed", { path: this.#exchange.path, error: String(error) });

@@ -5,7 +5,7 @@ import { NodeClock } from "../../io/node/clock.ts";
 import { LeaseTimeToLiveResponse, RangeResponse, TxnResponse } from "../../proto/generated/rpc.ts";
 import type { MessageCodec } from "../../proto/message-codec.ts";
 import { ArrivingMessage, BrokenOffError } from "./arriving-message.ts";
-import { jsonPieces } from "./json-pieces.ts";
+import { jsonChunks } from "./json-chunks.ts";
 
 const SEED = 1;
 const header = { revision: 7, raftTerm: 2 };
@@ -63,7 +63,7 @@ test("large responses, including lists in transactions, yield the same JSON in s
     const cut = [40, 1000, 300_000].map((bytesMax) => onDemand(bytes, () => 1 + random.integer(bytesMax)));
     for (const message of [ArrivingMessage.of([bytes]), ...cut]) {
       const pieces: string[] = [];
-      for await (const piece of jsonPieces(codec, message, new NodeClock())) pieces.push(piece);
+      for await (const piece of jsonChunks(codec, message, new NodeClock())) pieces.push(piece);
       assert.equal(pieces.join(""), whole);
       assert.ok(Math.max(...pieces.map(({ length }) => length)) < 400_000);
     }
@@ -75,8 +75,8 @@ test("a response that is aborted while its reader waits fails instead of looking
   for (let arrived = 0; arrived < bytes.length; arrived++) {
     const message = new ArrivingMessage(bytes.length);
     message.add(bytes.subarray(0, arrived));
-    setImmediate(() => message.breakOff("compacted"));
-    const pieces = jsonPieces(RangeResponse as MessageCodec<object>, message, new NodeClock());
+    setImmediate(() => message.abort("compacted"));
+    const pieces = jsonChunks(RangeResponse as MessageCodec<object>, message, new NodeClock());
     await assert.rejects(pieces.next(), new BrokenOffError("compacted"));
   }
 });

@@ -15,7 +15,7 @@ import type { ArrivingMessage } from "./arriving-message.ts";
 const WHOLE_BYTES_MAX = 128 * 1024;
 /** List elements are converted in batches of this size, which is a third faster than one by one. */
 const ELEMENTS_BYTES = 4096;
-const PIECE_LENGTH = 65_536;
+const CHUNK_LENGTH = 65_536;
 /** The maximum size of a tag and a varint, which together determine where a field ends. */
 const FIELD_HEAD_BYTES = 15;
 
@@ -36,13 +36,13 @@ export function wholeJson(codec: MessageCodec<object>, parts: readonly Uint8Arra
  * Yields the message's JSON in chunks of about 64 KiB, and lets the event loop run between chunks. Throws
  * BrokenOffError or ProtoError.
  */
-export async function* jsonPieces(
+export async function* jsonChunks(
   codec: MessageCodec<object>,
   message: ArrivingMessage,
   clock: Clock,
 ): AsyncGenerator<string, void, void> {
   const conversion = { message, clock, text: "" };
-  yield* objectPieces(codec, conversion, message.length);
+  yield* objectChunks(codec, conversion, message.length);
   yield conversion.text;
 }
 
@@ -50,7 +50,7 @@ export async function* jsonPieces(
  * Converts the fields from the message's current position up to `end` into a JSON object. Large nested messages, such
  * as the range responses of a transaction, are converted recursively.
  */
-async function* objectPieces(
+async function* objectChunks(
   codec: MessageCodec<object>,
   conversion: Conversion,
   end: number,
@@ -69,7 +69,7 @@ async function* objectPieces(
       const tagBytes = varintLengthAt(head, 0, left);
       message.skip(tagBytes + varintLengthAt(head, tagBytes, left));
       conversion.text += object.before(field);
-      yield* objectPieces(field.message(), conversion, innerEnd);
+      yield* objectChunks(field.message(), conversion, innerEnd);
     } else if (field?.repeated) {
       const bytes = await message.peek(fieldBytes);
       const runBytes = endOfElements(bytes, left);
@@ -79,7 +79,7 @@ async function* objectPieces(
       object.addPlain((await message.peek(fieldBytes)).subarray(0, fieldBytes));
       message.skip(fieldBytes);
     }
-    if (conversion.text.length > PIECE_LENGTH) {
+    if (conversion.text.length > CHUNK_LENGTH) {
       yield conversion.text;
       conversion.text = "";
       await yieldTurn(conversion.clock);

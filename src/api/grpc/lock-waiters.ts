@@ -5,35 +5,35 @@
  */
 import { latin1 } from "../../base/bytes.ts";
 
-interface Place {
+interface WaitedKey {
   calls: number;
   /** True once one of the calls has acquired the lock or won the election. */
-  isTaken: boolean;
+  isAcquired: boolean;
   /** Deletes the key when the last call leaves without success. If undefined, the key stays until its lease ends. */
-  giveUp: (() => Promise<unknown>) | undefined;
+  deleteKey: (() => Promise<unknown>) | undefined;
 }
 
-export class PlacesInLine {
-  readonly #places = new Map<string, Place>();
+export class LockWaiters {
+  readonly #keys = new Map<string, WaitedKey>();
 
   /**
    * Registers a call for `key` while the callback runs. The callback writes or finds the key, and waits until it is the
    * oldest.
    */
-  async at<T>(key: Uint8Array, stand: (place: Pick<Place, "giveUp">) => Promise<T>): Promise<T> {
+  async waitOn<T>(key: Uint8Array, wait: (waited: Pick<WaitedKey, "deleteKey">) => Promise<T>): Promise<T> {
     const name = latin1(key);
-    const place = this.#places.get(name) ?? { calls: 0, isTaken: false, giveUp: undefined };
-    this.#places.set(name, place);
-    place.calls++;
+    const waited = this.#keys.get(name) ?? { calls: 0, isAcquired: false, deleteKey: undefined };
+    this.#keys.set(name, waited);
+    waited.calls++;
     try {
-      const answer = await stand(place);
-      place.isTaken = true;
-      return answer;
+      const result = await wait(waited);
+      waited.isAcquired = true;
+      return result;
     } finally {
-      place.calls--;
-      if (place.calls === 0) {
-        this.#places.delete(name);
-        if (!place.isTaken && place.giveUp !== undefined) await Promise.allSettled([place.giveUp()]);
+      waited.calls--;
+      if (waited.calls === 0) {
+        this.#keys.delete(name);
+        if (!waited.isAcquired && waited.deleteKey !== undefined) await Promise.allSettled([waited.deleteKey()]);
       }
     }
   }

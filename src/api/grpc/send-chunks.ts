@@ -5,12 +5,12 @@
 import { totalLength } from "../../base/bytes.ts";
 import type { ServerCall } from "../../net/transport/grpc/server-call.ts";
 
-export const PIECES_AT_ONCE = 1000;
+export const CHUNKS_PER_CALL = 1000;
 
 /** Returns false if the call's send buffer is full, like `send`. */
-export function sendPieces(call: ServerCall, pieces: readonly Uint8Array[]): boolean {
-  let takesMore = call.beginMessage(totalLength(pieces));
-  for (let at = 0; at < pieces.length; at += PIECES_AT_ONCE)
-    takesMore = call.continueMessage(...pieces.slice(at, at + PIECES_AT_ONCE));
-  return takesMore;
+export function sendChunks(call: ServerCall, chunks: readonly Uint8Array[]): boolean {
+  let canSendMore = call.beginMessage(totalLength(chunks));
+  for (let at = 0; at < chunks.length; at += CHUNKS_PER_CALL)
+    canSendMore = call.continueMessage(...chunks.slice(at, at + CHUNKS_PER_CALL));
+  return canSendMore;
 }

@@ -11,7 +11,7 @@ const RETRY_MS = 50;
 
 export interface LeaderRequest<T> {
   /** Serves the request locally. Resolves to undefined if this member is no longer the leader. */
-  readonly here: () => Promise<T | undefined>;
+  readonly local: () => Promise<T | undefined>;
   /**
    * Throws if the caller lacks permission. It runs before each forwarding, because permissions can change while waiting
    * for a leader.
@@ -20,7 +20,7 @@ export interface LeaderRequest<T> {
   /** The client's call. Retries stop once it is cancelled. */
   readonly call?: AskingCall | undefined;
   /** Forwards the request to the leader. Resolves to undefined if it was queued and `isWanted` then returned false. */
-  readonly ask: (peerUrls: readonly string[], isWanted: () => boolean) => Promise<T | undefined>;
+  readonly forward: (peerUrls: readonly string[], isWanted: () => boolean) => Promise<T | undefined>;
 }
 
 export type LeaderRequestHost = Pick<
@@ -29,14 +29,14 @@ export type LeaderRequestHost = Pick<
 >;
 
 /** Returns the leader's response. If the leader does not respond, retries with the same or the next leader. */
-export async function answerOfLeader<T>(
+export async function requestFromLeader<T>(
   member: LeaderRequestHost,
-  { here, check, call, ask }: LeaderRequest<T>,
+  { local, check, call, forward }: LeaderRequest<T>,
 ): Promise<T> {
   const endMs = member.clock.now() + requestTimeoutMs(member.config);
   while (!member.isStopping) {
-    let answer: T | undefined;
-    if (member.isLeader) answer = await here();
+    let response: T | undefined;
+    if (member.isLeader) response = await local();
     else {
       const { id, peerURLs } = await waitForLeader(member, endMs);
       // This member became the leader while it waited.
@@ -44,9 +44,9 @@ export async function answerOfLeader<T>(
       check();
       const isWanted = (): boolean =>
         !call?.cancelled && member.leader === id && !member.isStopping && member.clock.now() < endMs;
-      answer = await unlessReplaced(member, () => ask(peerURLs, isWanted));
+      response = await unlessLeaderChanges(member, () => forward(peerURLs, isWanted));
     }
-    if (answer !== undefined) return answer;
+    if (response !== undefined) return response;
     if (call?.cancelled) throw etcdError("Canceled");
     if (member.clock.now() >= endMs) throw etcdError("Timeout");
     await sleep(member.clock, RETRY_MS);
@@ -70,14 +70,17 @@ async function waitForLeader(member: LeaderRequestHost, endMs: number): Promise<
  * DIVERGES: etcd waits for a hung leader until the request times out, while leases of a few seconds expire. Here the
  * request is retried as soon as there is a new leader.
  */
-async function unlessReplaced<T>({ onLeaderChange }: LeaderRequestHost, ask: () => Promise<T>): Promise<T | undefined> {
+async function unlessLeaderChanges<T>(
+  { onLeaderChange }: LeaderRequestHost,
+  forward: () => Promise<T>,
+): Promise<T | undefined> {
   let giveUp = (): void => undefined;
   const isReplaced = new Promise<undefined>((resolve) => {
     giveUp = () => resolve(undefined);
   });
   onLeaderChange.add(giveUp);
   try {
-    return await Promise.race([ask(), isReplaced]);
+    return await Promise.race([forward(), isReplaced]);
   } catch (error) {
     if (error instanceof EtcdError && (error.kind === "LeaseNotFound" || error.code === GrpcCode.ResourceExhausted))
       throw error;
