@@ -5,22 +5,22 @@ import { earlyIfCancelled, whenCancelled } from "./cancellation.ts";
 
 test("cancellation listeners run in order after the existing callback, unless they were removed", () => {
   const call = new FakeCall();
-  const told: string[] = [];
-  call.onCancel = () => told.push("own");
-  whenCancelled(call, () => told.push("first"));
-  const forget = whenCancelled(call, () => told.push("removed"));
-  whenCancelled(call, () => told.push("last"));
+  const notified: string[] = [];
+  call.onCancel = () => notified.push("own");
+  whenCancelled(call, () => notified.push("first"));
+  const forget = whenCancelled(call, () => notified.push("removed"));
+  whenCancelled(call, () => notified.push("last"));
   forget();
   call.cancel();
-  assert.deepEqual(told, ["own", "first", "last"]);
+  assert.deepEqual(notified, ["own", "first", "last"]);
 });
 
 test("a stream that waits a hundred thousand times does not pile up callbacks", () => {
   const call = new FakeCall();
-  let told = 0;
-  for (let i = 0; i < 100_000; i++) whenCancelled(call, () => told++)();
+  let notified = 0;
+  for (let i = 0; i < 100_000; i++) whenCancelled(call, () => notified++)();
   call.cancel();
-  assert.equal(told, 0);
+  assert.equal(notified, 0);
 });
 
 test("earlyIfCancelled() runs its step once, at its turn or on cancellation, whichever is first", () => {

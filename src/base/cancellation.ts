@@ -16,7 +16,7 @@ export interface Asker extends Cancellable {
   readonly connection?: { readonly remoteAddress: string } | undefined;
 }
 
-interface Announcer {
+interface CancelDispatcher {
   (): void;
   readonly listeners?: Set<() => void>;
 }
@@ -25,20 +25,20 @@ interface Announcer {
  * Adds a cancellation listener that runs after the existing `onCancel` callback. Assigning `onCancel` later removes all
  * listeners. Returns a function that removes this listener.
  */
-export function whenCancelled(asker: Cancellable, listener: () => void): () => void {
-  const listeners = listenersOf(asker);
+export function whenCancelled(caller: Cancellable, listener: () => void): () => void {
+  const listeners = listenersOf(caller);
   listeners.add(listener);
   return () => void listeners.delete(listener);
 }
 
-function listenersOf(asker: Cancellable): Set<() => void> {
-  const first: Announcer | undefined = asker.onCancel;
+function listenersOf(caller: Cancellable): Set<() => void> {
+  const first: CancelDispatcher | undefined = caller.onCancel;
   if (first?.listeners !== undefined) return first.listeners;
   const listeners = new Set(first === undefined ? [] : [first]);
-  const announce = (): void => {
+  const dispatch = (): void => {
     for (const listener of listeners) listener();
   };
-  asker.onCancel = Object.assign(announce, { listeners });
+  caller.onCancel = Object.assign(dispatch, { listeners });
   return listeners;
 }
 
@@ -46,7 +46,7 @@ function listenersOf(asker: Cancellable): Set<() => void> {
  * Wraps `step` for a queue that cannot remove items. `step` runs exactly once: when the returned function is called, or
  * earlier if the caller cancels. The wrapper then drops `step`, so that the memory it references can be collected.
  */
-export function earlyIfCancelled(asker: Cancellable, step: () => void): () => void {
+export function earlyIfCancelled(caller: Cancellable, step: () => void): () => void {
   let due: (() => void) | undefined = step;
   const take = (): void => {
     const taken = due;
@@ -54,6 +54,6 @@ export function earlyIfCancelled(asker: Cancellable, step: () => void): () => vo
     forget();
     taken?.();
   };
-  const forget = whenCancelled(asker, take);
+  const forget = whenCancelled(caller, take);
   return take;
 }

@@ -5,7 +5,7 @@
 
 /** Cumulative histogram in Prometheus' sense. Units are the caller's (seconds by convention). */
 export class Histogram {
-  /** Upper bounds, ascending, without +Inf. */
+  /** The upper bounds of the buckets, ascending, without +Inf. */
   readonly bounds: readonly number[];
   /** Observations per bucket (not cumulative); the last one is above every bound. */
   readonly counts: Float64Array;

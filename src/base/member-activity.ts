@@ -50,7 +50,7 @@ export interface ActivityReport {
   readonly release: string;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
-  /** Absent if the member is serving normally. */
+  /** What the member is busy with. Absent if it is serving normally. */
   readonly activity?: Activity | undefined;
   /** True if the member runs on data from an earlier run or a restore, in which the peer URLs may be out of date. */
   readonly isRestarted?: boolean | undefined;

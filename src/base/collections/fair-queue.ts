@@ -43,15 +43,15 @@ export class FairQueue<T> {
    */
   displaceFor(party: string): T | undefined {
     let most = (this.#parties.get(party)?.size ?? 0) + 1;
-    let greediest: TransientMap<T, true> | undefined;
+    let longest: TransientMap<T, true> | undefined;
     for (const other of this.#parties.keys()) {
       const items = this.#parties.get(other)!;
       if (items.size <= most) continue;
       most = items.size;
-      greediest = items;
+      longest = items;
     }
     // The evicted party has at least two items, so it stays in the rotation.
-    return greediest && this.#takeOldest(greediest);
+    return longest && this.#takeOldest(longest);
   }
 
   #takeOldest(items: TransientMap<T, true>): T {

@@ -11,86 +11,86 @@
 
 import { filledArray } from "./filled-array.ts";
 
-const PLACES_MIN = 16;
+const SLOTS_MIN = 16;
 
 export class IdTable<Item extends { readonly id: number }> {
-  #places: (Item | undefined)[];
+  #slots: (Item | undefined)[];
   readonly #secret: number;
   /** The number of items in the table. */
   size: number;
 
   /** Pass an odd random number as `secret` if untrusted clients choose the ids. */
   constructor(secret = 0) {
-    this.#places = filledArray(PLACES_MIN, undefined);
+    this.#slots = filledArray(SLOTS_MIN, undefined);
     this.#secret = secret;
     this.size = 0;
   }
 
   get(id: number): Item | undefined {
-    const places = this.#places;
-    const mask = places.length - 1;
+    const slots = this.#slots;
+    const mask = slots.length - 1;
     for (let at = this.#homeOf(id, mask); ; at = (at + 1) & mask) {
-      const item = places[at];
+      const item = slots[at];
       if (item === undefined || item.id === id) return item;
     }
   }
 
   /** Adds an item. Its id must not be in the table yet. */
   add(item: Item): void {
-    if (2 * (this.size + 1) > this.#places.length) this.#grow();
-    this.#put(this.#places, item);
+    if (2 * (this.size + 1) > this.#slots.length) this.#grow();
+    this.#put(this.#slots, item);
     this.size++;
   }
 
   /** Removes and returns the item with this id, if there is one. */
   delete(id: number): Item | undefined {
-    const places = this.#places;
-    const mask = places.length - 1;
+    const slots = this.#slots;
+    const mask = slots.length - 1;
     let gap = this.#homeOf(id, mask);
-    let found = places[gap];
+    let found = slots[gap];
     while (found !== undefined && found.id !== id) {
       gap = (gap + 1) & mask;
-      found = places[gap];
+      found = slots[gap];
     }
     if (found === undefined) return undefined;
-    places[gap] = undefined;
+    slots[gap] = undefined;
     this.size--;
     // Backward-shift deletion. A probe stops at the first free slot, so move each following item into the gap, unless
     // the gap is before that item's home slot.
     for (let at = (gap + 1) & mask; ; at = (at + 1) & mask) {
-      const item = places[at];
+      const item = slots[at];
       if (item === undefined) return found;
       if (((at - this.#homeOf(item.id, mask)) & mask) < ((at - gap) & mask)) continue;
-      places[gap] = item;
-      places[at] = undefined;
+      slots[gap] = item;
+      slots[at] = undefined;
       gap = at;
     }
   }
 
   clear(): void {
-    this.#places = filledArray(PLACES_MIN, undefined);
+    this.#slots = filledArray(SLOTS_MIN, undefined);
     this.size = 0;
   }
 
   /** Returns a new array of all items, in no particular order. */
   all(): Item[] {
-    return this.#places.filter((item) => item !== undefined);
+    return this.#slots.filter((item) => item !== undefined);
   }
 
   #grow(): void {
-    const larger: (Item | undefined)[] = filledArray(2 * this.#places.length, undefined);
-    for (const item of this.#places) if (item !== undefined) this.#put(larger, item);
-    this.#places = larger;
+    const larger: (Item | undefined)[] = filledArray(2 * this.#slots.length, undefined);
+    for (const item of this.#slots) if (item !== undefined) this.#put(larger, item);
+    this.#slots = larger;
   }
 
   #homeOf(id: number, mask: number): number {
     return ((id + Math.imul(id >>> 16, this.#secret)) << 1) & mask;
   }
 
-  #put(places: (Item | undefined)[], item: Item): void {
-    const mask = places.length - 1;
+  #put(slots: (Item | undefined)[], item: Item): void {
+    const mask = slots.length - 1;
     let at = this.#homeOf(item.id, mask);
-    while (places[at] !== undefined) at = (at + 1) & mask;
-    places[at] = item;
+    while (slots[at] !== undefined) at = (at + 1) & mask;
+    slots[at] = item;
   }
 }

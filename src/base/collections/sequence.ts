@@ -4,7 +4,9 @@
  */
 export interface Sequence<Item> {
   readonly length: number;
-  /** `index` is from 0 to length - 1. Two calls may return equal items that are not the same object. */
+  /**
+   * Returns the item at `index`, from 0 to length - 1. Two calls may return equal items that are not the same object.
+   */
   at(index: number): Item | undefined;
 }
 

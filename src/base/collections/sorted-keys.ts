@@ -1,4 +1,4 @@
-/** Binary search among strings in ascending order, and their common prefixes. */
+/** Binary search in sorted strings, and the length of a common prefix. */
 
 /** Returns the number of strings less than `key`, which is its index or its insertion point. */
 export function countBelow(sorted: readonly string[], key: string): number {
@@ -12,7 +12,6 @@ export function countBelow(sorted: readonly string[], key: string): number {
   return low;
 }
 
-/** The length of the common prefix. */
 export function commonLength(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
   let at = 0;

@@ -20,10 +20,10 @@ export const GrpcCode = {
 } as const;
 export type GrpcCode = (typeof GrpcCode)[keyof typeof GrpcCode];
 
-/** Names as grpc-go prints them (`codes.Code.String`). */
+/** The names of the codes as grpc-go prints them (`codes.Code.String`). */
 export const GRPC_CODE_NAMES: readonly string[] = Object.keys(GrpcCode);
 
-/** The names in the gRPC specification, used in traces. */
+/** The names of the codes in the gRPC specification, used in traces. */
 export const GRPC_STATUS_NAMES: readonly string[] = [
   "OK",
   "CANCELLED",

@@ -42,7 +42,7 @@ function escapedLatin1(text: string): string {
 function escaped(character: string): string {
   const point = character.codePointAt(0)!;
   if (point === QUOTE || point === BACKSLASH) return `\\${character}`;
-  if (hasLetter(point)) return `\\${CONTROL_LETTERS[point - BELL]}`;
+  if (hasLetterEscape(point)) return `\\${CONTROL_LETTERS[point - BELL]}`;
   if (point < 0x20 || point === 0x7f) return `\\x${hex(point, 2)}`;
   // A lone surrogate in this range represents a byte that was not valid UTF-8 (see raw-text.ts).
   if (point >= 0xdc80 && point <= 0xdcff) return `\\x${hex(point - 0xdc00, 2)}`;
@@ -76,7 +76,7 @@ function writeByte(out: Uint8Array, start: number, byte: number): number {
   const isPrintable = byte >= 0x20 && byte < 0x7f;
   if (!isPrintable || byte === QUOTE || byte === BACKSLASH) out[end++] = BACKSLASH;
   if (isPrintable) out[end++] = byte;
-  else if (hasLetter(byte)) out[end++] = CONTROL_LETTERS.charCodeAt(byte - BELL);
+  else if (hasLetterEscape(byte)) out[end++] = CONTROL_LETTERS.charCodeAt(byte - BELL);
   else {
     out[end++] = LOWER_X;
     out[end++] = HEX_DIGITS.charCodeAt(byte >> 4);
@@ -85,7 +85,7 @@ function writeByte(out: Uint8Array, start: number, byte: number): number {
   return end;
 }
 
-function hasLetter(point: number): boolean {
+function hasLetterEscape(point: number): boolean {
   return point >= BELL && point < BELL + CONTROL_LETTERS.length;
 }
 

@@ -47,7 +47,7 @@ class GoSort<T> {
         return;
       }
       if (!wasBalanced) {
-        this.#scatter(from, to);
+        this.#breakPatterns(from, to);
         badPivotsLeft--;
       }
       const length = to - from;
@@ -58,7 +58,7 @@ class GoSort<T> {
         pivot = to - 1 - (pivot - from);
         looksSorted = true;
       }
-      if (wasBalanced && wasPartitioned && looksSorted && this.#mend(from, to)) return;
+      if (wasBalanced && wasPartitioned && looksSorted && this.#partialInsertionSort(from, to)) return;
       if (from > 0 && !this.#isLess(from - 1, pivot)) {
         // The pivot equals the element before the range, so it is the minimum. Move all equal elements to the front and
         // skip them.
@@ -78,7 +78,7 @@ class GoSort<T> {
         to = middle;
       }
     }
-    for (let i = from + 1; i < to; i++) this.#sink(i, from);
+    for (let i = from + 1; i < to; i++) this.#shiftLeft(i, from);
   }
 
   #isLess(i: number, j: number): boolean {
@@ -92,7 +92,7 @@ class GoSort<T> {
   }
 
   /** Moves an element left until its left neighbour is not greater, but not past index `floor`. */
-  #sink(at: number, floor: number): void {
+  #shiftLeft(at: number, floor: number): void {
     for (let i = at; i > floor && this.#isLess(i, i - 1); i--) this.#swap(i, i - 1);
   }
 
@@ -123,7 +123,7 @@ class GoSort<T> {
   /**
    * Partial insertion sort: fixes a few adjacent pairs that are out of order. Returns true if the range is then sorted.
    */
-  #mend(from: number, to: number): boolean {
+  #partialInsertionSort(from: number, to: number): boolean {
     let at = from + 1;
     for (let shifts = 0; shifts < SHIFTS_MAX; shifts++) {
       while (at < to && !this.#isLess(at, at - 1)) at++;
@@ -132,7 +132,7 @@ class GoSort<T> {
       this.#swap(at, at - 1);
       // Like Go, move the smaller element left without checking the start of the range. The elements before the range
       // are not greater.
-      if (at - from >= 2) this.#sink(at - 1, 0);
+      if (at - from >= 2) this.#shiftLeft(at - 1, 0);
       for (let i = at + 1; i < to && this.#isLess(i, i - 1); i++) this.#swap(i, i - 1);
     }
     return false;
@@ -174,7 +174,7 @@ class GoSort<T> {
    * Breaks up patterns: swaps three elements near the middle with pseudo-random ones. The generator is seeded with the
    * length.
    */
-  #scatter(from: number, to: number): void {
+  #breakPatterns(from: number, to: number): void {
     const length = to - from;
     const mask = (1n << BigInt(length.toString(2).length)) - 1n;
     const middle = from + 2 * Math.floor(length / 4);

@@ -13,7 +13,7 @@ const ANNOUNCED_GROWTH = 8;
 export class GrowingBytes {
   #bytes: Uint8Array = EMPTY_BYTES;
   /** The spare capacity after `#bytes` in the buffer that this object allocated. */
-  #room = 0;
+  #spareBytes = 0;
   /** The number of dropped bytes before `#bytes`. They stay in memory as long as the same buffer is in use. */
   #dropped = 0;
 
@@ -23,31 +23,31 @@ export class GrowingBytes {
 
   /** The memory in use, including spare capacity and the dropped bytes in the same buffer. */
   get heldBytes(): number {
-    return this.#dropped + this.#bytes.length + this.#room;
+    return this.#dropped + this.#bytes.length + this.#spareBytes;
   }
 
   /**
    * Appends a chunk. The caller must not modify it afterwards, because the first chunk is not copied. `announcedBytes`
    * is the expected total length, if known.
    */
-  append(piece: Uint8Array, announcedBytes: number = 0): void {
+  append(chunk: Uint8Array, announcedBytes: number = 0): void {
     const { length } = this.#bytes;
     if (length === 0) {
-      this.#bytes = piece;
+      this.#bytes = chunk;
       return;
     }
-    const total = length + piece.length;
-    if (piece.length > this.#room) {
+    const total = length + chunk.length;
+    if (chunk.length > this.#spareBytes) {
       const wanted = total <= announcedBytes ? Math.min(announcedBytes, ANNOUNCED_GROWTH * total) : 2 * length;
       const grown = new Uint8Array(Math.max(total, wanted));
       grown.set(this.#bytes);
       this.#bytes = grown;
-      this.#room = grown.length - length;
+      this.#spareBytes = grown.length - length;
       this.#dropped = 0;
     }
     this.#bytes = new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset, total);
-    this.#bytes.set(piece, length);
-    this.#room -= piece.length;
+    this.#bytes.set(chunk, length);
+    this.#spareBytes -= chunk.length;
   }
 
   /** Discards the first `count` bytes, or all bytes by default. */
@@ -57,7 +57,7 @@ export class GrowingBytes {
       this.#dropped += count;
     } else {
       this.#bytes = EMPTY_BYTES;
-      this.#room = 0;
+      this.#spareBytes = 0;
       this.#dropped = 0;
     }
   }

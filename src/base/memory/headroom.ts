@@ -9,11 +9,11 @@
 import { unfilledBuffer } from "../platform.ts";
 
 /**
- * Space for the isWrapped byte, a protobuf tag and the longest length. It is less than an HTTP/2 frame header, which is
- * how `isGathered` (codec/grpc) distinguishes this memory from a borrowed view of a socket buffer.
+ * Space for the isWrapped byte, a protobuf tag and the longest length prefix. It is less than an HTTP/2 frame header,
+ * which is how `isGathered` (codec/grpc) distinguishes this memory from a borrowed view of a socket buffer.
  */
 const HEADROOM_BYTES = 8;
-/** Space for the outer message's fields that follow the inner one, including one or two names. */
+/** Space for the outer message's fields that follow the inner message, enough for one or two name strings. */
 const TAILROOM_BYTES = 128;
 
 /** Allocates `size` uninitialized bytes with headroom and tailroom. The caller must overwrite all of them. */
@@ -27,13 +27,13 @@ export function allocateWithHeadroom(size: number): Uint8Array {
  * Returns a view of the message extended by the given numbers of bytes before and after it, for the caller to fill in.
  * Returns undefined if the message lacks that space, or has already been wrapped.
  */
-export function wrapInPlace(message: Uint8Array, beforeBytes: number, behindBytes: number): Uint8Array | undefined {
+export function wrapInPlace(message: Uint8Array, beforeBytes: number, afterBytes: number): Uint8Array | undefined {
   const { byteOffset, length } = message;
   if (byteOffset !== HEADROOM_BYTES || message.buffer.byteLength !== HEADROOM_BYTES + length + TAILROOM_BYTES)
     return undefined;
-  if (beforeBytes >= HEADROOM_BYTES || behindBytes > TAILROOM_BYTES) return undefined;
+  if (beforeBytes >= HEADROOM_BYTES || afterBytes > TAILROOM_BYTES) return undefined;
   const memory = new Uint8Array(message.buffer);
   if (memory[0] !== 0) return undefined;
   memory[0] = 1;
-  return memory.subarray(HEADROOM_BYTES - beforeBytes, HEADROOM_BYTES + length + behindBytes);
+  return memory.subarray(HEADROOM_BYTES - beforeBytes, HEADROOM_BYTES + length + afterBytes);
 }

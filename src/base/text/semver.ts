@@ -68,7 +68,7 @@ export function minorVersion(v: Version): Version {
   return version(v.major, v.minor);
 }
 
-/** Negative, 0 or positive; a pre-release sorts before its release. */
+/** Returns a negative number, 0 or a positive number. A pre-release sorts before its release. */
 export function compareVersions(a: Version, b: Version): number {
   if (a.major !== b.major) return a.major - b.major;
   if (a.minor !== b.minor) return a.minor - b.minor;

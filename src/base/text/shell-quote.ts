@@ -1,10 +1,7 @@
-/** Commands that are printed for the user to paste into a POSIX shell. */
+/** Quotes commands that are printed for the user to paste into a POSIX shell. */
 import { terminalText } from "./terminal-text.ts";
 
-/**
- * Quotes one word if needed. Control characters use the form `$'
- * '`, which is safe to display.
- */
+/** Quotes one word if needed. Control characters use the form `$'\n'`, which is safe to display. */
 export function shellQuote(word: string): string {
   if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
   if (terminalText(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;

@@ -6,8 +6,8 @@ const UNSAFE = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
 /**
- * Returns the text as one line that cannot control the terminal. Unsafe characters become `
- * `, `\r`, `\t`, or `\xNN` for each byte.
+ * Returns the text as one line that cannot control the terminal. Unsafe characters become `\n`, `\r`, `\t`, or `\xNN`
+ * for each byte.
  */
 export function terminalText(text: string | Uint8Array): string {
   return (typeof text === "string" ? text : rawText(text)).replace(UNSAFE, escaped);

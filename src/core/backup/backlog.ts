@@ -1,8 +1,8 @@
 /** Measures how long applied entries have been waiting to be uploaded to the backup archive, on the monotonic clock. */
 
 /**
- * More than the number of backup rounds between two polls of the archive. Beyond this, the second oldest sample is
- * merged into the oldest.
+ * The maximum number of samples. It exceeds the number of backup rounds between two polls of the archive. Beyond it,
+ * the second oldest sample is merged into the oldest.
  */
 const SAMPLES_MAX = 1000;
 

@@ -50,12 +50,12 @@ export function judgeCompactHash(
 ): CompactHashJudgement {
   const membersByHash = new Map<number, bigint[]>([[own.hash, [leaderId]]]);
   const skipped: SkippedPeer[] = [];
-  for (const { memberId, answer } of peers) {
-    if (answer.kind !== "hash") {
+  for (const { memberId, answer: response } of peers) {
+    if (response.kind !== "hash") {
       skipped.push({ memberId, reason: "no response" });
       continue;
     }
-    const { hash, compactRevision } = answer.hash;
+    const { hash, compactRevision } = response.hash;
     if (compactRevision !== own.compactRevision) {
       const reason = `the peer's CompactRevision ${compactRevision} doesn't match leader's CompactRevision ${own.compactRevision}`;
       skipped.push({ memberId, reason });

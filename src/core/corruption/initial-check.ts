@@ -20,11 +20,11 @@ export type InitialVerdict =
 
 /** Compares the local hash with one peer's response. */
 export function judgeInitially(local: KeyValueHash, peer: PeerHash): InitialVerdict {
-  const { answer } = peer;
-  switch (answer.kind) {
+  const { answer: response } = peer;
+  switch (response.kind) {
     case "hash":
-      if (answer.hash.hash === local.hash) return "same hash";
-      if (answer.hash.compactRevision !== local.compactRevision) return "different compact revision";
+      if (response.hash.hash === local.hash) return "same hash";
+      if (response.hash.compactRevision !== local.compactRevision) return "different compact revision";
       return local.isAmbiguous === true ? "ambiguous hash" : "different hash";
     case "future revision":
       return "peer is slow";
@@ -32,6 +32,6 @@ export function judgeInitially(local: KeyValueHash, peer: PeerHash): InitialVerd
       return "local member is behind";
     case "cluster ID mismatch":
     case "no answer":
-      return answer.kind;
+      return response.kind;
   }
 }

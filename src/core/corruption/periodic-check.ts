@@ -75,9 +75,9 @@ function corruptMember(
   // The only findings are differing hashes. Trust the majority of all members.
   const votes = new Map<number, number>([[first.hash, 1]]);
   let compared = 1;
-  for (const { answer } of peers) {
-    if (answer.kind !== "hash" || answer.hash.compactRevision !== first.compactRevision) continue;
-    votes.set(answer.hash.hash, (votes.get(answer.hash.hash) ?? 0) + 1);
+  for (const { answer: response } of peers) {
+    if (response.kind !== "hash" || response.hash.compactRevision !== first.compactRevision) continue;
+    votes.set(response.hash.hash, (votes.get(response.hash.hash) ?? 0) + 1);
     compared++;
   }
   for (const [hash, count] of votes)

@@ -22,28 +22,28 @@ export class CopyLag {
    * Revisions read from the source that the copy has not reached yet, oldest first, each with the time at which the
    * read was sent.
    */
-  readonly #ahead: { readonly revision: number; askedMs: number }[] = [];
+  readonly #ahead: { readonly revision: number; sentMs: number }[] = [];
 
   constructor(currentMs: number) {
     this.#currentMs = currentMs;
   }
 
   /**
-   * Records the source's revision from a read sent at `askedMs`. Call it only after verifying that the source's data
-   * continues the copy.
+   * Records the source's revision from a read sent at `sentMs`. Call it only after verifying that the source has not
+   * been wiped or restored since the copy was made.
    */
-  saw(revision: number, askedMs: number): void {
+  saw(revision: number, sentMs: number): void {
     this.sourceRevision = revision;
     const last = this.#ahead.at(-1);
-    if (last?.revision === revision) last.askedMs = askedMs;
-    else this.#ahead.push({ revision, askedMs });
+    if (last?.revision === revision) last.sentMs = sentMs;
+    else this.#ahead.push({ revision, sentMs });
   }
 
   ms(copyRevision: number, nowMs: number): number {
     while (this.#ahead.length > 0 && this.#ahead[0]!.revision <= copyRevision) {
-      const { revision, askedMs } = this.#ahead.shift()!;
+      const { revision, sentMs } = this.#ahead.shift()!;
       if (nowMs - this.#currentMs >= CURRENT_MS) this.lateUntilRevision = revision;
-      this.#currentMs = askedMs;
+      this.#currentMs = sentMs;
     }
     return nowMs - this.#currentMs;
   }

@@ -72,9 +72,9 @@ export function recognize(seeker: Seeker, sightings: readonly ClusterSighting[])
     const own = sightings.filter((sighting) => sighting.clusterId === clusterId);
     const members = new Map(own.flatMap((sighting) => sighting.members).map((member) => [member.id, member]));
     const token = tokenEvidence(seeker.token, own);
-    const doubts = own.map((sighting) => doubtOf(seeker, sighting, token));
-    const isOwn = provenIds.includes(clusterId) || doubts.includes(undefined);
-    return { clusterId, members: [...members.values()], doubt: isOwn ? undefined : doubts[0] };
+    const mismatches = own.map((sighting) => mismatchOf(seeker, sighting, token));
+    const isOwn = provenIds.includes(clusterId) || mismatches.includes(undefined);
+    return { clusterId, members: [...members.values()], doubt: isOwn ? undefined : mismatches[0] };
   });
 }
 
@@ -90,7 +90,7 @@ function tokenEvidence(token: string, sightings: readonly ClusterSighting[]): To
   return claims.length > 0 || isFoundedWith(DEFAULT_TOKEN) ? "default" : "none";
 }
 
-function doubtOf(seeker: Seeker, sighting: ClusterSighting, token: TokenEvidence): string | undefined {
+function mismatchOf(seeker: Seeker, sighting: ClusterSighting, token: TokenEvidence): string | undefined {
   const listed = [...new Map(seeker.initialCluster).set(seeker.name, seeker.peerUrls)];
   const matched = listed.filter((entry) => sighting.members.some((member) => matches(entry, member)));
   const otherToken = "it has another --initial-cluster-token";

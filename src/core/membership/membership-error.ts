@@ -19,7 +19,7 @@ interface Row {
   readonly error: EtcdErrorName;
 }
 
-/** Text and API error of each refusal. */
+/** The text and the API error for each reason. */
 const MEMBERSHIP_REFUSALS: Readonly<Record<MembershipRefusal, Row>> = {
   IDRemoved: { message: "membership: ID removed", error: "MemberNotFound" },
   IDExists: { message: "membership: ID exists", error: "MemberExist" },

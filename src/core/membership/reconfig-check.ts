@@ -23,7 +23,7 @@ export interface Connectivity {
   activeSinceMs(id: bigint): number | undefined;
 }
 
-/** Half of the members rounded down, plus one. */
+/** Returns the majority of `count` voters: half of them rounded down, plus one. */
 export function quorumOf(count: number): number {
   return Math.floor(count / 2) + 1;
 }

@@ -26,7 +26,7 @@ export function countV2Keys(snapshotData: Uint8Array | undefined, entries: reado
   return keys.count;
 }
 
-/** {@link countV2Keys} for entries that come in batches. */
+/** The incremental form of {@link countV2Keys}, for entries that are read in batches. */
 export class V2Keys {
   readonly #paths: Set<string>;
 

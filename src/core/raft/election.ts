@@ -24,7 +24,7 @@ export type CampaignType = (typeof CampaignType)[keyof typeof CampaignType];
 /** Marks the vote requests of a leadership transfer; this text is part of the protocol between peers. */
 export const CAMPAIGN_TRANSFER_CONTEXT: Uint8Array = utf8("CampaignTransfer");
 
-/** The campaign that follows an election timeout. */
+/** Returns the kind of campaign to start after an election timeout. */
 export function campaignTypeForTimeout(raft: RaftState): CampaignType {
   return raft.config.preVote ? CampaignType.PreElection : CampaignType.Election;
 }
@@ -143,20 +143,20 @@ export function handleVoteRequest(raft: RaftState, message: Message): void {
       `${grant ? "cast" : "rejected"} ${messageTypeName(type)} ${grant ? "for" : "from"} ${from.toString(16)} ` +
       `[logterm: ${message.logTerm}, index: ${message.index}] at term ${raft.term}`,
   );
-  const response = type === MessageType.MsgVote ? MessageType.MsgVoteResp : MessageType.MsgPreVoteResp;
-  const answer = newMessage(response, from);
+  const responseType = type === MessageType.MsgVote ? MessageType.MsgVoteResp : MessageType.MsgPreVoteResp;
+  const response = newMessage(responseType, from);
   if (grant) {
     // Respond with the request's term. In a pre-vote this node's own term is lower, and the candidate would ignore the
     // response as stale.
-    answer.term = message.term;
-    raft.send(answer);
+    response.term = message.term;
+    raft.send(response);
     if (type === MessageType.MsgVote) {
       raft.electionElapsed = 0;
       raft.vote = from;
     }
   } else {
-    answer.term = raft.term;
-    answer.reject = true;
-    raft.send(answer);
+    response.term = raft.term;
+    response.reject = true;
+    raft.send(response);
   }
 }

@@ -7,7 +7,8 @@ import { AssertionError } from "../../base/assert.ts";
 export class LostEntriesError extends AssertionError {}
 
 /**
- * A follower has committed entries that its leader lacks. Not repaired automatically: either log may be the wanted one.
+ * Thrown when a follower has committed entries that its leader lacks. This is not repaired automatically, because only
+ * the operator knows which log to keep.
  */
 export class StaleLeaderLogError extends AssertionError {
   /** The follower's member ID in hexadecimal. */

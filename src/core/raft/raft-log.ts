@@ -82,7 +82,6 @@ export class RaftLog {
     return term < 0 ? 0 : term;
   }
 
-  /** Term of the last entry. */
   lastTerm(): number {
     const term = this.term(this.lastIndex());
     assert(term >= 0, "the term of the last entry is unknown");

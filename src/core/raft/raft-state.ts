@@ -121,7 +121,7 @@ export class RaftState {
     } else {
       if (message.term !== 0)
         throw new AssertionError(`term should not be set when sending ${messageTypeName(type)} (was ${message.term})`);
-      // Forwarded proposals and reads count as local to the leader and carry no term.
+      // MsgProp and MsgReadIndex carry no term, so that the leader treats a forwarded one like a local request.
       if (type !== MessageType.MsgProp && type !== MessageType.MsgReadIndex) message.term = this.term;
     }
     // DIVERGES: with asynchronous storage writes, etcd-io/raft sends vote requests before the term is durable. A

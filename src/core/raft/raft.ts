@@ -142,7 +142,7 @@ export class Raft extends RaftState {
    * Handles a message whose term differs from this node's. Returns false if the message needs no further processing.
    */
   #admitTerm(message: Message): boolean {
-    return message.term > this.term ? this.#admitHigherTerm(message) : this.#answerLowerTerm(message);
+    return message.term > this.term ? this.#admitHigherTerm(message) : this.#handleLowerTerm(message);
   }
 
   #admitHigherTerm(message: Message): boolean {
@@ -176,7 +176,7 @@ export class Raft extends RaftState {
     return true;
   }
 
-  #answerLowerTerm(message: Message): false {
+  #handleLowerTerm(message: Message): false {
     const { type } = message;
     if (
       (this.config.checkQuorum || this.config.preVote) &&
@@ -194,10 +194,10 @@ export class Raft extends RaftState {
           `rejected ${messageTypeName(type)} from ${message.from.toString(16)} [logterm: ${message.logTerm}, index: ${message.index}] ` +
           `at term ${this.term}`,
       );
-      const answer = newMessage(MessageType.MsgPreVoteResp, message.from);
-      answer.term = this.term;
-      answer.reject = true;
-      this.send(answer);
+      const response = newMessage(MessageType.MsgPreVoteResp, message.from);
+      response.term = this.term;
+      response.reject = true;
+      this.send(response);
     } else if (type === MessageType.MsgStorageAppendResp) {
       // The written entries may have been replaced in a later term, so they are not marked stable. A snapshot holds
       // committed state, and is valid in any term.

@@ -14,7 +14,7 @@ import { type Message, MessageType, NONE, newMessage } from "./types.ts";
  * DIVERGES: in a single-node group, etcd-io/raft responds without waiting for that commit (ADR 0035).
  */
 export function handleReadIndex(raft: RaftState, message: Message): void {
-  if (raft.committedEntryInCurrentTerm()) confirmOrAnswer(raft, message);
+  if (raft.committedEntryInCurrentTerm()) confirmOrRespond(raft, message);
   else raft.pendingReadIndexMessages.push(message);
 }
 
@@ -36,14 +36,14 @@ export function releasePendingReadIndexMessages(raft: RaftState): void {
   }
   const messages = raft.pendingReadIndexMessages;
   raft.pendingReadIndexMessages = [];
-  for (const message of messages) confirmOrAnswer(raft, message);
+  for (const message of messages) confirmOrRespond(raft, message);
 }
 
-function confirmOrAnswer(raft: RaftState, message: Message): void {
+function confirmOrRespond(raft: RaftState, message: Message): void {
   const { option } = raft.readOnly;
   switch (option) {
     case ReadOnlyOption.ReadOnlySafe:
-      if (raft.tracker.isOnlyVoter(raft.id) || isQuorumWithAsker(raft, message.from)) {
+      if (raft.tracker.isOnlyVoter(raft.id) || isQuorumWithRequester(raft, message.from)) {
         answerReadIndex(raft, message, raft.log.committed);
         return;
       }
@@ -67,11 +67,11 @@ function confirmOrAnswer(raft: RaftState, message: Message): void {
  * term was at most this leader's. A newer leader therefore had neither that voter's vote then, nor this node's vote
  * now. So every write acknowledged before the read started is in this node's log, at or below its commit index.
  */
-function isQuorumWithAsker(raft: RaftState, asker: bigint): boolean {
-  if (asker === NONE || asker === raft.id) return false;
+function isQuorumWithRequester(raft: RaftState, requester: bigint): boolean {
+  if (requester === NONE || requester === raft.id) return false;
   const votes = new Map([
     [raft.id, true],
-    [asker, true],
+    [requester, true],
   ]);
   return raft.tracker.config.voters.voteResult(votes) === VoteResult.VoteWon;
 }
@@ -85,8 +85,8 @@ export function answerReadIndex(raft: RaftState, request: Message, index: number
     raft.readStates.push({ index, requestCtx: request.entries[0]?.data ?? EMPTY_BYTES });
     return;
   }
-  const answer = newMessage(MessageType.MsgReadIndexResp, request.from);
-  answer.index = index;
-  answer.entries = request.entries;
-  raft.send(answer);
+  const response = newMessage(MessageType.MsgReadIndexResp, request.from);
+  response.index = index;
+  response.entries = request.entries;
+  raft.send(response);
 }

@@ -110,16 +110,16 @@ function forwardToLeader(raft: RaftState, message: Message): void {
 /** Appends the leader's entries, or rejects them with a hint of where the logs may match. */
 export function handleAppend(raft: RaftState, message: Message): void {
   const { log } = raft;
-  const answer = newMessage(MessageType.MsgAppResp, message.from);
+  const response = newMessage(MessageType.MsgAppResp, message.from);
   if (message.index < log.committed) {
-    answer.index = log.committed;
-    raft.send(answer);
+    response.index = log.committed;
+    raft.send(response);
     return;
   }
   const last = log.maybeAppend(message.index, message.logTerm, message.entries, message.commit);
   if (last !== UNKNOWN) {
-    answer.index = last;
-    raft.send(answer);
+    response.index = last;
+    raft.send(response);
     return;
   }
   raft.logger.debug(
@@ -128,11 +128,11 @@ export function handleAppend(raft: RaftState, message: Message): void {
   );
   // Entries with a term above the leader's `logTerm` cannot match, so the hint is the last entry before them.
   const hint = log.findConflictByTerm(Math.min(message.index, log.lastIndex()), message.logTerm);
-  answer.index = message.index;
-  answer.reject = true;
-  answer.rejectHint = hint.index;
-  answer.logTerm = hint.term;
-  raft.send(answer);
+  response.index = message.index;
+  response.reject = true;
+  response.rejectHint = hint.index;
+  response.logTerm = hint.term;
+  raft.send(response);
 }
 
 export function handleHeartbeat(raft: RaftState, message: Message): void {
@@ -143,9 +143,9 @@ export function handleHeartbeat(raft: RaftState, message: Message): void {
   else if (message.commit <= log.lastIndex()) log.maybeCommit(message.commit, message.term);
   else if (doubt.replaceLeader(message.from)) return;
   else log.commitTo(message.commit);
-  const answer = newMessage(MessageType.MsgHeartbeatResp, message.from);
-  answer.context = message.context;
-  raft.send(answer);
+  const response = newMessage(MessageType.MsgHeartbeatResp, message.from);
+  response.context = message.context;
+  raft.send(response);
 }
 
 export function handleSnapshot(raft: RaftState, message: Message): void {
@@ -155,9 +155,9 @@ export function handleSnapshot(raft: RaftState, message: Message): void {
     `${raft.hexId} [commit: ${raft.log.committed}] ${restored ? "restored" : "ignored"} snapshot ` +
       `[index: ${snapshotIndex(snapshot)}, term: ${snapshotTerm(snapshot)}]`,
   );
-  const answer = newMessage(MessageType.MsgAppResp, message.from);
-  answer.index = restored ? raft.log.lastIndex() : raft.log.committed;
-  raft.send(answer);
+  const response = newMessage(MessageType.MsgAppResp, message.from);
+  response.index = restored ? raft.log.lastIndex() : raft.log.committed;
+  raft.send(response);
 }
 
 /**

@@ -24,7 +24,7 @@ import {
   SnapshotMetadata,
 } from "../../proto/generated/raft.ts";
 
-/** "No node": no leader, no vote, no transferee. */
+/** The node ID that means "no node", as in no leader, no vote or no transferee. */
 export const NONE = 0n;
 /** Target of MsgStorageAppend when storage writes are asynchronous. */
 export const LOCAL_APPEND_THREAD = 0xffffffffffffffffn;
@@ -135,7 +135,7 @@ export function isResponseMessage(type: number): boolean {
   return RESPONSE_MESSAGES.has(type);
 }
 
-/** True for the two storage threads of asynchronous storage writes. */
+/** True if the ID is that of the local append thread or apply thread (asynchronous storage writes). */
 export function isLocalMessageTarget(id: bigint): boolean {
   return id === LOCAL_APPEND_THREAD || id === LOCAL_APPLY_THREAD;
 }

@@ -30,7 +30,10 @@ export interface Repair {
 
 export const REPAIRS_MAX = 3;
 const WINDOW_MS = 24 * 3_600_000;
-/** A member that has been disconnected for this long is no longer assumed to be repairing itself. */
+/**
+ * How long a repair waits for another member that is disconnected or is a learner. After this, that member is no longer
+ * assumed to be repairing itself.
+ */
 const ABSENCE_MS_MAX = 120_000;
 const TURN_MS = 2000;
 

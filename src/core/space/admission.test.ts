@@ -38,13 +38,13 @@ function member({ enforcesPrefixQuotas = true } = {}) {
   const prefixQuota = new PrefixQuota(store.usage.watched[0]!, 10_000);
   const inflate = mock.fn(inflateBounded);
   const admission = new Admission({ store, guard, prefixQuotas: [prefixQuota], enforcesPrefixQuotas, inflate });
-  const ask = (field: RequestField, request: Uint8Array, isPermitted = true) =>
+  const check = (field: RequestField, request: Uint8Array, isPermitted = true) =>
     admission.concerns(field, request.length)
       ? admission.refusal({ field, request, isPermitted: () => isPermitted }, 0)
       : undefined;
   /** Applies the put if it is admitted. Returns "ok" or the error message. */
   const put = (key: string, value: string): string => {
-    const refusal = ask(RequestField.Put, PutRequest.encode(putOf(key, value)));
+    const refusal = check(RequestField.Put, PutRequest.encode(putOf(key, value)));
     if (refusal === undefined) putKey(store, key, value);
     return refusal?.message ?? "ok";
   };
@@ -56,7 +56,7 @@ function member({ enforcesPrefixQuotas = true } = {}) {
     guard.review(0);
     return guard.culprits.map(({ name }) => name);
   };
-  return { file, store, trend, guard, prefixQuota, admission, inflate, ask, put, fill, culprits };
+  return { file, store, trend, guard, prefixQuota, admission, inflate, check, put, fill, culprits };
 }
 
 test("a restriction starts where etcd would raise NOSPACE, and is lifted below the quota", () => {
@@ -177,7 +177,7 @@ test("a restricted resource may mark objects for deletion and shrink them, but o
 });
 
 test("a compressed object of a restricted resource can be marked for deletion, and only single puts are decompressed", () => {
-  const { store, inflate, ask, put, fill, culprits } = member();
+  const { store, inflate, check, put, fill, culprits } = member();
   const key = `${WIDGETS}a`;
   const packed = (start: string): string => latin1(compressed(x(50_000, start)));
   fill(WIDGETS, 98);
@@ -186,7 +186,7 @@ test("a compressed object of a restricted resource can be marked for deletion, a
   assert.equal(put("/registry/pods/a", packed("{")), "ok");
   assert.notEqual(put(`${WIDGETS}new`, packed(MARKED)), "ok");
   const success = Array.from({ length: 100 }, () => ({ requestPut: putOf(key, packed(MARKED)) }));
-  assert.notEqual(ask(RequestField.Txn, TxnRequest.encode({ success })), undefined);
+  assert.notEqual(check(RequestField.Txn, TxnRequest.encode({ success })), undefined);
   assert.equal(inflate.mock.callCount(), 0);
   putKey(store, "compact_rev_key", "1");
   compactAll(store, store.revision);
@@ -224,15 +224,15 @@ test("marking objects for deletion stops at half the reserve, and resumes after 
 });
 
 test("puts count in any branch at any depth, deletions are admitted, and an unauthorized caller sees no sizes", () => {
-  const { ask, fill, culprits } = member();
+  const { check, fill, culprits } = member();
   fill(WIDGETS, 98);
   culprits();
   const requestPut = putOf(`${WIDGETS}new`, "v");
   const nested = TxnRequest.encode({ failure: [{ requestTxn: { success: [{ requestPut }] } }] });
-  assert.equal(ask(RequestField.Txn, nested)!.code, GrpcCode.ResourceExhausted);
-  assert.equal(ask(RequestField.Txn, nested, false)!.message, NO_SPACE);
+  assert.equal(check(RequestField.Txn, nested)!.code, GrpcCode.ResourceExhausted);
+  assert.equal(check(RequestField.Txn, nested, false)!.message, NO_SPACE);
   const deletion = TxnRequest.encode({ success: [{ requestDeleteRange: { key: requestPut.key } }] });
-  assert.equal(ask(RequestField.Txn, deletion), undefined);
+  assert.equal(check(RequestField.Txn, deletion), undefined);
 });
 
 test("a culprit's write that exceeds the whole reserve is rejected without raising the alarm", () => {
@@ -257,11 +257,14 @@ test("free pages use up neither the quota nor the reserve, until the file is thr
 });
 
 test("a prefix quota rejects growth, sums a transaction's puts, and lets Kubernetes renew leases and delete objects", () => {
-  const { put, ask } = member();
+  const { put, check } = member();
   assert.equal(put("/a/lease", x(100, "k8s\0")), "ok");
   const success = ["/a/1", "/a/2"].map((key) => ({ requestPut: putOf(key, x(6000)) }));
-  assert.match(ask(RequestField.Txn, TxnRequest.encode({ success }))!.message, /--prefix-quota of 10 kB/);
-  assert.equal(ask(RequestField.Txn, TxnRequest.encode({ success: [success[0]!], failure: [success[1]!] })), undefined);
+  assert.match(check(RequestField.Txn, TxnRequest.encode({ success }))!.message, /--prefix-quota of 10 kB/);
+  assert.equal(
+    check(RequestField.Txn, TxnRequest.encode({ success: [success[0]!], failure: [success[1]!] })),
+    undefined,
+  );
   assert.equal(put("/a/1", x(9860)), "ok");
   assert.notEqual(put("/a/1", x(9900)), "ok");
   assert.equal(put("/a/1", x(9860)), "ok");

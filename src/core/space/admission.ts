@@ -31,7 +31,7 @@ export interface Write {
   readonly request: Uint8Array;
   /**
    * Whether auth permits the caller to make the request. An unauthorized caller must not learn sizes from the error, or
-   * use up a {@link CureAllowance}.
+   * use up a {@link CleanupAllowance}.
    */
   isPermitted(txn: TxnRequest): boolean;
 }

@@ -29,7 +29,7 @@ export interface Blame {
   readonly large: readonly Amount[];
   /** The largest resources, with their sizes, at the time when the quota was reached. */
   readonly start: readonly Amount[];
-  /** An upper bound on the size, at that time, of every resource that `start` does not list. */
+  /** An upper bound on the size, when the quota was reached, of every resource that `start` does not list. */
   readonly unlistedBytes: number;
   /**
    * Absent if the blame was saved by a release that counted all keys below a deep root (`key-layout.ts`) as one

@@ -23,7 +23,10 @@ export interface KeyUpdate {
   readonly growthBytes: number;
 }
 
-/** Enough growth for a deletion timestamp, a status condition and their entries in managedFields. */
+/**
+ * The maximum growth of an update that is part of a deletion. It fits a deletion timestamp, a status condition and
+ * their entries in managedFields.
+ */
 const DELETION_GROWTH_BYTES_MAX = 1024;
 const SMALL_GROWTH_BYTES_MAX = 256;
 /** Matches the deletion timestamp in a JSON or CBOR object. Kubernetes omits the field unless it is set. */

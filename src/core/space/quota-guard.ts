@@ -11,8 +11,8 @@ import { humanBytes } from "../../base/text/human-bytes.ts";
 import { countedBytes } from "../apply/quota-cost.ts";
 import type { Store } from "../mvcc/store.ts";
 import { type Blame, blameAtQuota, blames, isRegrouped, lists, widenBlame } from "./blame.ts";
+import { CleanupAllowance } from "./cleanup-allowance.ts";
 import type { Growth } from "./culprits.ts";
-import { CureAllowance } from "./cure-allowance.ts";
 import type { KeyUpdate } from "./key-update.ts";
 import { COMPACT_REV_KEY } from "./resource-prefix.ts";
 import type { Resource } from "./resource-usage.ts";
@@ -48,7 +48,7 @@ interface Restriction {
    */
   sinceMs: number;
   blame: Blame;
-  readonly allowance: CureAllowance;
+  readonly allowance: CleanupAllowance;
   reviewedBytes: number;
   /** How many entries of `KeyLayout.deepRoots` were known when the culprits were last checked. */
   deepRoots: number;
@@ -116,7 +116,7 @@ export class QuotaGuard {
   resume(blame: Blame, nowMs: number): void {
     const sizeBytes = countedBytes(this.#store.backend);
     const { quotaBytes } = this.#settings;
-    // Resume even if the file is just below the quota, because replaying the Raft log may take it over.
+    // Resume even if the file is just below the quota, because replaying the Raft log may grow it beyond the quota.
     if (hasRoom({ sizeBytes, quotaBytes }) || (quotaBytes > blame.quotaBytes && !this.exceedsQuota(0))) return;
     this.#restrict(blame, nowMs);
     if (blame.knowsDeepRoots !== true) this.#restriction!.deepRoots = 0;
@@ -128,7 +128,8 @@ export class QuotaGuard {
     if (this.#restriction === undefined) return undefined;
     const { backend, usage } = this.#store;
     const { sizeBytes, storedBytes } = this.#restriction.peak;
-    // Also estimate from the drop in stored bytes, because a compaction may leave pages half empty without freeing any.
+    // Estimate the defragmented size also from the drop in stored bytes, because a compaction may leave pages half
+    // empty without freeing any.
     const packedBytes = Math.min(backend.dataBytes, (sizeBytes * usage.storedBytes) / Math.max(1, storedBytes));
     return { packedBytes, reserveBytes: this.reserveBytes };
   }
@@ -195,7 +196,7 @@ export class QuotaGuard {
     const { reserveBytes } = this;
     const usedBytes = Math.max(backend.dataBytes, usage.storedBytes) - quotaBytes;
     const reserve = { reserveBytes, usedBytes, revision, compactRevision };
-    // An update admitted by the {@link CureAllowance} must fit in the reserve, so that it never raises the alarm.
+    // An update admitted by the {@link CleanupAllowance} must fit in the reserve, so that it never raises the alarm.
     const fits = this.hasRoom(costBytes);
     const refused = updates.find(
       (update) => this.refuses(update.key, costBytes) && !(fits && this.#restriction!.allowance.take(update, reserve)),
@@ -231,7 +232,7 @@ export class QuotaGuard {
     this.#restriction = {
       sinceMs: nowMs,
       blame,
-      allowance: new CureAllowance(),
+      allowance: new CleanupAllowance(),
       reviewedBytes: usage.storedBytes,
       deepRoots: usage.layout.deepRoots.length,
       peak: { sizeBytes: backend.sizeBytes, storedBytes: usage.storedBytes },

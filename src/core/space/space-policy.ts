@@ -4,8 +4,8 @@
  * "reserve" is the space above the quota that the others may use (`quota-guard.ts`).
  */
 
-/** Below this share of the quota, the file counts as having enough free space. */
-const ROOM_RATIO = 0.9;
+/** Below this share of the quota, the database file counts as having enough free space. */
+const FULL_RATIO = 0.9;
 const NEAR_QUOTA_RATIO = 0.8;
 const NEAR_QUOTA_FREE_RATIO = 0.1;
 const ROUTINE_FREE_RATIO = 0.45;
@@ -17,10 +17,10 @@ const ADVICE_RATIO = 0.7;
  */
 const RESCUE_RATIO = 0.025;
 /**
- * A defragmentation is worthwhile if it frees this share of the quota, which ends the restriction. A runaway writer
- * would refill a smaller amount immediately.
+ * A defragmentation is worthwhile if it leaves this share of the quota free, which ends the restriction. A runaway
+ * writer would refill a smaller amount immediately.
  */
-const CURE_ROOM_RATIO = 0.02;
+const RELIEF_FREE_RATIO = 0.02;
 /**
  * A share of the reserve. It is both the space kept free for a compaction's next commit, and the minimum growth between
  * two urgent defragmentations.
@@ -65,7 +65,7 @@ export interface DefragmentationContext {
 }
 
 export function hasRoom({ sizeBytes, quotaBytes }: Pick<SpaceUsage, "sizeBytes" | "quotaBytes">): boolean {
-  return sizeBytes < ROOM_RATIO * quotaBytes;
+  return sizeBytes < FULL_RATIO * quotaBytes;
 }
 
 /**
@@ -111,8 +111,8 @@ export function defragmentationNeed(
 ): DefragmentationNeed | undefined {
   const { sizeBytes, inUseBytes, quotaBytes } = usage;
   // A compaction may leave pages half empty without freeing any, so every compaction justifies one defragmentation.
-  const mayMakeRoom = context.isCompactedSinceLastRun || hasRoom({ ...usage, sizeBytes: inUseBytes });
-  if (context.isAlarmed && (hasFreePages(usage) || (!hasRoom(usage) && mayMakeRoom)) && sizeBytes >= quotaBytes / 2)
+  const mayFreeSpace = context.isCompactedSinceLastRun || hasRoom({ ...usage, sizeBytes: inUseBytes });
+  if (context.isAlarmed && (hasFreePages(usage) || (!hasRoom(usage) && mayFreeSpace)) && sizeBytes >= quotaBytes / 2)
     return { reason: "the NOSPACE alarm is raised", staggerMs: 0, pauseMs: 10_000 };
   if (!hasRoom(usage) && relievesRestriction(usage))
     return { reason: "the quota guard refuses writes", staggerMs: 4000, pauseMs: 10_000 };
@@ -132,7 +132,7 @@ function relievesRestriction(usage: SpaceUsage): boolean {
   const { sizeBytes, quotaBytes, restriction } = usage;
   if (restriction === undefined) return false;
   const { packedBytes, reserveBytes } = restriction;
-  if (sizeBytes >= quotaBytes && packedBytes < (1 - CURE_ROOM_RATIO) * quotaBytes) return true;
+  if (sizeBytes >= quotaBytes && packedBytes < (1 - RELIEF_FREE_RATIO) * quotaBytes) return true;
   if (hasFreePages({ sizeBytes, inUseBytes: packedBytes })) return true;
   return sizeBytes >= quotaBytes + reserveBytes / 2 && sizeBytes - packedBytes >= reserveBytes / 4;
 }

@@ -14,7 +14,7 @@ import {
 import { type DowngradeInfo, isValidClusterVersionChange, isValidDowngrade } from "./downgrade.ts";
 import { MIN_CLUSTER_VERSION, SERVER_MINOR_VERSION } from "./server-version.ts";
 
-/** How often the leader checks the members' versions (etcd's monitorVersionInterval: five seconds less one). */
+/** How often the leader checks the members' versions (etcd's monitorVersionInterval). */
 export const MONITOR_VERSION_INTERVAL_MS = 4000;
 
 /** The reply of `/version`: `{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}`. */
@@ -90,14 +90,14 @@ export function isCompatibleWithCluster(
 ): boolean {
   const highest = downgradeEnabled ? version(server.major, server.minor + 1) : minorVersion(server);
   const lowest = downgradeEnabled ? highest : MIN_CLUSTER_VERSION;
-  let answered = false;
+  let hasResponse = false;
   for (const member of others) {
     const cluster = member === undefined ? undefined : parseVersion(member.cluster);
     if (cluster === undefined) continue;
     if (versionLessThan(cluster, lowest) || versionLessThan(highest, cluster)) return false;
-    answered = true;
+    hasResponse = true;
   }
-  return answered;
+  return hasResponse;
 }
 
 function set(to: Version): ClusterVersionDecision {

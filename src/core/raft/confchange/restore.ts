@@ -1,8 +1,11 @@
 /**
- * Builds the configuration that a ConfState describes, by replaying changes that lead to it from an empty one. Example:
- * voters=(1 2 3) learners=(5) outgoing=(1 2 4 6) learners_next=(4)
- *   first    add 1, add 2, add 4, add 6                                              -> (1 2 4 6)
- *   then     jointly remove 1 2 4 6, add 1 2 3, add learners 5 and 4                 -> (1 2 3)&&(1 2 4 6) learners=(5) learners_next=(4)
+ * Builds the configuration that a ConfState describes, by replaying changes on an empty configuration.
+ *
+ * Example for voters=(1 2 3) learners=(5) outgoing=(1 2 4 6) learners_next=(4):
+ *   1. add 1, 2, 4 and 6 one by one
+ *      -> (1 2 4 6)
+ *   2. in one joint change, remove 1 2 4 6, add 1 2 3, and add learners 5 and 4
+ *      -> (1 2 3)&&(1 2 4 6) learners=(5) learners_next=(4)
  */
 
 import { IdSet } from "../quorum/id-set.ts";

@@ -1,7 +1,7 @@
 /**
- * Allows a limited number of "cures": updates to a resource that the quota guard rejects, which are needed to delete
- * its objects. Kubernetes first marks an object with finalizers as deleted, and then removes each finalizer. These are
- * all puts, which add history until the next compaction.
+ * Allows a limited number of cleanup updates: puts to a resource that the quota guard rejects, which are needed to
+ * delete its objects. Kubernetes first marks an object with finalizers as deleted, and then removes each finalizer.
+ * These are all puts, which add history until the next compaction.
  *
  * Updates of terminating objects and updates that shrink an object have separate allowances, so that a runaway writer
  * of one kind cannot starve the other.
@@ -45,9 +45,9 @@ class Allowance {
     if (this.#spentBytes === 0 || this.#updates.size >= COUNTED_KEYS_MAX) this.#updates.clear();
     const bytes = key.length + value.length;
     const updates = this.#updates.get(key) ?? 0;
-    const hasRoom =
+    const hasSpace =
       usedBytes + bytes < this.#reserveShare * reserveBytes || this.#spentBytes < ASSURED_SHARE * reserveBytes;
-    if (!hasRoom || updates >= this.#updatesPerKey) return false;
+    if (!hasSpace || updates >= this.#updatesPerKey) return false;
     this.#updates.set(key, updates + 1);
     this.#spentBytes += bytes;
     this.#lastRevision = revision + 1;
@@ -55,14 +55,14 @@ class Allowance {
   }
 }
 
-export class CureAllowance {
+export class CleanupAllowance {
   readonly #terminating = new Allowance({ reserveShare: 1 / 2, updatesPerKey: 8 });
   readonly #shrinking = new Allowance({ reserveShare: 1 / 4, updatesPerKey: 4 });
 
   /** Returns true if the update is admitted, and charges it to the allowance. */
   take(update: KeyUpdate, reserve: ReserveState): boolean {
     if (isTerminating(update)) return this.#terminating.take(update, reserve);
-    const mayCure = update.growthBytes < 0 || isSmallUnreadableUpdate(update);
-    return mayCure && this.#shrinking.take(update, reserve);
+    const mayBeCleanup = update.growthBytes < 0 || isSmallUnreadableUpdate(update);
+    return mayBeCleanup && this.#shrinking.take(update, reserve);
   }
 }
