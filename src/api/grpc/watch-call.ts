@@ -31,7 +31,10 @@ const REQUESTS_PER_TURN = 256;
 /** The delay before retrying to create a watch that did not fit in the client memory budget. */
 const MEMORY_RETRY_MS = 250;
 const KNOWN_FILTERS: readonly FilterType[] = [FilterType.NOPUT, FilterType.NODELETE];
-/** Sent as Unavailable, after which clients open a new stream, log in if they can, and resume their watches. */
+/**
+ * The error for a stream that was open when authentication was enabled. It is sent as Unavailable, after which clients
+ * open a new stream, log in if they can, and resume their watches.
+ */
 const AUTH_ENABLED = "etcdserver: authentication was enabled; log in and resume the watch";
 
 /** The state that all Watch calls of a server share, and the scheduler that lets each of them send. */

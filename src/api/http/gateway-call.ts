@@ -135,7 +135,7 @@ export class GatewayCall implements ServerCall {
     return gatewayMetadata(this.#header, key);
   }
 
-  // ---- driven by the gateway ----------------------------------------------------------------------------------------
+  // ---- Methods that the gateway calls ----
 
   /** Passes the request to a unary method. */
   handle(method: GrpcMethod & { kind: "unary" }, message: Uint8Array): void {
@@ -227,7 +227,7 @@ export class GatewayCall implements ServerCall {
     if (this.#metrics.measuresHandling) stats.observeHandling((this.#clock.now() - this.#startedMs) / 1000);
   }
 
-  // ---- ServerCall ---------------------------------------------------------------------------------------------------
+  // ---- The ServerCall interface, which the gRPC method calls ----
 
   send(...parts: Uint8Array[]): boolean {
     return this.#finished || this.#handOver(parts);
@@ -282,7 +282,7 @@ export class GatewayCall implements ServerCall {
   continueMessage(...parts: Uint8Array[]): boolean {
     if (this.#finished) return true;
     const bytes = totalLength(parts);
-    // Empty parts may still come when the message is complete.
+    // Ignore empty parts, which may still arrive after the message is complete.
     if (this.#long === undefined) return bytes === 0 ? this.#buffer(0) : this.#gather(parts, bytes);
     this.#metrics.grpcSentBytes += bytes;
     for (const part of parts) this.#long.add(part);

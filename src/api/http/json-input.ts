@@ -56,7 +56,7 @@ export type InputResult =
   /** The body has ended, and only white space remained. */
   | { readonly kind: "end" }
   | { readonly kind: "error"; readonly reason: string }
-  /** The value is larger than allowed. */
+  /** The JSON value is larger than `bytesMax`. */
   | { readonly kind: "oversized" };
 
 /**

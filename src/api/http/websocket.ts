@@ -20,7 +20,7 @@ import { type AccessControl, rewritten } from "./access-control.ts";
 import { CloseCode, closeFrame, FrameReader, frame, Opcode } from "./websocket-frames.ts";
 import { LineFramer } from "./websocket-lines.ts";
 
-/** Fixed by RFC 6455 section 1.3. */
+/** The constant that is hashed into Sec-WebSocket-Accept (RFC 6455 section 1.3). */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const NEWLINE = Uint8Array.of(10);
 /** Reading from the socket pauses when the queue of received input is longer than this. */

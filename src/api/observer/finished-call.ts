@@ -10,7 +10,7 @@ export type CallKind = "read" | "write" | "admin";
 export interface KeyAccess {
   readonly op: "put" | "delete" | "get" | "compare" | "watch" | "permission";
   readonly key: string;
-  /** As in the API: empty for a single key, `\0` for no upper bound. */
+  /** The end of the range, as in etcd's API: empty for a single key, `\0` for no upper bound. */
   readonly rangeEnd: string;
 }
 

@@ -1,6 +1,9 @@
 /**
  * The metrics of space usage per resource (a Kubernetes resource type or other key prefix), of the quota guard and of
  * prefix quotas. etcd has none of them.
+ *
+ * The quota guard keeps a Kubernetes cluster writable at the quota: it rejects only events and the resources that
+ * filled the database, and lets other writes use a reserve above the quota.
  */
 import type { CallGate } from "../../api/grpc/call-gate.ts";
 import { unaryMethod } from "../../api/grpc/unary-method.ts";

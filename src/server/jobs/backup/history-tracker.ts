@@ -2,6 +2,9 @@
  * Finds the backup history that holds this member's Raft log, and tracks its newest segment. Cluster ID, term and index
  * can repeat after a restore, so a backup history is identified by its anchor, a hash of the Raft entry at a given
  * index. If several backup histories match, all members choose the newest.
+ *
+ * A backup history is one cluster's sequence of database snapshots (bases) and batches of Raft entries (segments) in
+ * the archive. The shipper is the member that currently uploads the backup.
  */
 
 import { UNKNOWN_ANCHOR } from "../../../backup/archive/entries.ts";
@@ -65,7 +68,7 @@ export class HistoryTracker {
     const { history } = this.tip;
     const newer = await writer.newestSegment(history, this.tip);
     if (newer === undefined) return false;
-    // Verify the segment now and then. A clone of this cluster that writes to the same backup history would otherwise
+    // Verify the segment periodically. A clone of this cluster that writes to the same backup history would otherwise
     // be mistaken for this cluster's shipper forever.
     if (isSurveyDue && (await this.compare(newer)) === "different") {
       this.abandon();

@@ -3,6 +3,8 @@
  * is so if the newest base, or a later segment, is in plaintext or encrypted for other recipients. Segments matter
  * because a member that still has the old recipients uploads its last entries when it stops, possibly after the base
  * for the new recipients.
+ *
+ * The shipper is the member that currently uploads the backup. Recipients are the public keys of --backup-recipient.
  */
 import type { BaseManifest } from "../../../backup/archive/envelope.ts";
 import type { BackupParts } from "./backup-parts.ts";

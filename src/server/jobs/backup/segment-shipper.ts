@@ -1,6 +1,9 @@
 /**
  * Uploads backup segments: batches of new Raft entries, empty segments (heartbeats), and the segment that starts a
  * backup history or follows a gap.
+ *
+ * A backup history is one cluster's sequence of database snapshots (bases) and batches of Raft entries (segments) in
+ * the archive.
  */
 import { anchorAfter, encodeEntries } from "../../../backup/archive/entries.ts";
 import type { Mark } from "../../../backup/archive/envelope.ts";

@@ -1,6 +1,9 @@
 /**
  * Detects which members may be running Go etcd. The reported version cannot show that, because etcd-ts reports etcd's.
  * Instead, each peer is sent an empty batch of lease renewals, which only etcd-ts supports.
+ *
+ * The quota guard (`guard-keeper.ts`) needs this, because it lets the database exceed the quota, which a Go etcd member
+ * would not accept.
  */
 import { type Member as ClusterMember, isStarted } from "../../../core/membership/member.ts";
 import type { Member } from "../../member/member.ts";

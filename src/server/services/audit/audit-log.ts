@@ -55,7 +55,7 @@ export class AuditLog {
     this.#sink.onDropped = (lines, reason) => this.#countDropped(lines, reason);
   }
 
-  /** Rejects if the path cannot be opened, so that a typo does not leave a member without its audit log. */
+  /** Opens the file. Rejects if that fails, so that a mistyped path does not leave a member without its audit log. */
   async open(): Promise<void> {
     try {
       await this.#waitForDisk(this.#sink.open());

@@ -52,8 +52,8 @@ function provider(text: string, logger: Logger = SILENT_LOGGER): Promise<TokenPr
   });
 }
 
-function identify(tokens: TokenProvider, token: string, asker?: Cancellable): Promise<AuthInfo | undefined> {
-  return new Promise((resolve) => tokens.identify(token, 1, resolve, asker));
+function identify(tokens: TokenProvider, token: string, caller?: Cancellable): Promise<AuthInfo | undefined> {
+  return new Promise((resolve) => tokens.identify(token, 1, resolve, caller));
 }
 
 const USABLE: readonly [string, string][] = [
@@ -210,10 +210,10 @@ test("only a few signatures are checked concurrently, and none for a call that w
   const tokens = await provider("jwt,sign-method=ES256,priv-key=ec.key", { ...SILENT_LOGGER, warn: () => refusals++ });
   const stranger = await provider("jwt,sign-method=ES256,priv-key=other-ec.key");
   const [own, forged] = [await tokens.issue("", "abc", 9), await stranger.issue("", "root", 9)];
-  const askers = Array.from({ length: 100 }, () => ({ cancelled: false, onCancel: (): void => undefined }));
-  const answers = askers.map((asker) => identify(tokens, forged, asker));
+  const callers = Array.from({ length: 100 }, () => ({ cancelled: false, onCancel: (): void => undefined }));
+  const answers = callers.map((caller) => identify(tokens, forged, caller));
   const behind = identify(tokens, own);
-  for (const asker of askers) Object.assign(asker, { cancelled: true }).onCancel();
+  for (const caller of callers) Object.assign(caller, { cancelled: true }).onCancel();
   assert.deepEqual(new Set(await Promise.all(answers)), new Set([undefined]));
   assert.deepEqual(await behind, { username: "abc", revision: 9 });
   assert.equal(refusals, 8);

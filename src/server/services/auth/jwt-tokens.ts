@@ -38,7 +38,7 @@ interface Verified {
 }
 
 export interface JwtOptions {
-  /** The options after `jwt,`. */
+  /** The name=value options that follow `jwt,` in --auth-token. */
   readonly values: ReadonlyMap<string, string>;
   readonly clock: Clock;
   readonly logger: Logger;
