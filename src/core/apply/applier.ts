@@ -44,7 +44,7 @@ import {
   refuseTxn,
 } from "../auth/request-permission.ts";
 import type { Applied, WriteInSteps } from "../kv/applied.ts";
-import { pathOfDeepTxn, wholeOfDeepTxn } from "../kv/deep-txn.ts";
+import { allBranchesOfDeepTxn, pathOfDeepTxn } from "../kv/deep-txn.ts";
 import { applyDeleteRange, deletesMany, LongDeleteRange } from "../kv/delete-range.ts";
 import type { EncodedResponse } from "../kv/encoded-pieces.ts";
 import { applyPut } from "../kv/put.ts";
@@ -107,7 +107,7 @@ export class Applier {
   readonly #result: ApplyResult;
   readonly #attachedKeys: AttachedKeys;
   /** The unfinished write, if one spans several event-loop iterations. The next `apply` call continues it. */
-  #write: { readonly steps: WriteInSteps; readonly hasRoom: boolean } | undefined;
+  #write: { readonly steps: WriteInSteps; readonly isWithinQuota: boolean } | undefined;
 
   constructor(parts: ApplierParts) {
     this.#parts = parts;
@@ -140,7 +140,7 @@ export class Applier {
     result.forceSnapshot = false;
     try {
       if (this.#write === undefined) this.#dispatch(request, payload, wanted, entry);
-      else this.#goOn(this.#write.steps, wanted, this.#write.hasRoom);
+      else this.#runStep(this.#write.steps, wanted, this.#write.isWithinQuota);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       result.error = error;
@@ -197,33 +197,34 @@ export class Applier {
     const { store, auth, quota, header } = this.#parts;
     this.#refuseCorrupt();
     this.#refuseWithoutSpace();
-    if (auth.enabled) throwRefusal(refusePut(auth.access, whoOf(request), this.#attachedKeys, put));
-    const hasRoom = quota.hasRoom(countedBytes(store.backend), putCostBytes(put));
+    if (auth.enabled) throwRefusal(refusePut(auth.access, callerOf(request), this.#attachedKeys, put));
+    const isWithinQuota = quota.hasRoom(countedBytes(store.backend), putCostBytes(put));
     this.#applied(applyPut(store, put, wanted ? header : undefined));
-    if (!hasRoom) this.#result.error = etcdError("NoSpace");
+    if (!isWithinQuota) this.#result.error = etcdError("NoSpace");
   }
 
   #txn(request: RaftRequestReader, payload: Uint8Array, wanted: boolean): void {
     const { store, auth, quota, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
     const { start, end } = request;
-    // Undefined if the transaction is nested too deeply or is malformed. `wholeOfDeepTxn` throws if it is malformed.
+    // Undefined if the transaction is nested too deeply or is malformed. `allBranchesOfDeepTxn` throws if it is
+    // malformed.
     const shallow = decodeIfValid(TxnRequest, payload, start, end);
-    const txn = shallow ?? wholeOfDeepTxn(payload.subarray(start, end));
+    const txn = shallow ?? allBranchesOfDeepTxn(payload.subarray(start, end));
     const cost = txnCostBytes(txn);
     if (cost > 0) this.#refuseWithoutSpace();
-    if (auth.enabled) throwRefusal(refuseTxn(auth.access, whoOf(request), this.#attachedKeys, txn));
-    const hasRoom = quota.hasRoom(countedBytes(store.backend), cost);
+    if (auth.enabled) throwRefusal(refuseTxn(auth.access, callerOf(request), this.#attachedKeys, txn));
+    const isWithinQuota = quota.hasRoom(countedBytes(store.backend), cost);
     const executed = shallow ?? pathOfDeepTxn(store, payload.subarray(start, end));
-    this.#goOn(new TxnInSteps(store, executed, wanted, keysPerStep), wanted, hasRoom);
+    this.#runStep(new TxnInSteps(store, executed, wanted, keysPerStep), wanted, isWithinQuota);
   }
 
   #deleteRange(request: RaftRequestReader, deletion: DeleteRangeRequest, wanted: boolean): void {
     const { store, auth, header, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
-    if (auth.enabled) throwRefusal(refuseDeleteRange(auth.access, whoOf(request), deletion));
+    if (auth.enabled) throwRefusal(refuseDeleteRange(auth.access, callerOf(request), deletion));
     if (deletesMany(store, deletion, keysPerStep))
-      this.#goOn(new LongDeleteRange(store, deletion, wanted, keysPerStep), wanted);
+      this.#runStep(new LongDeleteRange(store, deletion, wanted, keysPerStep), wanted);
     else this.#applied(applyDeleteRange(store, deletion, wanted ? header : undefined));
   }
 
@@ -239,18 +240,18 @@ export class Applier {
   }
 
   /** Runs the next step of a write. Most writes have only one step. */
-  #goOn(steps: WriteInSteps, wanted: boolean, hasRoom = true): void {
+  #runStep(steps: WriteInSteps, wanted: boolean, isWithinQuota = true): void {
     const result = this.#result;
     // Clear this first, so that an exception from the step aborts the write.
     this.#write = undefined;
     result.goesOn = !steps.step();
     if (result.goesOn) {
-      this.#write = { steps, hasRoom };
+      this.#write = { steps, isWithinQuota };
       result.events = steps.takeComing();
       return;
     }
     this.#applied(steps.finish(wanted ? this.#parts.header : undefined));
-    if (!hasRoom) result.error = etcdError("NoSpace");
+    if (!isWithinQuota) result.error = etcdError("NoSpace");
   }
 
   #applied(applied: Applied): void {
@@ -273,19 +274,19 @@ export class Applier {
     const { store, lessor, quota, header } = this.#parts;
     this.#refuseCorrupt();
     this.#refuseWithoutSpace();
-    const hasRoom = quota.hasRoom(countedBytes(store.backend), LEASE_COST_BYTES);
+    const isWithinQuota = quota.hasRoom(countedBytes(store.backend), LEASE_COST_BYTES);
     const ttl = lessor.grant(grant.id, grant.ttl, nowMs).ttlSeconds;
     const body = LeaseGrantResponse.encode({ id: grant.id, ttl });
     this.#result.response = concatBytes([header.response(store.revision), body]);
-    if (!hasRoom) this.#result.error = etcdError("NoSpace");
+    if (!isWithinQuota) this.#result.error = etcdError("NoSpace");
   }
 
   /** Deletes the lease's keys in key order, in one revision. A lease without keys creates no revision. */
   #leaseRevoke(request: RaftRequestReader, { id }: LeaseRevokeRequest, wanted: boolean): void {
     const { store, lessor, auth, keysPerStep } = this.#parts;
     this.#refuseCorrupt();
-    if (auth.enabled) throwRefusal(refuseLeaseWrite(auth.access, whoOf(request), this.#attachedKeys, id));
-    this.#goOn(new LeaseRevocation(store, lessor, id, keysPerStep), wanted);
+    if (auth.enabled) throwRefusal(refuseLeaseWrite(auth.access, callerOf(request), this.#attachedKeys, id));
+    this.#runStep(new LeaseRevocation(store, lessor, id, keysPerStep), wanted);
   }
 
   #leaseCheckpoint({ checkpoints }: LeaseCheckpointRequest, nowMs: number): void {
@@ -319,12 +320,12 @@ export class Applier {
     // An unknown request comes from a newer release. Skipping it would make this member diverge from the cluster.
     assert(kind !== undefined, "a committed request is known to this release");
     if (kind.isRead && !wanted) return;
-    const outcome = applyAuth(this.#parts.auth, field, payload.subarray(start, end), whoOf(request), index);
+    const outcome = applyAuth(this.#parts.auth, field, payload.subarray(start, end), callerOf(request), index);
     if (!outcome.ok) throw etcdError(outcome.refusal);
     this.#result.response = kind.response.encode(outcome.response);
   }
 }
 
-function whoOf(request: RaftRequestReader): AuthInfo {
+function callerOf(request: RaftRequestReader): AuthInfo {
   return { username: request.username, revision: request.authRevision };
 }

@@ -25,7 +25,7 @@ interface AuthRequest {
   /** True for a read-only request, which is skipped on members where no caller is waiting for the response. */
   readonly isRead: boolean;
   readonly response: MessageCodec<AuthResponse>;
-  apply(store: AuthStore, body: Uint8Array, who: AuthInfo, index: number): AuthResponse | EtcdErrorName;
+  apply(store: AuthStore, body: Uint8Array, caller: AuthInfo, index: number): AuthResponse | EtcdErrorName;
 }
 
 /** Returns the handler for a field of InternalRaftRequest, or undefined if the field is not an Auth request. */
@@ -34,17 +34,17 @@ export function authRequest(field: number): AuthRequest | undefined {
 }
 
 /**
- * Applies one request. `body` is the encoded request, `who` is the user in the entry's header, and `index` is the
+ * Applies one request. `body` is the encoded request, `caller` is the user in the entry's header, and `index` is the
  * entry's index. Throws ProtoError for malformed bytes, which in a committed entry mean corruption.
  */
 export function applyAuth(
   store: AuthStore,
   field: number,
   body: Uint8Array,
-  who: AuthInfo,
+  caller: AuthInfo,
   index: number,
 ): AuthOutcome {
-  const outcome = REQUESTS.get(field)!.apply(store, body, who, index);
+  const outcome = REQUESTS.get(field)!.apply(store, body, caller, index);
   return typeof outcome === "string" ? { ok: false, refusal: outcome } : { ok: true, response: outcome };
 }
 
@@ -59,8 +59,8 @@ function change<Q extends object, R extends AuthResponse>(
     {
       isRead: false,
       response,
-      apply: (store, body, who) =>
-        store.access.refuseAdmin(who) ?? apply(store, request.decode(body)) ?? response.create(),
+      apply: (store, body, caller) =>
+        store.access.refuseAdmin(caller) ?? apply(store, request.decode(body)) ?? response.create(),
     },
   ];
 }
@@ -68,15 +68,15 @@ function change<Q extends object, R extends AuthResponse>(
 function read<Q extends object, R extends AuthResponse>(
   field: RequestField,
   { request, response }: MethodInfo<Q, R>,
-  answer: (store: AuthStore, request: Q, who: AuthInfo) => Fields<R> | EtcdErrorName,
+  respond: (store: AuthStore, request: Q, caller: AuthInfo) => Fields<R> | EtcdErrorName,
 ): [field: number, request: AuthRequest] {
   return [
     field,
     {
       isRead: true,
       response,
-      apply(store, body, who) {
-        const outcome = answer(store, request.decode(body), who);
+      apply(store, body, caller) {
+        const outcome = respond(store, request.decode(body), caller);
         return typeof outcome === "string" ? outcome : response.create(outcome);
       },
     },
@@ -116,9 +116,9 @@ const REQUESTS: ReadonlyMap<number, AuthRequest> = new Map<number, AuthRequest>(
   change(RequestField.AuthUserRevokeRole, AuthService.userRevokeRole, (store, { name, role }) =>
     store.revokeRole(name, role),
   ),
-  read(RequestField.AuthUserGet, AuthService.userGet, (store, { name }, who) => {
+  read(RequestField.AuthUserGet, AuthService.userGet, (store, { name }, caller) => {
     // Any user may read their own record.
-    const refusal = name === who.username ? undefined : store.access.refuseAdmin(who);
+    const refusal = name === caller.username ? undefined : store.access.refuseAdmin(caller);
     if (refusal !== undefined) return refusal;
     const roles = store.userRoles(name);
     return roles === undefined ? "UserNotFound" : { roles: [...roles] };
@@ -126,7 +126,7 @@ const REQUESTS: ReadonlyMap<number, AuthRequest> = new Map<number, AuthRequest>(
   read(
     RequestField.AuthUserList,
     AuthService.userList,
-    (store, _request, who) => store.access.refuseAdmin(who) ?? { users: store.userNames() },
+    (store, _request, caller) => store.access.refuseAdmin(caller) ?? { users: store.userNames() },
   ),
   change(RequestField.AuthRoleAdd, AuthService.roleAdd, (store, { name }) => store.addRole(name)),
   change(RequestField.AuthRoleDelete, AuthService.roleDelete, (store, { role }) => store.deleteRole(role)),
@@ -136,9 +136,9 @@ const REQUESTS: ReadonlyMap<number, AuthRequest> = new Map<number, AuthRequest>(
   change(RequestField.AuthRoleRevokePermission, AuthService.roleRevokePermission, (store, { role, key, rangeEnd }) =>
     store.revokePermission(role, key, rangeEnd),
   ),
-  read(RequestField.AuthRoleGet, AuthService.roleGet, (store, { role }, who) => {
+  read(RequestField.AuthRoleGet, AuthService.roleGet, (store, { role }, caller) => {
     // Any user may read their own roles.
-    const refusal = store.hasRole(who.username, role) ? undefined : store.access.refuseAdmin(who);
+    const refusal = store.hasRole(caller.username, role) ? undefined : store.access.refuseAdmin(caller);
     if (refusal !== undefined) return refusal;
     const perm = store.rolePermissions(role);
     return perm === undefined ? "RoleNotFound" : { perm: [...perm] };
@@ -146,6 +146,6 @@ const REQUESTS: ReadonlyMap<number, AuthRequest> = new Map<number, AuthRequest>(
   read(
     RequestField.AuthRoleList,
     AuthService.roleList,
-    (store, _request, who) => store.access.refuseAdmin(who) ?? { roles: store.roleNames() },
+    (store, _request, caller) => store.access.refuseAdmin(caller) ?? { roles: store.roleNames() },
   ),
 ]);

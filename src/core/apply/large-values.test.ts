@@ -107,7 +107,7 @@ for (const [name, [field, body]] of Object.entries(WRITES))
     const { valuesMax, response, changes, counts } = applied(payload, 500);
     assert.ok(atOnce.valuesMax > 30 && valuesMax <= VALUES_PER_STEP, `${atOnce.valuesMax} and ${valuesMax}`);
     const pieces = response instanceof EncodedPieces ? response.pieces : [response];
-    for (const { length } of pieces.filter((piece) => piece instanceof Uint8Array))
+    for (const { length } of pieces.filter((chunk) => chunk instanceof Uint8Array))
       assert.ok(length < VALUES_PER_STEP * VALUE_BYTES, "nothing was joined");
     assert.equal(response.length, atOnce.response.length);
     assert.ok(equalBytes(inOnePiece(response), inOnePiece(atOnce.response)));

@@ -59,7 +59,7 @@ export class BackendQuota {
     return this.bytesMax < 0 ? Number.POSITIVE_INFINITY : this.bytesMax + (this.#reserve?.reserveBytes ?? 0);
   }
 
-  /** Requests that add nothing always fit. */
+  /** Whether a request of `costBytes` fits into the quota or its reserve. A request that adds nothing always fits. */
   hasRoom(sizeBytes: number, costBytes: number): boolean {
     if (costBytes === 0 || this.bytesMax < 0 || sizeBytes + costBytes < this.bytesMax) return true;
     return this.#reserve?.hasRoom(costBytes) === true;

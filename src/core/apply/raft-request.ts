@@ -160,7 +160,7 @@ export class RaftRequestReader {
   #readId(payload: Uint8Array, at: number): void {
     let low = 0;
     let high = 0;
-    // Seven bytes hold bits 0..48: bit 48 belongs to the prefix.
+    // The first seven varint bytes hold bits 0..48. Bit 48 belongs to the 16-bit member prefix.
     let scale = 1;
     let i = 0;
     for (; i < 7; i++) {

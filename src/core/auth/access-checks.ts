@@ -26,7 +26,7 @@ export class AccessChecks {
   }
 
   /** The auth store calls this whenever it has changed or replaced its records. */
-  follow(records: AuthRecords): void {
+  setRecords(records: AuthRecords): void {
     this.#records = records;
     this.#ranges.clear();
   }
@@ -40,47 +40,47 @@ export class AccessChecks {
   }
 
   /** Checks that the caller may read the keys of the range (`rangeEnd` as in RangeRequest). */
-  refuseRange(who: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array): Refusal {
-    return this.#refuseKeys(who, key, rangeEnd, false);
+  refuseRange(caller: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array): Refusal {
+    return this.#refuseKeys(caller, key, rangeEnd, false);
   }
 
   /** Checks that the caller may write the key. */
-  refusePut(who: AuthInfo, key: Uint8Array): Refusal {
-    return this.#refuseKeys(who, key, EMPTY_BYTES, true);
+  refusePut(caller: AuthInfo, key: Uint8Array): Refusal {
+    return this.#refuseKeys(caller, key, EMPTY_BYTES, true);
   }
 
   /** Checks that the caller may delete the keys of the range. */
-  refuseDeleteRange(who: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array): Refusal {
-    return this.#refuseKeys(who, key, rangeEnd, true);
+  refuseDeleteRange(caller: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array): Refusal {
+    return this.#refuseKeys(caller, key, rangeEnd, true);
   }
 
   /** Checks that the caller has the role `root`. Ignores the auth revision. */
-  refuseAdmin(who: AuthInfo | undefined): Refusal {
+  refuseAdmin(caller: AuthInfo | undefined): Refusal {
     if (!this.enabled) return undefined;
-    if (who === undefined || who.username === "") return "UserEmpty";
-    const user = this.#records.users.get(who.username);
+    if (caller === undefined || caller.username === "") return "UserEmpty";
+    const user = this.#records.users.get(caller.username);
     if (user === undefined) return "UserNotFound";
     return user.roles.includes(ROOT) ? undefined : "PermissionDenied";
   }
 
   /** Checks that the caller is authenticated, as any user. */
-  refuseAnonymous(who: AuthInfo | undefined): Refusal {
-    return this.enabled && who === undefined ? "UserEmpty" : undefined;
+  refuseAnonymous(caller: AuthInfo | undefined): Refusal {
+    return this.enabled && caller === undefined ? "UserEmpty" : undefined;
   }
 
   /** Checks, after a read has finished, that the auth revision has not changed since its credentials were verified. */
-  refuseStale(who: AuthInfo): Refusal {
-    return who.revision !== 0 && who.revision !== this.revision ? "AuthOldRevision" : undefined;
+  refuseStale(caller: AuthInfo): Refusal {
+    return caller.revision !== 0 && caller.revision !== this.revision ? "AuthOldRevision" : undefined;
   }
 
-  #refuseKeys(who: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array, isWrite: boolean): Refusal {
+  #refuseKeys(caller: AuthInfo, key: Uint8Array, rangeEnd: Uint8Array, isWrite: boolean): Refusal {
     if (!this.enabled) return undefined;
-    if (who.revision === 0) return "UserEmpty";
-    if (who.revision < this.revision) return "AuthOldRevision";
-    const user = this.#records.users.get(who.username);
+    if (caller.revision === 0) return "UserEmpty";
+    if (caller.revision < this.revision) return "AuthOldRevision";
+    const user = this.#records.users.get(caller.username);
     if (user === undefined) return "PermissionDenied";
     if (user.roles.includes(ROOT)) return undefined;
-    const ranges = this.#permittedRanges(user, who.username);
+    const ranges = this.#permittedRanges(user, caller.username);
     const permitted = isWrite ? ranges.write : ranges.read;
     return permitted.covers(latin1(key), endOfRange(rangeEnd)) ? undefined : "PermissionDenied";
   }

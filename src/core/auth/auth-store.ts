@@ -81,7 +81,7 @@ export class AuthStore {
   recover(backend: Backend): void {
     const before = this.#records.users;
     this.#records = new AuthRecords(backend);
-    this.access.follow(this.#records);
+    this.access.setRecords(this.#records);
     this.#withdrawals++;
     for (const [name, { password }] of before) {
       const user = this.#records.users.get(name);
@@ -324,7 +324,7 @@ export class AuthStore {
   /** Commits a change that takes no permission away from any user. */
   #commitAddition(): void {
     this.#records.raiseRevision();
-    this.access.follow(this.#records);
+    this.access.setRecords(this.#records);
   }
 }
 

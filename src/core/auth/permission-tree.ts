@@ -40,7 +40,7 @@ export class PermissionTree {
     this.#root = root;
   }
 
-  coversBackwards(key: string, end: string): boolean {
+  coversInvertedRange(key: string, end: string): boolean {
     const finds = (node: TreeNode | undefined): boolean => {
       if (node === undefined || node.lastEnd <= key) return false;
       if (key < node.begin) return finds(node.left);

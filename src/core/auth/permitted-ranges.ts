@@ -42,7 +42,7 @@ class PermittedKeys {
   covers(key: string, end?: string): boolean {
     if (end === undefined || key < end) return this.#merged.covers(key, end);
     this.#tree ??= new PermissionTree(this.#permissions.map(intervalOf));
-    return this.#tree.coversBackwards(key, end);
+    return this.#tree.coversInvertedRange(key, end);
   }
 }
 
@@ -96,12 +96,12 @@ export class KeyIntervals {
    * Binary search for the number of intervals before the first that satisfies the predicate. The predicate receives the
    * index of an interval's start in `#bounds`.
    */
-  #countUntil(isBehind: (at: number) => boolean): number {
+  #countUntil(isPast: (at: number) => boolean): number {
     let low = 0;
     let high = this.#bounds.length / 2;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (isBehind(2 * middle)) high = middle;
+      if (isPast(2 * middle)) high = middle;
       else low = middle + 1;
     }
     return low;

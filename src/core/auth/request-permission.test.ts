@@ -43,10 +43,10 @@ function leaseKeys(...keys: string[]): LeaseKeys {
 const foo = () => ({ username: "foo", revision: store.revision });
 const refusedRead = (
   auth: AuthStore,
-  who: AuthInfo | undefined,
+  caller: AuthInfo | undefined,
   keys: typeof keysOf,
   leases: readonly bigint[],
-): string | undefined => wholeJob(refuseLeaseRead(auth.access, who, keys, leases, 1000));
+): string | undefined => wholeJob(refuseLeaseRead(auth.access, caller, keys, leases, 1000));
 const root = () => ({ username: "root", revision: store.revision });
 const anonymous = { username: "", revision: 0 };
 
@@ -104,8 +104,8 @@ test("a txn needs permission for its compares and both branches, including neste
   const drop = (key: string, prevKv = false) => RequestOp.create({ requestDeleteRange: remove(key, prevKv) });
   const nest = (txn: TxnRequest) => RequestOp.create({ requestTxn: txn });
   const compare = (key: string) => Compare.create({ key: utf8(key) });
-  const judge = (txn: Parameters<typeof TxnRequest.create>[0], who = foo()) =>
-    refuseTxn(store.access, who, keysOf, TxnRequest.create(txn));
+  const judge = (txn: Parameters<typeof TxnRequest.create>[0], caller = foo()) =>
+    refuseTxn(store.access, caller, keysOf, TxnRequest.create(txn));
   assert.equal(
     judge({ compare: [compare("ro")], success: [get("ro"), set("wo")], failure: [drop("rw", true)] }),
     undefined,
@@ -195,19 +195,19 @@ test("the keys of a lease are checked once per transaction", () => {
 test("once a user may write a lease's keys, only newly attached keys are checked until permissions change", () => {
   let looks = 0;
   const refusePutOnly = store.access.refusePut.bind(store.access);
-  store.access.refusePut = (who, key) => {
+  store.access.refusePut = (caller, key) => {
     looks++;
-    return refusePutOnly(who, key);
+    return refusePutOnly(caller, key);
   };
   store.grantPermission(
     "r",
     Permission.create({ permType: PermissionType.WRITE, key: utf8("k"), rangeEnd: utf8("l") }),
   );
   const keys = leaseKeys(...Array.from({ length: 1000 }, (_, i) => `k${i}`));
-  const looksOf = (who = foo(), expected?: string): number => {
+  const looksOf = (caller = foo(), expected?: string): number => {
     looks = 0;
     assert.equal(
-      refuseLeaseWrite(store.access, who, () => keys, 1n),
+      refuseLeaseWrite(store.access, caller, () => keys, 1n),
       expected,
     );
     return looks;

@@ -25,49 +25,56 @@ export type AttachedKeys = (lease: bigint) => LeaseKeys | undefined;
 
 export function refuseRange(
   access: AccessChecks,
-  who: AuthInfo,
+  caller: AuthInfo,
   request: Pick<RangeRequest, "key" | "rangeEnd">,
 ): Refusal {
-  return access.refuseRange(who, request.key, request.rangeEnd);
+  return access.refuseRange(caller, request.key, request.rangeEnd);
 }
 
 export function refusePut(
   access: AccessChecks,
-  who: AuthInfo,
+  caller: AuthInfo,
   attachedKeys: AttachedKeys,
   request: Pick<PutRequest, "key" | "lease" | "prevKv">,
 ): Refusal {
   if (!access.enabled) return undefined;
   const { key, lease, prevKv } = request;
-  let refusal = access.refusePut(who, key);
+  let refusal = access.refusePut(caller, key);
   // A user who cannot write all keys of a lease cannot revoke it, and so must not attach more keys to it.
-  if (refusal === undefined && lease !== 0n) refusal = refuseLeaseWrite(access, who, attachedKeys, lease);
-  if (refusal === undefined && prevKv) refusal = access.refuseRange(who, key, EMPTY_BYTES);
+  if (refusal === undefined && lease !== 0n) refusal = refuseLeaseWrite(access, caller, attachedKeys, lease);
+  if (refusal === undefined && prevKv) refusal = access.refuseRange(caller, key, EMPTY_BYTES);
   return refusal;
 }
 
 export function refuseDeleteRange(
   access: AccessChecks,
-  who: AuthInfo,
+  caller: AuthInfo,
   request: Pick<DeleteRangeRequest, "key" | "rangeEnd" | "prevKv">,
 ): Refusal {
   const { key, rangeEnd, prevKv } = request;
-  return access.refuseDeleteRange(who, key, rangeEnd) ?? (prevKv ? access.refuseRange(who, key, rangeEnd) : undefined);
+  return (
+    access.refuseDeleteRange(caller, key, rangeEnd) ?? (prevKv ? access.refuseRange(caller, key, rangeEnd) : undefined)
+  );
 }
 
-export function refuseTxn(access: AccessChecks, who: AuthInfo, attachedKeys: AttachedKeys, txn: TxnRequest): Refusal {
+export function refuseTxn(
+  access: AccessChecks,
+  caller: AuthInfo,
+  attachedKeys: AttachedKeys,
+  txn: TxnRequest,
+): Refusal {
   if (!access.enabled) return undefined;
   for (const compare of txn.compare) {
-    const refusal = access.refuseRange(who, compare.key, compare.rangeEnd);
+    const refusal = access.refuseRange(caller, compare.key, compare.rangeEnd);
     if (refusal !== undefined) return refusal;
   }
   const keysOnce = onceEach(attachedKeys);
   for (const op of txn.success) {
-    const refusal = refuseOp(access, who, keysOnce, op);
+    const refusal = refuseOp(access, caller, keysOnce, op);
     if (refusal !== undefined) return refusal;
   }
   for (const op of txn.failure) {
-    const refusal = refuseOp(access, who, keysOnce, op);
+    const refusal = refuseOp(access, caller, keysOnce, op);
     if (refusal !== undefined) return refusal;
   }
   return undefined;
@@ -86,11 +93,11 @@ function onceEach(attachedKeys: AttachedKeys): AttachedKeys {
   };
 }
 
-function refuseOp(access: AccessChecks, who: AuthInfo, attachedKeys: AttachedKeys, op: RequestOp): Refusal {
-  if (op.requestRange !== undefined) return refuseRange(access, who, op.requestRange);
-  if (op.requestPut !== undefined) return refusePut(access, who, attachedKeys, op.requestPut);
-  if (op.requestDeleteRange !== undefined) return refuseDeleteRange(access, who, op.requestDeleteRange);
-  if (op.requestTxn !== undefined) return refuseTxn(access, who, attachedKeys, op.requestTxn);
+function refuseOp(access: AccessChecks, caller: AuthInfo, attachedKeys: AttachedKeys, op: RequestOp): Refusal {
+  if (op.requestRange !== undefined) return refuseRange(access, caller, op.requestRange);
+  if (op.requestPut !== undefined) return refusePut(access, caller, attachedKeys, op.requestPut);
+  if (op.requestDeleteRange !== undefined) return refuseDeleteRange(access, caller, op.requestDeleteRange);
+  if (op.requestTxn !== undefined) return refuseTxn(access, caller, attachedKeys, op.requestTxn);
   return undefined;
 }
 
@@ -100,37 +107,37 @@ function refuseOp(access: AccessChecks, who: AuthInfo, attachedKeys: AttachedKey
  */
 export function refuseLeaseWrite(
   access: AccessChecks,
-  who: AuthInfo,
+  caller: AuthInfo,
   attachedKeys: AttachedKeys,
   lease: bigint,
 ): Refusal {
-  if (access.refuseAdmin(who) === undefined) return undefined;
+  if (access.refuseAdmin(caller) === undefined) return undefined;
   const keys = attachedKeys(lease);
   if (keys === undefined) return undefined;
   let allowed = 0;
-  for (const key of keys.toCheck(who, access.revision)) {
-    const refusal = access.refusePut(who, latin1Bytes(key));
+  for (const key of keys.toCheck(caller, access.revision)) {
+    const refusal = access.refusePut(caller, latin1Bytes(key));
     if (refusal !== undefined) {
       // Do not cache a failure at the first key. It is cheap to repeat, and unrelated users must not be able to grow
       // the lease's cache.
-      if (allowed > 0) keys.markRefused(who, access.revision, key);
+      if (allowed > 0) keys.markRefused(caller, access.revision, key);
       return refusal;
     }
     allowed++;
   }
-  keys.markWritable(who, access.revision);
+  keys.markWritable(caller, access.revision);
   return undefined;
 }
 
 /** The check for a keep-alive: like {@link refuseLeaseWrite}, but the caller must be authenticated. */
 export function refuseLeaseRenew(
   access: AccessChecks,
-  who: AuthInfo | undefined,
+  caller: AuthInfo | undefined,
   attachedKeys: AttachedKeys,
   lease: bigint,
 ): Refusal {
   if (!access.enabled) return undefined;
-  return who === undefined ? "UserEmpty" : refuseLeaseWrite(access, who, attachedKeys, lease);
+  return caller === undefined ? "UserEmpty" : refuseLeaseWrite(access, caller, attachedKeys, lease);
 }
 
 /**
@@ -140,18 +147,18 @@ export function refuseLeaseRenew(
  */
 export function* refuseLeaseRead(
   access: AccessChecks,
-  who: AuthInfo | undefined,
+  caller: AuthInfo | undefined,
   attachedKeys: (lease: bigint) => Iterable<string> | undefined,
   leases: Iterable<bigint>,
   keysPerSlice: number,
 ): Generator<void, Refusal, void> {
   if (!access.enabled) return undefined;
-  if (who === undefined) return "UserEmpty";
-  if (access.refuseAdmin(who) === undefined) return undefined;
+  if (caller === undefined) return "UserEmpty";
+  if (access.refuseAdmin(caller) === undefined) return undefined;
   let seen = 0;
   for (const lease of leases) {
     for (const key of attachedKeys(lease) ?? []) {
-      const refusal = access.refuseRange(who, latin1Bytes(key), EMPTY_BYTES);
+      const refusal = access.refuseRange(caller, latin1Bytes(key), EMPTY_BYTES);
       if (refusal !== undefined) return refusal;
       if (++seen % keysPerSlice === 0) yield;
     }

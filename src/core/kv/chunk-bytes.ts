@@ -5,7 +5,7 @@
 import type { SpareMemory } from "../../base/memory/spare-memory.ts";
 import { putUint32 } from "../../proto/writer.ts";
 
-/** Field 2 of a RangeResponse. */
+/** Protobuf tag of `kvs`, field 2 of a RangeResponse. */
 const KVS_TAG = 0x12;
 const BLOCK_BYTES = 65_536;
 const TAG_AND_LENGTH_BYTES_MAX = 6;

@@ -41,7 +41,7 @@ function planned({ isLastRewritten, otherRevision = 99 }: Case): { store: Store;
   return { store, large };
 }
 
-function answer(given: Case): TxnResponse {
+function runTxn(given: Case): TxnResponse {
   const { store, large } = planned(given);
   try {
     while (!large.prepare(store.backend));
@@ -54,13 +54,13 @@ function answer(given: Case): TxnResponse {
 }
 
 test("an invalid revision in the branch that is not taken causes no error", () => {
-  const { succeeded, responses } = answer({ isLastRewritten: false });
+  const { succeeded, responses } = runTxn({ isLastRewritten: false });
   assert.deepEqual([succeeded, responses[0]?.responseRange?.kvs.length], [true, 10]);
 });
 
 test("an invalid revision fails the transaction when the compare's last key selects that branch", () => {
-  assert.throws(() => answer({ isLastRewritten: true }), { kind: "FutureRev" });
-  assert.throws(() => answer({ isLastRewritten: true, otherRevision: -2 }), { kind: "Compacted" });
+  assert.throws(() => runTxn({ isLastRewritten: true }), { kind: "FutureRev" });
+  assert.throws(() => runTxn({ isLastRewritten: true, otherRevision: -2 }), { kind: "Compacted" });
 });
 
 test("a transaction that is closed before its branch is known no longer blocks compaction", () => {

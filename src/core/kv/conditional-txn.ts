@@ -26,7 +26,7 @@ export class ConditionalTxn implements LargeAnswer {
   #held: number | undefined;
   #taken: LargeTxn | undefined;
 
-  /** Use `planReadonlyTxn`. */
+  /** Do not call directly: use `planReadonlyTxn`. */
   constructor(store: Store, request: TxnRequest, finder: TxnPathFinder, slice?: RangeSlice) {
     this.#store = store;
     this.#request = request;
@@ -55,7 +55,7 @@ export class ConditionalTxn implements LargeAnswer {
     return this.#taken;
   }
 
-  /** Throws FutureRev or Compacted. */
+  /** Runs one slice of preparation. Throws FutureRev or Compacted if the branch taken reads an invalid revision. */
   prepare(reader: BackendReader): boolean {
     if (this.#taken !== undefined) return this.#taken.prepare(reader);
     const path = this.#finder.step();
@@ -66,7 +66,7 @@ export class ConditionalTxn implements LargeAnswer {
     const ranges = opsOf(this.#request, path).length;
     counts.ranges += ranges;
     if (this.#finder.conditions + ranges > 1) counts.txns++;
-    this.#unhold();
+    this.#releaseRevision();
     if (other instanceof LargeTxn) other.close();
     this.#taken = branch;
     return false;
@@ -81,11 +81,11 @@ export class ConditionalTxn implements LargeAnswer {
   }
 
   close(): void {
-    this.#unhold();
+    this.#releaseRevision();
     for (const branch of [this.#success, this.#failure]) if (branch instanceof LargeTxn) branch.close();
   }
 
-  #unhold(): void {
+  #releaseRevision(): void {
     if (this.#held !== undefined) this.#store.release(this.#held);
     this.#held = undefined;
   }

@@ -28,7 +28,7 @@ interface Level {
  * Flattens the compares and operations of all branches into one transaction, for the permission and quota checks.
  * Throws ProtoError.
  */
-export function wholeOfDeepTxn(txn: Uint8Array): TxnRequest {
+export function allBranchesOfDeepTxn(txn: Uint8Array): TxnRequest {
   const conditions: Compare[][] = [];
   const all = flattened(txn, ({ compare, success, failure }) => {
     conditions.push(compare);
@@ -48,9 +48,9 @@ export function pathOfDeepTxn(store: Store, txn: Uint8Array): TxnRequest {
 /** Returns the operations that `choose` selects at each level, in execution order. */
 function flattened(txn: Uint8Array, choose: (level: Level) => readonly Operation[]): RequestOp[] {
   const ops: RequestOp[] = [];
-  const ahead: Operation[] = [txn];
-  for (let op = ahead.pop(); op !== undefined; op = ahead.pop()) {
-    if (op instanceof Uint8Array) for (const inner of choose(levelOf(op)).toReversed()) ahead.push(inner);
+  const stack: Operation[] = [txn];
+  for (let op = stack.pop(); op !== undefined; op = stack.pop()) {
+    if (op instanceof Uint8Array) for (const inner of choose(levelOf(op)).toReversed()) stack.push(inner);
     else ops.push(op);
   }
   return ops;

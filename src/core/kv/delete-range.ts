@@ -14,7 +14,7 @@ import { EncodedKvs } from "./encoded-kvs.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
 import { RangeHits } from "./range-hits.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
-import { ResponseRoom, refuseWriteResponse } from "./response-limit.ts";
+import { ResponseBudget, refuseWriteResponse } from "./response-limit.ts";
 
 /** The outcome of a deletion, for its response. */
 export class DeleteRangeResult {
@@ -41,7 +41,7 @@ export function applyDeleteRange(
 ): Applied {
   store.beginWrite();
   const result = executeDeleteRange(store, request, header !== undefined);
-  return answer(store, result, store.endWrite(), header);
+  return appliedResult(store, result, store.endWrite(), header);
 }
 
 /** Like {@link applyDeleteRange}, but spread over several event-loop iterations, for ranges with many keys. */
@@ -50,9 +50,9 @@ export class LongDeleteRange implements WriteInSteps {
   readonly #staged: StagedRun<DeleteRangeResult>;
 
   constructor(store: Store, request: DeleteRangeRequest, respond: boolean, keysPerStep: number) {
-    const room = respond ? new ResponseRoom(store) : undefined;
+    const responseBudget = respond ? new ResponseBudget(store) : undefined;
     this.#store = store;
-    this.#staged = new StagedRun(store, (write) => stageDeleteRange(write, request, room, keysPerStep));
+    this.#staged = new StagedRun(store, (write) => stageDeleteRange(write, request, responseBudget, keysPerStep));
   }
 
   step(): boolean {
@@ -65,24 +65,24 @@ export class LongDeleteRange implements WriteInSteps {
 
   finish(header: ResponseHeaderEncoder | undefined): Applied {
     const { result, events } = this.#staged.finish();
-    return answer(this.#store, result, events, header);
+    return appliedResult(this.#store, result, events, header);
   }
 }
 
 /**
- * Like {@link executeDeleteRange}, in steps. Requested previous values are encoded while the keys are deleted. `room`
- * is undefined if no caller is waiting for the response.
+ * Like {@link executeDeleteRange}, in steps. Requested previous values are encoded while the keys are deleted.
+ * `responseBudget` is undefined if no caller is waiting for the response.
  */
 export function* stageDeleteRange(
   write: StagedWrite,
   request: DeleteRangeRequest,
-  room: ResponseRoom | undefined,
+  responseBudget: ResponseBudget | undefined,
   keysPerStep: number,
 ): Steps<DeleteRangeResult> {
-  const doomed = liveInRange(write.store.index, latin1(request.key), latin1(request.rangeEnd), keysPerStep);
+  const toDelete = liveInRange(write.store.index, latin1(request.key), latin1(request.rangeEnd), keysPerStep);
   if (request.prevKv) write.counts.ranges++;
-  const prevKvs = request.prevKv && room !== undefined ? new EncodedKvs(room) : undefined;
-  const deleted = yield* write.delete(prevKvs?.before(write, doomed) ?? doomed);
+  const prevKvs = request.prevKv && responseBudget !== undefined ? new EncodedKvs(responseBudget) : undefined;
+  const deleted = yield* write.delete(prevKvs?.before(write, toDelete) ?? toDelete);
   return new DeleteRangeResult(write.readRevision, deleted, NO_KVS, prevKvs);
 }
 
@@ -101,7 +101,7 @@ export function deletionWeight(store: Store, request: DeleteRangeRequest, keysPe
   return store.index.weighCollected(key, end, store.revision, keysPerStep + 1, keysPerStep * PASSED_PER_ENTRY);
 }
 
-function answer(
+function appliedResult(
   store: Store,
   result: DeleteRangeResult,
   events: Sequence<WatchEvent>,

@@ -7,16 +7,16 @@ import type { KeyEntry } from "../mvcc/key-entry.ts";
 import type { EntrySlice } from "../mvcc/live-entries.ts";
 import type { StagedWrite } from "../mvcc/staged-write.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
-import type { ResponseRoom } from "./response-limit.ts";
+import type { ResponseBudget } from "./response-limit.ts";
 
 const PREV_KVS_TAG = 0x1a;
 
 export class EncodedKvs extends EncodedPieces {
-  readonly #room: ResponseRoom;
+  readonly #responseBudget: ResponseBudget;
 
-  constructor(room: ResponseRoom) {
+  constructor(responseBudget: ResponseBudget) {
     super();
-    this.#room = room;
+    this.#responseBudget = responseBudget;
   }
 
   /**
@@ -36,7 +36,7 @@ export class EncodedKvs extends EncodedPieces {
           kvs.push(store.storedAt(reader, entry.modMain, entry.modSub));
         }
         const size = sizeOf(kvs);
-        if (this.#room.take(size)) this.add(encoded(kvs, size));
+        if (this.#responseBudget.take(size)) this.add(encoded(kvs, size));
         else this.skip(size);
         yield entries;
       }
@@ -51,11 +51,11 @@ function sizeOf(kvs: readonly Uint8Array[]): number {
 }
 
 function encoded(kvs: readonly Uint8Array[], size: number): Uint8Array {
-  const piece = new Uint8Array(size);
+  const chunk = new Uint8Array(size);
   let at = size;
   for (let i = kvs.length - 1; i >= 0; i--) {
-    at = putBytes(piece, at, kvs[i]!);
-    piece[--at] = PREV_KVS_TAG;
+    at = putBytes(chunk, at, kvs[i]!);
+    chunk[--at] = PREV_KVS_TAG;
   }
-  return piece;
+  return chunk;
 }

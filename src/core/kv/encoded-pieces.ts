@@ -11,12 +11,12 @@ import { UnreadList } from "./unread-list.ts";
  */
 export type EncodedResponse = Uint8Array | EncodedPieces;
 
-export type Piece = Uint8Array | UnreadList;
+export type ResponseChunk = Uint8Array | UnreadList;
 
 export class EncodedPieces {
   /** Total bytes added or skipped. */
   length: number;
-  readonly pieces: Piece[];
+  readonly pieces: ResponseChunk[];
 
   constructor() {
     this.length = 0;
@@ -24,9 +24,9 @@ export class EncodedPieces {
   }
 
   /** Appends a chunk, which must not be modified afterwards. */
-  add(piece: Piece): void {
-    this.length += piece.length;
-    this.pieces.push(piece);
+  add(chunk: ResponseChunk): void {
+    this.length += chunk.length;
+    this.pieces.push(chunk);
   }
 
   /** Counts bytes without encoding them, for a response that already exceeds its size limit. */
@@ -35,11 +35,11 @@ export class EncodedPieces {
   }
 
   addAll({ pieces }: EncodedPieces): void {
-    for (const piece of pieces) this.add(piece);
+    for (const chunk of pieces) this.add(chunk);
   }
 
   get unreadLists(): UnreadList[] {
-    return this.pieces.filter((piece) => piece instanceof UnreadList);
+    return this.pieces.filter((chunk) => chunk instanceof UnreadList);
   }
 
   /** Closes the range results in this response whose values have not been read yet. */
@@ -54,7 +54,7 @@ export class EncodedPieces {
  */
 export function inOnePiece(response: EncodedResponse): Uint8Array {
   if (!(response instanceof EncodedPieces)) return response;
-  return concatBytes(response.pieces.flatMap((piece) => (piece instanceof UnreadList ? piece.readAll() : [piece])));
+  return concatBytes(response.pieces.flatMap((chunk) => (chunk instanceof UnreadList ? chunk.readAll() : [chunk])));
 }
 
 /** Releases the resources of a response that will not be sent. */

@@ -39,7 +39,7 @@ function prepared(fields: Partial<RangeRequest>): LargeRange {
   return large;
 }
 
-const pieceOf = (large: LargeRange, bytesMax?: number): RangeResponse =>
+const chunkOf = (large: LargeRange, bytesMax?: number): RangeResponse =>
   RangeResponse.decode(large.nextPiece(short.backend, header, bytesMax)!);
 
 test("count-only and keys-only ranges need only the index, unless they are sorted by value", () => {
@@ -59,7 +59,7 @@ test("a limit of 1 finds the first key without sorting, in whichever slice it is
     reads.resetCalls();
     const large = prepared({ sortTarget, sortOrder, limit: 1 });
     assert.equal(reads.callCount(), sortTarget === SortTarget.VALUE ? 3000 : 0);
-    const { kvs, more } = pieceOf(large);
+    const { kvs, more } = chunkOf(large);
     assert.deepEqual([kvs.map(({ key }) => latin1(key)), more], [[first], true]);
   }
   assert.equal(sorts.callCount(), 0);
@@ -68,15 +68,15 @@ test("a limit of 1 finds the first key without sorting, in whichever slice it is
 test("a limit equal to the number of keys does not set `more`", () => {
   const moreBy = (limit: number): boolean => {
     const large = prepared({ limit });
-    pieceOf(large);
-    return pieceOf(large).more;
+    chunkOf(large);
+    return chunkOf(large).more;
   };
   assert.deepEqual([2999, 3000].map(moreBy), [true, false]);
 });
 
 test("a response chunk has between 1 and 2000 KeyValues", () => {
   assert.deepEqual(
-    [1e6, 1].map((bytesMax) => pieceOf(prepared({}), bytesMax).kvs.length),
+    [1e6, 1].map((bytesMax) => chunkOf(prepared({}), bytesMax).kvs.length),
     [2000, 1],
   );
 });

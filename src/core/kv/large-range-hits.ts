@@ -16,14 +16,14 @@ import { ListedLeases } from "./listed-leases.ts";
 import { isCurrent, withoutValue } from "./range.ts";
 import { passesFilters, signOf } from "./range-order.ts";
 
-/** Field 2 of a RangeResponse. */
+/** Protobuf tag of `kvs`, field 2 of a RangeResponse. */
 const KVS_TAG = 0x12;
 
 /** Size of one object reference in an array. */
 const REFERENCE_BYTES = 8;
 
 /** The minimum memory for the metadata of this many keys: four columns, each allocated in whole chunks. */
-export function notesBytesMin(keys: number): number {
+export function metadataBytesMin(keys: number): number {
   return Math.max(4 * CHUNK_BYTES, 24 * keys);
 }
 
@@ -51,7 +51,10 @@ export class LargeRangeHits implements HitSink {
   readonly #sizes: Column;
   readonly #createds: Column;
   readonly #versions: Column;
-  /** The blocks that hold the keys, and for each key its block's index times {@link BLOCK_KEYS_MAX} plus its slot. */
+  /**
+   * The index blocks that hold the keys. `#places` stores each key's location: its block's position in this array times
+   * {@link BLOCK_KEYS_MAX}, plus its slot in the block.
+   */
   readonly #blocks: KeyBlock[] = [];
   readonly #places: Column;
   readonly #leases: ListedLeases;

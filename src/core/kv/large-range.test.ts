@@ -58,7 +58,7 @@ function filledStore(): Store {
   return store;
 }
 
-async function inPieces(store: Store, request: RangeRequest, between: () => void = () => {}): Promise<Uint8Array> {
+async function inChunks(store: Store, request: RangeRequest, between: () => void = () => {}): Promise<Uint8Array> {
   const { large } = planRange(store, request);
   assert.ok(large !== undefined, "the range is large");
   assert.ok(store.isHeldBelow(Number.POSITIVE_INFINITY));
@@ -113,7 +113,7 @@ for (const [name, fields] of Object.entries(REQUESTS)) {
   test(`a large range encoded in chunks equals the same range run synchronously: ${name}`, async () => {
     const request = RangeRequest.create({ ...ALL, ...fields });
     assert.equal(
-      latin1(await inPieces(store, request)),
+      latin1(await inChunks(store, request)),
       latin1(encodeRangeResponse(executeRange(store, request), header)),
     );
   });
@@ -127,7 +127,7 @@ test("a large range is not disturbed by writes and compactions while it is read"
   let compactedEntries = 0;
   const steps = new Set<CompactionStep>();
   let i = 0;
-  const got = await inPieces(busy, request, () => {
+  const got = await inChunks(busy, request, () => {
     i++;
     if (i === 1) {
       busy.scheduleCompaction(busy.revision);
@@ -171,7 +171,7 @@ test("a range that starts with more deleted keys than one slice examines still f
   const request = RangeRequest.create({ ...ALL, revision });
   const expected = encodeRangeResponse(executeRange(cleared, request), header);
   assert.equal(RangeResponse.decode(expected).kvs.length, 1);
-  assert.equal(latin1(await inPieces(cleared, request)), latin1(expected));
+  assert.equal(latin1(await inChunks(cleared, request)), latin1(expected));
 });
 
 test("a few keys with large values make a large range, at old revisions too", async () => {
@@ -277,11 +277,11 @@ test("a RangeStream without an explicit revision reads the state at its start, a
   assert.equal(last!.count, count);
   assert.deepEqual(keys, keys.toSorted());
 
-  const doomed = new RangeStream(store, RangeRequest.create({ ...ALL, revision: OLD }), 20_000);
-  doomed.step(header);
+  const toDelete = new RangeStream(store, RangeRequest.create({ ...ALL, revision: OLD }), 20_000);
+  toDelete.step(header);
   store.scheduleCompaction(store.revision);
   assert.throws(
-    () => doomed.step(header),
+    () => toDelete.step(header),
     (error) => error instanceof EtcdError && error.kind === "Compacted",
   );
 });
@@ -291,7 +291,7 @@ test("a large range of the newest revision delays no compaction, and is not dist
   const request = RangeRequest.create(ALL);
   const expected = encodeRangeResponse(executeRange(busy, request), header);
   const steps: CompactionStep[] = [];
-  const got = await inPieces(busy, request, () => {
+  const got = await inChunks(busy, request, () => {
     if (steps.length === 0) {
       busy.scheduleCompaction(busy.revision);
       busy.backend.endBatch();

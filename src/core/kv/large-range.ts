@@ -29,7 +29,7 @@ const MOVES_PER_STEP = 20_000;
 export const PIECE_BYTES: number = 256 * 1024;
 
 /** Maximum number of KeyValues per chunk. For small KeyValues, the cost per item outweighs the cost per byte. */
-const PIECE_KVS_MAX = 2000;
+const CHUNK_KVS_MAX = 2000;
 
 /** Memory used by a `LargeRange` that has not found any keys yet. */
 const RANGE_BYTES = 2048;
@@ -65,7 +65,7 @@ export class LargeRange implements LargeAnswer {
   #kvBytes: number;
   #isHeld: boolean;
 
-  /** Use `planRange`. */
+  /** Do not call directly: use `planRange`. */
   constructor(store: Store, request: RangeRequest, atRevision: number, slice: RangeSlice = SLICE) {
     this.revision = store.revision;
     this.atRevision = atRevision;
@@ -114,7 +114,7 @@ export class LargeRange implements LargeAnswer {
         return false;
       case "order":
         if (this.#kvs === 1) this.#findFirst();
-        else this.#bringIntoOrder();
+        else this.#sortStep();
         return false;
       case "sizes":
         return this.#measure(reader);
@@ -146,7 +146,7 @@ export class LargeRange implements LargeAnswer {
 
   #indexDone(): void {
     // Keep the hold while leases remain to be read from the backend, because the reader may not be pinned.
-    if (!this.#hits.hasUnreadLeases) this.#unhold();
+    if (!this.#hits.hasUnreadLeases) this.#releaseRevision();
     this.#count += this.#hits.found;
     const { limit, sortTarget } = this.#request;
     const n = this.#hits.length;
@@ -188,7 +188,7 @@ export class LargeRange implements LargeAnswer {
     this.#phase = "sizes";
   }
 
-  #bringIntoOrder(): void {
+  #sortStep(): void {
     this.#sort ??= new SlicedSort(this.#hits.length, this.#hits.comparison());
     if (!this.#sort.step(MOVES_PER_STEP)) return;
     this.#order = this.#sort.order;
@@ -205,7 +205,7 @@ export class LargeRange implements LargeAnswer {
       if (this.#position === this.#kvs) {
         this.#position = 0;
         this.#phase = "ready";
-        this.#unhold();
+        this.#releaseRevision();
         return true;
       }
       const i = this.#at(this.#position++);
@@ -262,36 +262,36 @@ export class LargeRange implements LargeAnswer {
     const headBytes = first === 0 ? header.size(this.revision) : 0;
     let bytes = headBytes;
     let last = first;
-    const end = Math.min(this.#kvs, first + PIECE_KVS_MAX);
+    const end = Math.min(this.#kvs, first + CHUNK_KVS_MAX);
     while (last < end && (bytes === headBytes || bytes < bytesMax)) {
       bytes += 1 + sizeOfDelimited(this.#hits.sizeOf(this.#at(last++)));
     }
     const isLast = last === this.#kvs;
     const kvEnd = bytes;
     if (isLast) bytes += rangeTailSize(this.#more, this.#count);
-    const piece = allocate(bytes);
-    if (first === 0) header.put(piece, headBytes, this.revision);
+    const chunk = allocate(bytes);
+    if (first === 0) header.put(chunk, headBytes, this.revision);
     let at = headBytes;
     for (let n = first; n < last; n++) {
       const i = this.#at(n);
       at += 1 + sizeOfDelimited(this.#hits.sizeOf(i));
-      this.#hits.put(reader, i, piece, at);
+      this.#hits.put(reader, i, chunk, at);
     }
     assert(at === kvEnd, "the piece has the size that was computed");
-    if (isLast) putRangeTail(piece, bytes, this.#more, this.#count);
+    if (isLast) putRangeTail(chunk, bytes, this.#more, this.#count);
     // A position past the end marks the response as fully written.
     this.#position = isLast ? this.#kvs + 1 : last;
-    return piece;
+    return chunk;
   }
 
   /** Releases the held revision and the memory. `nextPiece` must not be called afterwards. */
   close(): void {
-    this.#unhold();
+    this.#releaseRevision();
     this.#hits.close();
     this.#valueSort = undefined;
   }
 
-  #unhold(): void {
+  #releaseRevision(): void {
     if (!this.#isHeld) return;
     this.#isHeld = false;
     this.#store.release(this.atRevision);

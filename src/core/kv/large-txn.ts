@@ -32,7 +32,7 @@ export class LargeTxn implements LargeAnswer {
   /** True once the tags and lengths before the current RangeResponse have been written. */
   #isFramed: boolean;
 
-  /** Use `planReadonlyTxn`. Throws FutureRev or Compacted. */
+  /** Do not call directly: use `planReadonlyTxn`. Throws FutureRev or Compacted. */
   constructor(store: Store, succeeded: boolean, requests: readonly RangeRequest[], slice?: RangeSlice) {
     const revisions = requests.map(({ revision }) => store.resolveRevision(revision));
     this.atRevision = Math.min(store.revision, ...revisions);
@@ -88,12 +88,12 @@ export class LargeTxn implements LargeAnswer {
       return this.#frame(allocate);
     }
     const range = this.#ranges[this.#at]!;
-    const piece = range.nextPiece(reader, REVISION_HEADER, bytesMax, allocate);
+    const chunk = range.nextPiece(reader, REVISION_HEADER, bytesMax, allocate);
     if (range.isWritten) {
       this.#at++;
       this.#isFramed = false;
     }
-    return piece;
+    return chunk;
   }
 
   #head(header: HeaderField, allocate: (bytes: number) => Uint8Array): Uint8Array {

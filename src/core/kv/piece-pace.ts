@@ -1,5 +1,5 @@
 /**
- * Sizes the chunks of a large response so that reading each takes about `pieceMs`. An uncached value takes ten to a
+ * Sizes the chunks of a large response so that reading each takes about `chunkMs`. An uncached value takes ten to a
  * thousand times as long as a cached one, and the previous chunk's time is the only predictor.
  */
 
@@ -11,12 +11,12 @@ const GROWTH_MAX = 8;
 export class PiecePace {
   #bytes: number;
   readonly #bytesMax: number;
-  readonly #pieceMs: number;
+  readonly #chunkMs: number;
 
-  constructor(bytesMax: number, pieceMs: number) {
+  constructor(bytesMax: number, chunkMs: number) {
     this.#bytes = Math.min(FIRST_BYTES, bytesMax);
     this.#bytesMax = bytesMax;
-    this.#pieceMs = pieceMs;
+    this.#chunkMs = chunkMs;
   }
 
   /** The target size of the next chunk. A chunk always holds at least one KeyValue. */
@@ -26,7 +26,7 @@ export class PiecePace {
 
   /** Records the size and duration of the last chunk. */
   took(bytes: number, ms: number): void {
-    const growth = Math.min(GROWTH_MAX, this.#pieceMs / ms);
+    const growth = Math.min(GROWTH_MAX, this.#chunkMs / ms);
     // A small chunk, such as the tags between two ranges, lowers the target size only if it was slow.
     const least = growth < 1 ? 1 : this.#bytes;
     this.#bytes = Math.min(this.#bytesMax, Math.max(least, Math.floor(bytes * growth)));

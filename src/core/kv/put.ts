@@ -9,7 +9,7 @@ import type { Store } from "../mvcc/store.ts";
 import { Applied } from "./applied.ts";
 import { EncodedPieces } from "./encoded-pieces.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
-import type { ResponseRoom } from "./response-limit.ts";
+import type { ResponseBudget } from "./response-limit.ts";
 
 /**
  * Puts one key in a transaction of its own. `header` is undefined if no caller on this member is waiting, and then no
@@ -73,15 +73,19 @@ export function executePutOp(store: Store | StagedWrite, request: PutRequest): P
 }
 
 /**
- * Like {@link executePutOp}, but the result stays valid after this event-loop iteration. `room` is undefined if no
- * caller is waiting for the response.
+ * Like {@link executePutOp}, but the result stays valid after this event-loop iteration. `responseBudget` is undefined
+ * if no caller is waiting for the response.
  */
-export function stagePutOp(write: StagedWrite, request: PutRequest, room: ResponseRoom | undefined): PutOpResult {
+export function stagePutOp(
+  write: StagedWrite,
+  request: PutRequest,
+  responseBudget: ResponseBudget | undefined,
+): PutOpResult {
   const { revision, prevKv } = executePutOp(write, request);
-  if (prevKv === undefined || room === undefined) return new PutOpResult(revision, undefined);
+  if (prevKv === undefined || responseBudget === undefined) return new PutOpResult(revision, undefined);
   const size = 1 + sizeOfDelimited(prevKv.length);
   const encoded = new EncodedPieces();
-  if (room.take(size)) {
+  if (responseBudget.take(size)) {
     const field = new Uint8Array(size);
     putPrevious(field, size, prevKv);
     encoded.add(field);

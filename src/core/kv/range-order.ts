@@ -38,7 +38,7 @@ export function passesFilters(request: RangeRequest, modRevision: number, create
   return request.minCreateRevision === 0 || createRevision >= request.minCreateRevision;
 }
 
-/** True when results must be sorted: by another target than the key, or descending. */
+/** True if the results must be sorted: by a target other than the key, or in descending order. */
 export function isSorted(request: RangeRequest): boolean {
   return request.sortTarget !== SortTarget.KEY || request.sortOrder === SortOrder.DESCEND;
 }

@@ -20,15 +20,7 @@ import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
 import { LargeRange } from "./large-range.ts";
-import {
-  answeredHits,
-  executeRange,
-  fetchLimit,
-  finishRange,
-  isCurrent,
-  RangeResult,
-  type RangeSlice,
-} from "./range.ts";
+import { executeRange, fetchLimit, finishRange, isCurrent, RangeResult, type RangeSlice, selectHits } from "./range.ts";
 import { type RangeHit, RangeHits } from "./range-hits.ts";
 
 /** The limits of a small range: about 2 ms at 1 us per key, and as long again to skip or count other index entries. */
@@ -67,9 +59,9 @@ export function planRange(store: Store, request: RangeRequest, slice?: RangeSlic
   if (rest !== undefined && (limit === 0 || found.hits.length !== limit))
     return large(store, request, atRevision, slice);
   const isByValue = request.sortTarget === SortTarget.VALUE;
-  const answered = isByValue ? undefined : answeredHits(store, request, found.hits);
+  const selected = isByValue ? undefined : selectHits(store, request, found.hits);
   const isFromIndex = request.keysOnly && !isByValue;
-  if (!isSmall(store, answered?.hits ?? found.hits, bytes, isFromIndex))
+  if (!isSmall(store, selected?.hits ?? found.hits, bytes, isFromIndex))
     return large(store, request, atRevision, slice);
   let count = found.hits.length;
   if (rest !== undefined) {
@@ -77,7 +69,7 @@ export function planRange(store: Store, request: RangeRequest, slice?: RangeSlic
     if (!store.index.countSome(cursor, entries)) return large(store, request, atRevision, slice);
     count += cursor.count;
   }
-  return small(finishRange(store, request, revision, count, answered ?? answeredHits(store, request, found.hits)));
+  return small(finishRange(store, request, revision, count, selected ?? selectHits(store, request, found.hits)));
 }
 
 function small(result: RangeResult): RangePlan {

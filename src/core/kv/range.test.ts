@@ -10,7 +10,7 @@ import type { Init } from "../../proto/message-codec.ts";
 import { FoundRevision } from "../mvcc/key-entry.ts";
 import { KeyIndex } from "../mvcc/key-index.ts";
 import { Store } from "../mvcc/store.ts";
-import { answeredHits } from "./range.ts";
+import { selectHits } from "./range.ts";
 import { RangeHit } from "./range-hits.ts";
 import { planRange } from "./range-plan.ts";
 
@@ -30,7 +30,7 @@ test("the first and last key in a sort order are found without sorting, and ties
     return Object.defineProperty(hit, "created", { get });
   });
   const end = (sortOrder: SortOrder): string => {
-    const { hits, more } = answeredHits({} as Store, RangeRequest.create({ ...byCreation, sortOrder }), line);
+    const { hits, more } = selectHits({} as Store, RangeRequest.create({ ...byCreation, sortOrder }), line);
     assert.equal(more, true);
     return hits.map(({ key }) => key).join();
   };
@@ -53,7 +53,7 @@ test("a range reads only the values that it returns", () => {
     store.endWrite();
   }
   /** Runs a range, and returns its keys and the number of backend reads. */
-  const answer = (request: Init<RangeRequest>): [string, number] => {
+  const runRange = (request: Init<RangeRequest>): [string, number] => {
     reads = 0;
     const all = { key: utf8("k"), rangeEnd: utf8("l") };
     const { result } = planRange(store, RangeRequest.create({ ...all, ...request }));
@@ -61,10 +61,10 @@ test("a range reads only the values that it returns", () => {
     assert.equal(result.count, 1000);
     return [result.kvs.map((kv) => latin1(KeyValue.decode(kv).key)).join(), reads];
   };
-  assert.deepEqual(answer({ ...byCreation, sortOrder: SortOrder.ASCEND }), ["k100", 1]);
-  assert.deepEqual(answer({ limit: 1, sortOrder: SortOrder.DESCEND }), ["k999", 1]);
-  assert.deepEqual(answer({ limit: 2 }), ["k100,k1000", 2]);
-  assert.equal(answer({ keysOnly: true })[1], 0);
+  assert.deepEqual(runRange({ ...byCreation, sortOrder: SortOrder.ASCEND }), ["k100", 1]);
+  assert.deepEqual(runRange({ limit: 1, sortOrder: SortOrder.DESCEND }), ["k999", 1]);
+  assert.deepEqual(runRange({ limit: 2 }), ["k100,k1000", 2]);
+  assert.equal(runRange({ keysOnly: true })[1], 0);
   // The lease of an overwritten version can only be read from its stored bytes.
-  assert.equal(answer({ keysOnly: true, revision: 2, limit: 10 })[1], 10);
+  assert.equal(runRange({ keysOnly: true, revision: 2, limit: 10 })[1], 10);
 });

@@ -82,7 +82,7 @@ export function executeRange(store: Store, request: RangeRequest): RangeResult {
   const found = new RangeHits();
   const rest = store.index.collect(key, end, atRevision, fetchLimit(request), found);
   const count = found.hits.length + (rest === undefined ? 0 : store.index.count(rest, end, atRevision));
-  return finishRange(store, request, revision, count, answeredHits(store, request, found.hits));
+  return finishRange(store, request, revision, count, selectHits(store, request, found.hits));
 }
 
 /**
@@ -105,14 +105,14 @@ export function fetchLimit(request: RangeRequest): number {
 }
 
 /** The hits that go into the response, in response order. */
-export interface AnsweredHits {
+export interface SelectedHits {
   readonly hits: readonly RangeHit[];
   /** True if the limit cut off some keys. */
   readonly more: boolean;
 }
 
 /** Filters, sorts and limits the hits. Reads values only to sort by value. */
-export function answeredHits(store: Store, request: RangeRequest, found: RangeHit[]): AnsweredHits {
+export function selectHits(store: Store, request: RangeRequest, found: RangeHit[]): SelectedHits {
   let hits = found;
   if (hasRevisionFilters(request)) hits = hits.filter((hit) => passesFilters(request, hit.main, hit.created));
   const more = request.limit > 0 && hits.length > request.limit;
@@ -133,7 +133,7 @@ export function finishRange(
   request: RangeRequest,
   revision: number,
   count: number,
-  { hits, more }: AnsweredHits,
+  { hits, more }: SelectedHits,
 ): RangeResult {
   const hasLeases = listsLeasedKeys(store, request);
   const kvs = hits.map((hit) => wireKv(store, request, hit, hasLeases));

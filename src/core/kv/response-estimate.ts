@@ -19,7 +19,7 @@ import type { KeyEntry } from "../mvcc/key-entry.ts";
 import type { KeyIndex } from "../mvcc/key-index.ts";
 import { FROM_KEY } from "../mvcc/ordered-keys.ts";
 import type { Steps } from "../mvcc/staged-write.ts";
-import { notesBytesMin } from "./large-range-hits.ts";
+import { metadataBytesMin } from "./large-range-hits.ts";
 import { hasRevisionFilters } from "./range-order.ts";
 
 /** A response with up to this many values always fits. */
@@ -38,10 +38,10 @@ interface Interval {
  * access the store.
  */
 export function mayHaveLongResponse({ success, failure }: TxnRequest): boolean {
-  return asksForMany(success) || asksForMany(failure);
+  return requestsManyValues(success) || requestsManyValues(failure);
 }
 
-function asksForMany(ops: readonly RequestOp[]): boolean {
+function requestsManyValues(ops: readonly RequestOp[]): boolean {
   let values = 0;
   for (const op of ops) {
     if (op.requestTxn !== undefined) return true;
@@ -88,7 +88,7 @@ export function* estimateResponse(
       bytes += FIELD_BYTES + (list?.keysOnly === true ? entry.block.keyLength(entry.slot) : entry.newestBytes);
       return ++count < limit;
     };
-    const held = (): number => (list === undefined ? bytes : Math.min(bytes, notesBytesMin(count)));
+    const held = (): number => (list === undefined ? bytes : Math.min(bytes, metadataBytesMin(count)));
     work += written.length;
     for (let next: string | undefined = key; next !== undefined && count < limit; ) {
       next = index.scan(next, end, Math.ceil(entriesPerStep / (1 + changed.length)), visit);

@@ -15,7 +15,7 @@ import { EncodedPieces } from "./encoded-pieces.ts";
 import { LargeRange } from "./large-range.ts";
 import { planRange } from "./range-plan.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
-import { NOTES_BYTES_MIN, ResponseRoom, refuseWriteResponse } from "./response-limit.ts";
+import { NOTES_BYTES_MIN, ResponseBudget, refuseWriteResponse } from "./response-limit.ts";
 import { applyTxn, TxnInSteps } from "./txn.ts";
 
 const KEYS = 2500;
@@ -150,8 +150,11 @@ test("a write abandons a range whose keys cannot be sorted in memory, and is sti
 
 test("a response may be exactly as large as the store's limit, and a deletion's response may not exceed it", () => {
   const store = new Store({ backend: new MemoryBackend(), leases: new MapLeases(), crc32c, responseBytesMax: 100 });
-  const room = new ResponseRoom(store);
-  assert.deepEqual([room.take(100), room.take(1), refuseWriteResponse(store, 100)], [true, false, undefined]);
+  const responseBudget = new ResponseBudget(store);
+  assert.deepEqual(
+    [responseBudget.take(100), responseBudget.take(1), refuseWriteResponse(store, 100)],
+    [true, false, undefined],
+  );
   store.beginWrite();
   store.put("k", utf8("k"), new Uint8Array(100), 0n);
   store.endWrite();

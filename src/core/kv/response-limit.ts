@@ -69,7 +69,7 @@ function writeResponseBytesMax(store: Store): number {
  * The memory budget for the response of one staged (multi-step) write. Once it is exceeded, operations only count their
  * response bytes and no longer keep them.
  */
-export class ResponseRoom {
+export class ResponseBudget {
   readonly #bytesMax: number;
   #bytes: number;
 
@@ -82,7 +82,7 @@ export class ResponseRoom {
    * The memory that the next range may use to collect and sort its keys: the rest of this budget, plus the equally
    * large budget for watch events, which are encoded later.
    */
-  get notesBytesMax(): number {
+  get metadataBytesMax(): number {
     return Math.max(2 * this.#bytesMax - Math.min(this.#bytes, this.#bytesMax), NOTES_BYTES_MIN);
   }
 

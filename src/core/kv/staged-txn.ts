@@ -13,7 +13,7 @@ import { LargeRange, PIECE_BYTES } from "./large-range.ts";
 import { PiecePace } from "./piece-pace.ts";
 import { stagePutOp } from "./put.ts";
 import { RangeResult, type RangeSlice } from "./range.ts";
-import { ResponseRoom } from "./response-limit.ts";
+import { ResponseBudget } from "./response-limit.ts";
 import { StepBudget } from "./step-budget.ts";
 import { opsOf, type TxnPath } from "./txn-path.ts";
 import { type OpResult, TxnResult } from "./txn-response.ts";
@@ -22,7 +22,7 @@ import { UnreadList } from "./unread-list.ts";
 
 const BYTES_PER_KEY = 512;
 /** Target time that encoding one chunk waits for the disk. */
-const PIECE_WAIT_MS = 2;
+const CHUNK_WAIT_MS = 2;
 
 export class StagedTxn {
   readonly #write: StagedWrite;
@@ -30,7 +30,7 @@ export class StagedTxn {
    * The response's memory budget, needed because each range may cover the whole database. Undefined if no caller is
    * waiting for the response.
    */
-  readonly #room: ResponseRoom | undefined;
+  readonly #responseBudget: ResponseBudget | undefined;
   readonly #slice: RangeSlice;
   readonly #pace: PiecePace;
   /** The work done by puts in the current step. Ranges and deletions yield on their own. */
@@ -40,9 +40,9 @@ export class StagedTxn {
   constructor(write: StagedWrite, respond: boolean, keysPerStep: number) {
     const bytes = Math.min(PIECE_BYTES, keysPerStep * BYTES_PER_KEY);
     this.#write = write;
-    this.#room = respond ? new ResponseRoom(write.store) : undefined;
+    this.#responseBudget = respond ? new ResponseBudget(write.store) : undefined;
     this.#slice = { keys: keysPerStep, bytes, entries: keysPerStep * PASSED_PER_ENTRY };
-    this.#pace = new PiecePace(bytes, PIECE_WAIT_MS);
+    this.#pace = new PiecePace(bytes, CHUNK_WAIT_MS);
     this.#budget = new StepBudget(write.store.backend, keysPerStep);
   }
 
@@ -73,23 +73,24 @@ export class StagedTxn {
 
   #put(request: PutRequest): OpResult {
     this.#budget.weight += replacedWeight(this.#write.store, request);
-    return stagePutOp(this.#write, request, this.#room);
+    return stagePutOp(this.#write, request, this.#responseBudget);
   }
 
   *#executeOnRange({ requestRange, requestDeleteRange }: RequestOp): Steps<OpResult> {
-    const room = this.#room;
-    if (requestRange !== undefined) return room === undefined ? undefined : yield* this.#read(requestRange, room);
+    const responseBudget = this.#responseBudget;
+    if (requestRange !== undefined)
+      return responseBudget === undefined ? undefined : yield* this.#read(requestRange, responseBudget);
     if (requestDeleteRange === undefined) return undefined;
-    return yield* stageDeleteRange(this.#write, requestDeleteRange, room, this.#slice.keys);
+    return yield* stageDeleteRange(this.#write, requestDeleteRange, responseBudget, this.#slice.keys);
   }
 
-  *#read(request: RangeRequest, room: ResponseRoom): Steps<RangeResult> {
+  *#read(request: RangeRequest, responseBudget: ResponseBudget): Steps<RangeResult> {
     const { store, reader, counts, readRevision } = this.#write;
     counts.ranges++;
     const range = new LargeRange(store, request, request.revision > 0 ? request.revision : readRevision, this.#slice);
     let fits = true;
     while (fits && !range.prepare(reader)) {
-      fits = range.heldBytes <= room.notesBytesMax;
+      fits = range.heldBytes <= responseBudget.metadataBytesMax;
       yield;
     }
     const { heldBytes } = range;
@@ -97,7 +98,7 @@ export class StagedTxn {
     const bodyBytes = fits ? range.bodyBytes : heldBytes;
     const encoded = new EncodedPieces();
     // Keep whichever is smaller: the encoded result, or the metadata with which it can be read later.
-    if (!room.take(Math.min(bodyBytes, heldBytes))) {
+    if (!responseBudget.take(Math.min(bodyBytes, heldBytes))) {
       encoded.skip(bodyBytes);
       range.close();
     } else if (heldBytes < bodyBytes) encoded.add(new UnreadList(store, range, bodyBytes));
@@ -110,9 +111,9 @@ export class StagedTxn {
     const { store, reader } = this.#write;
     while (!range.isWritten) {
       const { waitedMs } = store.backend;
-      const piece = range.nextPiece(reader, NO_HEADER, this.#pace.bytes)!;
-      this.#pace.took(piece.length, store.backend.waitedMs - waitedMs);
-      encoded.add(piece);
+      const chunk = range.nextPiece(reader, NO_HEADER, this.#pace.bytes)!;
+      this.#pace.took(chunk.length, store.backend.waitedMs - waitedMs);
+      encoded.add(chunk);
       if (!range.isWritten) yield;
     }
     range.close();

@@ -60,12 +60,12 @@ function responseSize(op: NonNullable<OpResult>): number {
 }
 
 /**
- * Writes an operation's field so that it ends at offset `at`, and returns its start offset. The field's last `behind`
- * bytes are counted in its length but not written: they are an already encoded result, or a nested transaction's
- * operations.
+ * Writes an operation's field so that it ends at offset `at`, and returns its start offset. The field's last
+ * `trailingBytes` bytes are counted in its length but not written: they are an already encoded result, or a nested
+ * transaction's operations.
  */
-function putOpField(op: OpResult, into: Uint8Array, at: number, behind: number): number {
-  const end = at + behind;
+function putOpField(op: OpResult, into: Uint8Array, at: number, trailingBytes: number): number {
+  const end = at + trailingBytes;
   if (op !== undefined) {
     let tag: number;
     if (op instanceof RangeResult) {
@@ -79,7 +79,7 @@ function putOpField(op: OpResult, into: Uint8Array, at: number, behind: number):
       at = putDeleteRangeOp(op, into, at);
     } else {
       tag = 0x22;
-      at = putRevisionHeader(into, behind === 0 ? putTxnBody(op, into, at) : putSucceeded(op, into, at), 0);
+      at = putRevisionHeader(into, trailingBytes === 0 ? putTxnBody(op, into, at) : putSucceeded(op, into, at), 0);
     }
     at = putUint32(into, at, end - at);
     into[--at] = tag;
@@ -115,7 +115,7 @@ export function encodeTxnResponse(result: TxnResult, header: ResponseHeaderEncod
  * Like {@link encodeTxnResponse}, but returns chunks, so that already encoded results are not copied.
  * `refuseWriteResponse` must have accepted the response's size.
  */
-export function txnResponsePieces(result: TxnResult, header: ResponseHeaderEncoder, revision: number): EncodedPieces {
+export function txnResponseChunks(result: TxnResult, header: ResponseHeaderEncoder, revision: number): EncodedPieces {
   const head = new Uint8Array(header.size(revision) + result.bodySize - result.opsSize);
   header.put(head, putSucceeded(result, head, head.length), revision);
   const response = new EncodedPieces();
@@ -127,9 +127,9 @@ export function txnResponsePieces(result: TxnResult, header: ResponseHeaderEncod
 function addOps({ ops }: TxnResult, response: EncodedPieces): void {
   for (const op of ops) {
     const encoded = op instanceof TxnResult ? undefined : op?.encoded;
-    const behind = op instanceof TxnResult ? op.opsSize : (encoded?.length ?? 0);
-    const front = new Uint8Array(1 + sizeOfDelimited(responseOpSize(op)) - behind);
-    putOpField(op, front, front.length, behind);
+    const trailingBytes = op instanceof TxnResult ? op.opsSize : (encoded?.length ?? 0);
+    const front = new Uint8Array(1 + sizeOfDelimited(responseOpSize(op)) - trailingBytes);
+    putOpField(op, front, front.length, trailingBytes);
     response.add(front);
     if (op instanceof TxnResult) addOps(op, response);
     else if (encoded !== undefined) response.addAll(encoded);

@@ -27,7 +27,7 @@ import type { ResponseHeaderEncoder } from "./response-header.ts";
 import { refuseWriteResponse } from "./response-limit.ts";
 import { StagedTxn } from "./staged-txn.ts";
 import { flatOps, opsOf, type TxnPath, TxnPathFinder } from "./txn-path.ts";
-import { encodeTxnResponse, type OpResult, TxnResult, txnResponsePieces, unreadListsOf } from "./txn-response.ts";
+import { encodeTxnResponse, type OpResult, TxnResult, txnResponseChunks, unreadListsOf } from "./txn-response.ts";
 import { isHeavy } from "./txn-weight.ts";
 
 /**
@@ -107,14 +107,14 @@ export class TxnInSteps implements WriteInSteps {
   finish(header: ResponseHeaderEncoder | undefined): Applied {
     if (this.#staged !== undefined) {
       const { result, events } = this.#staged.finish();
-      return this.#answer(result, events, header);
+      return this.#respondWith(result, events, header);
     }
     this.#store.beginWrite();
     const result = executeTxn(this.#store, this.#request, this.#path!, header !== undefined);
-    return this.#answer(result, this.#store.endWrite(), header);
+    return this.#respondWith(result, this.#store.endWrite(), header);
   }
 
-  #answer(result: TxnResult, events: Sequence<WatchEvent>, header: ResponseHeaderEncoder | undefined): Applied {
+  #respondWith(result: TxnResult, events: Sequence<WatchEvent>, header: ResponseHeaderEncoder | undefined): Applied {
     const { revision } = this.#store;
     const lists = result.hasEncoded ? unreadListsOf(result) : [];
     const refusal = header && refuseWriteResponse(this.#store, header.size(revision) + result.bodySize, lists);
@@ -123,7 +123,7 @@ export class TxnInSteps implements WriteInSteps {
       for (const list of lists) list.close();
       return new Applied(undefined, events, revision, refusal);
     }
-    const encode = result.hasEncoded ? txnResponsePieces : encodeTxnResponse;
+    const encode = result.hasEncoded ? txnResponseChunks : encodeTxnResponse;
     return new Applied(encode(result, header, revision), events, revision);
   }
 }

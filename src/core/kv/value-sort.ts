@@ -23,7 +23,7 @@ const WINDOWS_BYTES = 8 << 20;
 /** Bytes of records that one slice compares. */
 const COMPARED_BYTES = 96 << 10;
 /** Number of positions in the sort order that one slice initializes or scans. */
-const PASSED_PLACES = 1 << 15;
+const POSITIONS_PER_SLICE = 1 << 15;
 /** Memory per value: its entry in the order array, its tie flag, and two entries in a {@link SlicedSort}. */
 const BYTES_PER_VALUE = 13;
 
@@ -82,7 +82,7 @@ export class ValueSort {
     const ties = new Uint8Array(count).fill(1, 0, -1);
     for (let i = 0; i < count; i++) {
       order[i] = i;
-      if ((i + 1) % PASSED_PLACES === 0) yield 1;
+      if ((i + 1) % POSITIONS_PER_SLICE === 0) yield 1;
     }
     const wantedTies = ties.subarray(0, wanted);
     for (let windowBytes = WINDOW_BYTES_MIN; wantedTies.includes(1); windowBytes *= WINDOW_GROWTH) {
@@ -91,7 +91,7 @@ export class ValueSort {
         yield* this.#sortGroup(order.subarray(start, end), ties.subarray(start, end), windowBytes);
         start = wantedTies.indexOf(1, end);
       }
-      yield wanted / PASSED_PLACES;
+      yield wanted / POSITIONS_PER_SLICE;
     }
     return order;
   }

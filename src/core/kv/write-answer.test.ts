@@ -46,7 +46,7 @@ function staged(store: Store, success: Ops): Applied {
   return write.finish(header);
 }
 
-function answerOf(store: Store, success: Ops): WriteAnswer {
+function responseOf(store: Store, success: Ops): WriteAnswer {
   const { response } = staged(store, success);
   assert.ok(response instanceof EncodedPieces && response.unreadLists.length > 0);
   return new WriteAnswer(store, response);
@@ -76,30 +76,30 @@ for (const [name, success] of Object.entries(CASES)) {
 
   test(`a large range in a write returns the state at its position in the transaction, despite later writes and compactions: ${name}`, async () => {
     const { store, backend } = filled();
-    const answer = answerOf(store, success);
+    const large = responseOf(store, success);
     overwrite(store, 3);
-    store.scheduleCompaction(answer.atRevision + 1);
+    store.scheduleCompaction(large.atRevision + 1);
     store.scheduleCompaction(store.revision);
     assert.equal(compactionStep(store, 1000), CompactionStep.Waiting);
     backend.endBatch();
     const reader = await backend.pin();
-    assert.ok(answer.prepare());
+    assert.ok(large.prepare());
     while (store.compaction !== undefined) assert.notEqual(compactionStep(store, 1000), CompactionStep.Waiting);
     const pieces: Uint8Array[] = [];
-    while (!answer.isWritten) pieces.push(answer.nextPiece(reader, header, 30_000)!);
-    assert.equal(answer.nextPiece(reader, header), undefined);
+    while (!large.isWritten) pieces.push(large.nextPiece(reader, header, 30_000)!);
+    assert.equal(large.nextPiece(reader, header), undefined);
     assert.ok(pieces.every(({ length }) => length < 30_000 + 2 * VALUE_BYTES));
-    assert.equal(answer.messageBytes(), expected.length);
+    assert.equal(large.messageBytes(), expected.length);
     assert.ok(equalBytes(concatBytes(pieces), expected));
   });
 
   test(`a write's response can be read without a pinned reader until its atRevision is compacted away: ${name}`, () => {
     const { store, backend } = filled();
-    const answer = answerOf(store, success);
-    store.scheduleCompaction(answer.atRevision);
+    const large = responseOf(store, success);
+    store.scheduleCompaction(large.atRevision);
     while (store.compaction !== undefined) assert.notEqual(compactionStep(store, 1000), CompactionStep.Waiting);
     const pieces: Uint8Array[] = [];
-    while (!answer.isWritten) pieces.push(answer.nextPiece(backend, header)!);
+    while (!large.isWritten) pieces.push(large.nextPiece(backend, header)!);
     assert.ok(equalBytes(concatBytes(pieces), expected));
   });
 }
@@ -107,9 +107,9 @@ for (const [name, success] of Object.entries(CASES)) {
 test("a write neither reads nor buffers the values of a large range", () => {
   const { store, backend } = filled(300_000);
   backend.reads = 0;
-  const answer = answerOf(store, [put("x"), list()]);
+  const large = responseOf(store, [put("x"), list()]);
   assert.equal(backend.reads, 0);
-  assert.ok(answer.messageBytes() > KEYS * VALUE_BYTES && answer.heldBytes < 300_000);
+  assert.ok(large.messageBytes() > KEYS * VALUE_BYTES && large.heldBytes < 300_000);
 });
 
 test("a range result that is smaller than its per-key metadata is encoded immediately", () => {
@@ -131,10 +131,10 @@ test("the per-key metadata of a write's ranges counts towards its limit, and is 
 
 test("a response that is closed before being sent frees its ranges and releases its revision", (t) => {
   const { store } = filled();
-  const answer = answerOf(store, [put("x"), list(), list()]);
+  const large = responseOf(store, [put("x"), list(), list()]);
   const { mock: closed } = t.mock.method(LargeRange.prototype, "close");
   assert.ok(store.isHeldBelow(store.revision));
-  answer.close();
+  large.close();
   assert.deepEqual([store.isHeldBelow(Number.POSITIVE_INFINITY), closed.callCount()], [false, 2]);
-  answer.close();
+  large.close();
 });

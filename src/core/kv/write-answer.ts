@@ -8,7 +8,7 @@
  */
 import type { BackendReader } from "../mvcc/backend.ts";
 import type { Store } from "../mvcc/store.ts";
-import type { EncodedPieces, Piece } from "./encoded-pieces.ts";
+import type { EncodedPieces, ResponseChunk } from "./encoded-pieces.ts";
 import type { HeaderField, LargeAnswer } from "./large-answer.ts";
 import { UnreadList } from "./unread-list.ts";
 
@@ -32,11 +32,11 @@ export class WriteAnswer implements LargeAnswer {
   }
 
   get heldBytes(): number {
-    return this.#response.pieces.reduce((bytes, piece) => bytes + heldBytesOf(piece), 0);
+    return this.#response.pieces.reduce((bytes, chunk) => bytes + heldBytesOf(chunk), 0);
   }
 
   prepare(): boolean {
-    this.#unhold();
+    this.#releaseRevision();
     return true;
   }
 
@@ -56,27 +56,27 @@ export class WriteAnswer implements LargeAnswer {
     bytesMax?: number,
     allocate?: (bytes: number) => Uint8Array,
   ): Uint8Array | undefined {
-    const piece = this.#response.pieces[this.#at];
-    if (!(piece instanceof UnreadList)) {
-      if (piece !== undefined) this.#at++;
-      return piece;
+    const chunk = this.#response.pieces[this.#at];
+    if (!(chunk instanceof UnreadList)) {
+      if (chunk !== undefined) this.#at++;
+      return chunk;
     }
-    const read = piece.nextPiece(reader, bytesMax, allocate);
-    if (piece.isWritten) this.#at++;
+    const read = chunk.nextPiece(reader, bytesMax, allocate);
+    if (chunk.isWritten) this.#at++;
     return read;
   }
 
   close(): void {
-    this.#unhold();
+    this.#releaseRevision();
     this.#response.close();
   }
 
-  #unhold(): void {
+  #releaseRevision(): void {
     if (this.#isHeld) this.#store.release(this.atRevision);
     this.#isHeld = false;
   }
 }
 
-function heldBytesOf(piece: Piece): number {
-  return piece instanceof UnreadList ? piece.heldBytes : piece.length;
+function heldBytesOf(chunk: ResponseChunk): number {
+  return chunk instanceof UnreadList ? chunk.heldBytes : chunk.length;
 }

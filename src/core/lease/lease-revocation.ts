@@ -21,7 +21,7 @@ export class LeaseRevocation implements WriteInSteps {
     this.#store = store;
     this.#lessor = lessor;
     this.#id = id;
-    this.#staged = weighMore(store, keys, keysPerStep)
+    this.#staged = exceedsWeight(store, keys, keysPerStep)
       ? new StagedRun(store, (write) => write.delete(liveAmong(store.index, keys, keysPerStep), id))
       : undefined;
   }
@@ -34,7 +34,7 @@ export class LeaseRevocation implements WriteInSteps {
     return this.#staged?.takeComing() ?? NO_EVENTS;
   }
 
-  /** Throws LeaseNotFound. */
+  /** Removes the lease and makes the deletion of its keys visible. Throws LeaseNotFound. */
   finish(header: ResponseHeaderEncoder | undefined): Applied {
     const keys = this.#lessor.revoke(this.#id);
     const events = this.#staged?.finish().events ?? this.#store.deleteKeys(keys);
@@ -43,7 +43,7 @@ export class LeaseRevocation implements WriteInSteps {
   }
 }
 
-function weighMore({ index }: Store, keys: Iterable<string>, weightMax: number): boolean {
+function exceedsWeight({ index }: Store, keys: Iterable<string>, weightMax: number): boolean {
   let weight = 0;
   for (const key of keys) {
     weight += index.get(key)?.weight ?? 1;

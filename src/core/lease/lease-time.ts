@@ -11,7 +11,7 @@ import { ProtoError } from "../../proto/proto-error.ts";
 import { Reader } from "../../proto/reader.ts";
 import { putUint32, sizeOfDelimited, sizeOfUint32 } from "../../proto/writer.ts";
 
-const ANSWER_TAG = 0x0a;
+const RESPONSE_TAG = 0x0a;
 const KEYS_TAG = 0x2a;
 const KEYS_PER_SLICE = 5000;
 
@@ -33,11 +33,11 @@ export function encodeLeaseTime({ id, ttl, grantedTTL, keys }: LeaseTime, header
  * in the header.
  */
 export function encodeInternalLeaseTime(time: LeaseTime): Uint8Array {
-  const answer = encodeLeaseTime(time, ResponseHeader.create());
-  const head = new Uint8Array(1 + sizeOfUint32(answer.length));
-  putUint32(head, head.length, answer.length);
-  head[0] = ANSWER_TAG;
-  return concatBytes([head, answer]);
+  const response = encodeLeaseTime(time, ResponseHeader.create());
+  const head = new Uint8Array(1 + sizeOfUint32(response.length));
+  putUint32(head, head.length, response.length);
+  head[0] = RESPONSE_TAG;
+  return concatBytes([head, response]);
 }
 
 /** Returns undefined if the message contains no LeaseTimeToLiveResponse. Throws ProtoError if it is malformed. */
@@ -45,7 +45,7 @@ export function decodeInternalLeaseTime(bytes: Uint8Array): LeaseTime | undefine
   const reader = new Reader(bytes, 0, bytes.length);
   while (reader.at < reader.end) {
     const tag = reader.tag();
-    if (tag === ANSWER_TAG) return decodeLeaseTime(reader.bytesView());
+    if (tag === RESPONSE_TAG) return decodeLeaseTime(reader.bytesView());
     reader.skip(tag);
   }
   return undefined;

@@ -43,7 +43,7 @@ export class Lease {
    */
   proposedCheckpoints: number;
   clearedCheckpoints: number;
-  /** Number of the primary term in which `#expiryMs` was set. */
+  /** The `PrimaryTerm.number` at the time when `#expiryMs` was set. */
   #expiryTerm: number;
   #expiryMs: number;
   readonly expiryTimer: DueTimer<Lease>;

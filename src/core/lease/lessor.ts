@@ -28,7 +28,9 @@ import { deleteLeaseRecord, putLeaseRecord, readLeaseRecords } from "./lease-rec
 
 /** Greatest time to live, in seconds. */
 export const LEASE_TTL_SECONDS_MAX = 9_000_000_000;
-/** Leases to revoke per second; half of it per {@link Lessor.tick}, which is called every 500 ms. */
+/**
+ * Maximum number of leases revoked per second. {@link Lessor.tick} runs every 500 ms and returns up to half as many.
+ */
 export const REVOKES_PER_SECOND = 1000;
 /** An expired lease that has not been revoked after this time is reported again. */
 const REVOKE_RETRY_MS = 3000;
@@ -73,7 +75,7 @@ export class Lessor implements LeaseHooks {
    * Keys, by lease ID, that an unfinished multi-step deletion has already detached. Readers still see them. Permission
    * checks already ignore them, because the deletion is committed.
    */
-  readonly #detachedAhead: Map<bigint, KeySet>;
+  readonly #pendingDetached: Map<bigint, KeySet>;
   /** The expiry timers of the leases. After a promotion, {@link #ordering} adds them in slices. */
   #expiries: DueHeap<Lease>;
   /** Expired leases whose revocation a renewal is waiting for. */
@@ -95,7 +97,7 @@ export class Lessor implements LeaseHooks {
     this.#minTtlSeconds = options.minTtlSeconds;
     this.#leases = new Map();
     this.#leaseOfKey = new KeyLeases();
-    this.#detachedAhead = new Map();
+    this.#pendingDetached = new Map();
     this.#expiries = new DueHeap();
     this.#awaited = new Set();
     this.#term = new PrimaryTerm();
@@ -253,19 +255,19 @@ export class Lessor implements LeaseHooks {
 
   detachAhead(id: bigint, key: string): void {
     this.detach(id, key);
-    const keys = this.#detachedAhead.get(id) ?? new KeySet();
+    const keys = this.#pendingDetached.get(id) ?? new KeySet();
     keys.add(key);
-    this.#detachedAhead.set(id, keys);
+    this.#pendingDetached.set(id, keys);
   }
 
   showDetached(): void {
-    this.#detachedAhead.clear();
+    this.#pendingDetached.clear();
   }
 
   /** The keys of a lease as readers see them now, in byte order, unaffected by later changes. */
   visibleKeys({ id, keys }: Lease): Iterable<string> {
     const attached = keys?.snapshot() ?? NO_KEYS;
-    const detached = this.#detachedAhead.get(id)?.snapshot();
+    const detached = this.#pendingDetached.get(id)?.snapshot();
     if (detached === undefined) return attached;
     return { [Symbol.iterator]: () => mergedKeys(detached, attached) };
   }

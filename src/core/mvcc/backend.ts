@@ -81,8 +81,8 @@ export interface SortedEntries<Entry extends LazyEntry = LazyEntry> {
 export interface Backend extends BackendReader {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   /**
-   * Appends many entries at once, without encoding or comparing each. Keeps the sequence, which must not change
-   * afterwards.
+   * Appends many entries at once, without encoding or comparing each. The backend keeps a reference to the sequence,
+   * which must not change afterwards.
    */
   append(bucket: Bucket, entries: SortedEntries): void;
   delete(bucket: Bucket, key: Uint8Array): void;
@@ -90,7 +90,7 @@ export interface Backend extends BackendReader {
   endBatch(): void;
   /** Makes everything written so far durable. */
   commit(): Promise<void>;
-  /** Commits, then pins what was committed. */
+  /** Commits, then returns a snapshot of the committed state. */
   pin(): Promise<PinnedReader>;
   /** Bytes of the file (etcd's dbSize). */
   readonly sizeBytes: number;
@@ -98,6 +98,6 @@ export interface Backend extends BackendReader {
   readonly sizeInUseBytes: number;
   /** Bytes of the pages that hold the committed data: those in use, less those that only a pinned reader needs. */
   readonly dataBytes: number;
-  /** Milliseconds that reads have held the event loop for the disk so far. */
+  /** Total milliseconds for which disk reads have blocked the event loop. */
   readonly waitedMs: number;
 }

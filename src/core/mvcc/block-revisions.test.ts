@@ -172,7 +172,7 @@ function checkCompaction(entry: BlockRevisions, { at, left, kept }: CompactionCa
     revisionsThat((main, sub) => main <= at && entry.retains(SLOT, main, sub)),
     kept,
   );
-  assert.equal(entry.isForgotten(SLOT), left === "");
+  assert.equal(entry.isFullyCompacted(SLOT), left === "");
 }
 
 test("compact() keeps the newest revision at or below the target, one target after another", () => {
@@ -261,5 +261,5 @@ test("a key with millions of versions is found, hashed and compacted correctly a
     }
   assert.equal(find(entry, 6 * part), "none");
   assert.equal(entry.compact(SLOT, 6 * part + 1), false);
-  assert.ok(entry.isForgotten(SLOT));
+  assert.ok(entry.isFullyCompacted(SLOT));
 });

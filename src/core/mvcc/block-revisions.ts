@@ -21,11 +21,11 @@ import { Fate, type RevisionFates } from "./revision-fates.ts";
 /** A special version that marks the revision as a deletion. */
 export const TOMBSTONE = -1;
 /** A special newest version that marks a key whose revisions have all been compacted away. */
-const FORGOTTEN = -2;
+const FULLY_COMPACTED = -2;
 /**
  * Maximum number of dropped revisions recorded per key. It bounds the time to compact a key with millions of revisions.
  */
-const NOTED_REVISIONS_MAX = 128;
+const RECORDED_REVISIONS_MAX = 128;
 
 /** One revision of a key. */
 export interface KeyRevision {
@@ -116,8 +116,8 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
     return this.version(slot) >= 0;
   }
 
-  isForgotten(slot: number): boolean {
-    return this.version(slot) === FORGOTTEN;
+  isFullyCompacted(slot: number): boolean {
+    return this.version(slot) === FULLY_COMPACTED;
   }
 
   hasHistory(slot: number): boolean {
@@ -174,7 +174,7 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
 
   retains(slot: number, main: number, sub: number): boolean {
     for (let i = this.#lastAtOrBefore(slot, main); i >= 0 && this.#get(slot, i, MAIN) === main; i--)
-      if (this.#get(slot, i, SUB) === sub) return !this.isForgotten(slot);
+      if (this.#get(slot, i, SUB) === sub) return !this.isFullyCompacted(slot);
     return false;
   }
 
@@ -220,8 +220,8 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
 
   /**
    * Drops the key's revisions that no read at or after `revision` can see. Returns true if a revision at or before
-   * `revision` remains: a put, or a tombstone exactly at `revision`. If none remains at all ({@link isForgotten}), the
-   * caller removes the key. The kept put and the newest dropped revisions are recorded in `fates`.
+   * `revision` remains: a put, or a tombstone exactly at `revision`. If none remains at all ({@link isFullyCompacted}),
+   * the caller removes the key. The kept put and the newest dropped revisions are recorded in `fates`.
    */
   compact(slot: number, revision: number, fates?: RevisionFates): boolean {
     const i = this.#compactionPoint(slot, revision);
@@ -229,13 +229,13 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
     const stays = this.#isPut(slot, i) || this.#get(slot, i, MAIN) === revision;
     const dropped = stays ? i : i + 1;
     if (fates !== undefined) {
-      for (let j = Math.max(0, dropped - NOTED_REVISIONS_MAX); j < dropped; j++)
+      for (let j = Math.max(0, dropped - RECORDED_REVISIONS_MAX); j < dropped; j++)
         fates.note(this.#get(slot, j, MAIN), this.#get(slot, j, SUB), Fate.Dropped);
       if (this.#isPut(slot, i)) fates.note(this.#get(slot, i, MAIN), this.#get(slot, i, SUB), Fate.KeptPut);
     }
     const older = this.#olderCount(slot);
     if (dropped > 0) this.#older?.dropFirst(slot, Math.min(dropped, older));
-    if (dropped > older) this.#newest.set(slot, VERSION, FORGOTTEN);
+    if (dropped > older) this.#newest.set(slot, VERSION, FULLY_COMPACTED);
     return stays;
   }
 
@@ -248,7 +248,7 @@ export class BlockRevisions implements BlockValues<BlockRevisions> {
   #append(slot: number, main: number, sub: number, created: number, version: number): void {
     const last = this.modMain(slot);
     assert(main > last || (main === last && sub > this.modSub(slot)), "revisions of a key must grow");
-    assert(!this.isForgotten(slot), "a key that changes is in the index");
+    assert(!this.isFullyCompacted(slot), "a key that changes is in the index");
     (this.#older ??= new OlderRevisions(this.#newest)).push(slot);
     this.#setNewest(slot, main, sub, created, version);
   }

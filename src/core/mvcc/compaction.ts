@@ -77,10 +77,11 @@ export class CompactionJob {
   #indexKey: string | undefined;
   #indexStarted: boolean;
   /**
-   * The number of entries seen since the last deletion batch. `#doomed` holds the backend keys to delete among them.
+   * The number of entries seen since the last deletion batch. `#keysToDelete` holds the backend keys to delete among
+   * them.
    */
   #batchEntries: number;
-  readonly #doomed: Uint8Array[];
+  readonly #keysToDelete: Uint8Array[];
   #deleted: number;
   /** Bytes scanned since {@link beginSpan}, counted from the first entry that is to be deleted. */
   #spanBytes: number;
@@ -88,7 +89,7 @@ export class CompactionJob {
   #keepsAny: boolean;
   #hash: KeyValueHash | undefined;
 
-  /** Use `Store.scheduleCompaction`. */
+  /** Do not call directly: use `Store.scheduleCompaction`. */
   constructor(store: CompactedStore, crc32c: Crc32c, plan: CompactionPlan) {
     this.#store = store;
     this.#plan = plan;
@@ -96,7 +97,7 @@ export class CompactionJob {
     this.#indexKey = "";
     this.#indexStarted = false;
     this.#batchEntries = 0;
-    this.#doomed = [];
+    this.#keysToDelete = [];
     this.#deleted = 0;
     this.#spanBytes = 0;
     this.#keepsAny = false;
@@ -141,7 +142,7 @@ export class CompactionJob {
 
   /** Number of entries marked for deletion so far, including the current batch. */
   get doomedEntries(): number {
-    return this.#deleted + this.#doomed.length;
+    return this.#deleted + this.#keysToDelete.length;
   }
 
   /** The hash of the compacted state, for logs; undefined until done. */
@@ -185,9 +186,9 @@ export class CompactionJob {
   /** Processes the next backend entry. The caller passes all entries in order, starting with the first. */
   add(key: Uint8Array, value: Uint8Array): void {
     this.#batchEntries++;
-    const isDoomed = this.#visit(key, value);
-    if (isDoomed) this.#doomed.push(key.slice());
-    if (isDoomed || this.#spanBytes > 0) this.#spanBytes += key.length + value.length;
+    const isDeleted = this.#visit(key, value);
+    if (isDeleted) this.#keysToDelete.push(key.slice());
+    if (isDeleted || this.#spanBytes > 0) this.#spanBytes += key.length + value.length;
   }
 
   /**
@@ -196,10 +197,10 @@ export class CompactionJob {
    */
   deleteBatch(isLast: boolean): void {
     const { backend } = this.#store;
-    for (const key of this.#doomed) backend.delete(Bucket.Key, key);
-    this.#deleted += this.#doomed.length;
+    for (const key of this.#keysToDelete) backend.delete(Bucket.Key, key);
+    this.#deleted += this.#keysToDelete.length;
     // Reuse the array. A dead array in V8's old generation would keep its keys alive through every scavenge.
-    this.#doomed.length = 0;
+    this.#keysToDelete.length = 0;
     this.#batchEntries = 0;
     if (isLast) {
       writeFinishedCompact(backend, this.revision);
@@ -220,7 +221,7 @@ export class CompactionJob {
   #visit(key: Uint8Array, value: Uint8Array): boolean {
     const main = mainOf(key);
     assert(main <= this.revision, "compaction stays below its target");
-    const stays = this.#kv.parse(value) && this.#stays(key, main, value.length);
+    const stays = this.#kv.parse(value) && this.#isKept(key, main, value.length);
     const { previous } = this.#plan;
     if (main <= previous) {
       if (!stays && this.#found.kept > 0) return true;
@@ -232,7 +233,7 @@ export class CompactionJob {
   }
 
   /** Whether the entry survives the compaction. `#kv` must have just parsed its value. */
-  #stays(key: Uint8Array, main: number, valueBytes: number): boolean {
+  #isKept(key: Uint8Array, main: number, valueBytes: number): boolean {
     const fate = this.#found.fates!.of(main, subOf(key));
     if (fate === Fate.KeptPut || (fate === Fate.Unknown && this.#found.history!.isSolePut(key, this.#kv))) {
       this.#keepsAny = true;
@@ -240,7 +241,7 @@ export class CompactionJob {
     }
     const entry = fate === Fate.Dropped ? undefined : this.#store.index.get(this.#kv.key);
     if (entry?.retains(main, subOf(key)) !== true) {
-      // A restore ignores entries at revision 0, so they were never counted.
+      // A restore ignores entries at revision 0, so the usage counts never included them.
       if (main > 0) this.#store.usage.drop(entry?.key ?? this.#kv.key, valueBytes);
       return false;
     }

@@ -271,7 +271,7 @@ test("a compaction that keeps nothing also hashes what the previous compaction k
   assert.equal(store.hashes.get(9)!.hash, stored.sum());
 });
 
-test("the hash at a negative revision equals that of an empty store, as in etcd", async () => {
+test("the hash at a negative revision covers no entries, as in etcd", async () => {
   const store = freshStore();
   put(store, "a", "1");
   for (const revision of [-1, -2, -(2 ** 40)]) {

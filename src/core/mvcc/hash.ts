@@ -115,7 +115,7 @@ export class HashJob {
   #searchFrom: string | undefined;
   #keepsAny: boolean;
 
-  /** Use `Store.startHash`. */
+  /** Do not call directly: use `Store.startHash`. */
   constructor(store: HashedStore, crc32c: Crc32c, target: HashTarget) {
     this.#store = store;
     this.target = target;

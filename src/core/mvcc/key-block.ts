@@ -29,7 +29,7 @@ export interface BlockShape {
   readonly suffixBytes: number;
 }
 
-/** Keys are latin1 strings. `Values` holds the owner's data for each slot. */
+/** Keys are latin1 strings. `Values` is the type of the data that the table's user stores per slot. */
 export class KeyBlock<Values = unknown> {
   readonly prefixLength: number;
   #size: number;
@@ -222,7 +222,10 @@ export class KeyBlock<Values = unknown> {
     this.#size++;
   }
 
-  /** 0 if the key starts with the prefix; otherwise its order relative to all keys that do. */
+  /**
+   * Returns 0 if the key starts with the block's prefix. Otherwise the sign says whether it sorts before or after all
+   * keys that do.
+   */
   #comparePrefix(key: DataView, keyLength: number): number {
     const length = Math.min(keyLength, this.prefixLength);
     return compareRanges(key, 0, this.#bytes, 0, length) || length - this.prefixLength;

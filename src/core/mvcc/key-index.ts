@@ -181,7 +181,7 @@ export class KeyIndex {
     for (const [at, block] of this.#table.blocks.entries()) {
       const { values } = block;
       const slots = block.slots();
-      if (slots.some((slot) => values.isForgotten(slot))) return `block ${at} has a key without revisions`;
+      if (slots.some((slot) => values.isFullyCompacted(slot))) return `block ${at} has a key without revisions`;
       const live = slots.filter((slot) => values.isLive(slot)).length;
       if (live !== values.live) return `block ${at} counts ${values.live}, has ${live} live`;
       liveKeys += live;

@@ -14,7 +14,10 @@ import { latin1, latin1Bytes } from "../../base/bytes.ts";
 import { commonLength } from "../../base/collections/sorted-keys.ts";
 import { BLOCK_KEYS_MAX, KeyBlock } from "./key-block.ts";
 
-/** Bounds the time to copy a block of long keys. A block's first two keys may exceed it. */
+/**
+ * Maximum key bytes per block, which bounds the time to copy a block of long keys. A block's first two keys may exceed
+ * it.
+ */
 const BLOCK_KEY_BYTES_MAX = 128 << 10;
 /**
  * Maximum length of a block's prefix. Each inserted key that shortens the prefix costs a copy of the block, and this
@@ -28,7 +31,7 @@ const BLOCK_OBJECTS_BYTES = 1000;
 /** Number of blocks that `weigh` measures per step. */
 const WEIGHED_BLOCKS_MAX = 4096;
 
-/** The owner's data for each slot of a block. */
+/** The data that a table's user stores for each slot of a block. */
 export interface BlockValues<Self> {
   /** Fills the next slot from a block that is about to be retired. */
   pushFrom(source: Self, slot: number): void;
@@ -256,12 +259,12 @@ export class KeyTable<Values extends BlockValues<Values>> {
     }
   }
 
-  /** Builds a new block from the keys and values of non-empty runs. Its prefix is also a prefix of `comingKey`. */
-  #pack(runs: readonly Run<Values>[], comingKey?: string): KeyBlock<Values> {
+  /** Builds a new block from the keys and values of non-empty runs. Its prefix is also a prefix of `newKey`. */
+  #pack(runs: readonly Run<Values>[], newKey?: string): KeyBlock<Values> {
     const [first, last] = [runs[0]!, runs.at(-1)!];
     assert(first.slots.length > 0 && last.slots.length > 0, "a packed run has keys");
     const shared = commonPrefix(first.block.key(first.slots[0]!), last.block.key(last.slots.at(-1)!));
-    const prefix = commonPrefix(shared, comingKey ?? shared);
+    const prefix = commonPrefix(shared, newKey ?? shared);
     let keys = 0;
     let bytes = 0;
     for (const { block, slots } of runs)

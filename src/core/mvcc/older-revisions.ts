@@ -47,7 +47,7 @@ export class OlderRevisions {
     return this.#newest.get(slot, OLDER_COUNT);
   }
 
-  /** A column of a slot's i-th revision. */
+  /** Reads one field of the i-th older revision of the key in `slot`. */
   get(slot: number, i: number, column: number): number {
     if (this.length(slot) > SHORT_ROWS_MAX) return this.#long!.get(slot)!.get(i, column);
     return this.#rows.get(this.#start(slot) + i, column);
@@ -141,9 +141,9 @@ export class OlderRevisions {
     if (this.#rows.spareRows < rows) this.#repack(rows);
   }
 
-  #repack(comingRows: number): void {
+  #repack(newRows: number): void {
     const old = this.#rows;
-    const needed = this.#neededRows() + comingRows;
+    const needed = this.#neededRows() + newRows;
     const spare = Math.max(SPARE_ROWS_MIN, Math.ceil(needed * SPARE_SHARE));
     this.#rows = new NumberRows({ columns: REVISION_COLUMNS, capacity: needed + spare });
     for (let slot = 0; slot < this.#newest.length; slot++) {

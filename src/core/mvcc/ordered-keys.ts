@@ -107,18 +107,18 @@ export function compactBlocks(
     if (seen >= entriesMax) return table.bounds[at];
     const block = table.blocks[at]!;
     const { values, size } = block;
-    const forgotten: number[] = [];
+    const emptied: number[] = [];
     for (let position = 0; position < size; position++) {
       const slot = block.slotAt(position);
       if (values.hasHistory(slot)) {
         result.history?.note(new KeyEntry(table, block, slot));
         if (values.compact(slot, atRevision, result.fates)) result.kept++;
-        if (values.isForgotten(slot)) forgotten.push(position);
+        if (values.isFullyCompacted(slot)) emptied.push(position);
       } else if (values.modMain(slot) <= atRevision) result.kept++;
     }
     values.trim();
     seen += size;
-    at = table.remove(at, forgotten);
+    at = table.remove(at, emptied);
   }
   return undefined;
 }

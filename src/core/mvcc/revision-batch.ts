@@ -20,7 +20,7 @@ const WORD_BYTES = 4;
  * A rank is a sort key that packs four bytes of the key, the number of key bytes left, and the row number. The byte
  * count is capped at this value, which means that the key continues past those four bytes.
  */
-const GOES_ON = WORD_BYTES + 1;
+const KEY_CONTINUES = WORD_BYTES + 1;
 const LENGTHS = 8;
 /** Below this many ranks, insertion sort is faster than the native sort. */
 const NATIVE_SORT_MIN = 16;
@@ -117,7 +117,7 @@ export class RevisionBatch {
     for (let position = start; position < end; position++) {
       const row = rowOf(ranks[position]!);
       const at = this.#starts[row]!;
-      const left = Math.min(GOES_ON, view.getUint32(at + 36, true) - depth);
+      const left = Math.min(KEY_CONTINUES, view.getUint32(at + 36, true) - depth);
       const wordAt = at + KEY_AT + depth;
       let word = 0;
       if (left >= WORD_BYTES) word = view.getUint32(wordAt);

@@ -4,7 +4,7 @@ export const MAIN = 0;
 export const SUB = 1;
 export const CREATED = 2;
 export const VERSION = 3;
-/** Every revision has the columns above. */
+/** Number of columns that every revision has: MAIN, SUB, CREATED and VERSION. */
 export const REVISION_COLUMNS = 4;
 
 export const STORED_BYTES = 4;

@@ -94,11 +94,11 @@ test("a large deletion is invisible between its steps, and has the same result a
     // A revocation deletes the lease's keys, in whatever order they were attached.
     const isRevocation = random.integer(3) === 0;
     const perSlice = 1 + random.integer(100);
-    const doomed = isRevocation
+    const toDelete = isRevocation
       ? liveAmong(store.index, [...leased].sort(), perSlice)
       : liveInRange(store.index, from, end, perSlice);
     const write = new StagedWrite(store);
-    const deletion = write.delete(doomed, isRevocation ? 7n : 0n);
+    const deletion = write.delete(toDelete, isRevocation ? 7n : 0n);
     while (!deletion.next().done) {
       assert.equal(store.revision, before);
       assert.equal(store.resolveRevision(0), before);

@@ -76,9 +76,9 @@ export class StagedWrite {
    * Deletes one slice of keys per step, and returns the number deleted. `endingLease` is the lease being revoked, if
    * any.
    */
-  *delete(doomed: Iterable<EntrySlice>, endingLease: bigint = 0n): Steps<number> {
+  *delete(toDelete: Iterable<EntrySlice>, endingLease: bigint = 0n): Steps<number> {
     let deleted = 0;
-    for (const slice of doomed) {
+    for (const slice of toDelete) {
       this.#deleteSlice(slice, endingLease);
       deleted += slice.length;
       yield;

@@ -232,13 +232,13 @@ export class Store {
       this.#delete(entry);
       return 1;
     }
-    const doomed: KeyEntry[] = [];
+    const toDelete: KeyEntry[] = [];
     const visit = (entry: KeyEntry): void => {
-      if (entry.isLive) doomed.push(entry);
+      if (entry.isLive) toDelete.push(entry);
     };
     this.index.scan(key, end, Number.POSITIVE_INFINITY, visit, this.readRevision);
-    for (const entry of doomed) this.#delete(entry);
-    return doomed.length;
+    for (const entry of toDelete) this.#delete(entry);
+    return toDelete.length;
   }
 
   #delete(entry: KeyEntry): void {
@@ -321,7 +321,7 @@ export class Store {
     return this.#compactions[0]?.retainedRevision ?? this.#compactRevision;
   }
 
-  /** The oldest compaction that is not done: the one whose steps may run. */
+  /** The oldest unfinished compaction, which is the only one whose steps may run. */
   get compaction(): CompactionJob | undefined {
     return this.#compactions[0];
   }

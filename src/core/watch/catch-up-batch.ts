@@ -45,7 +45,7 @@ export class CatchUpBatch implements EventVisitor {
   gatheredBytes: number;
   readonly #source: EventSource;
   readonly #index: WatcherIndex;
-  /** Watchers with an open response. */
+  /** Watchers that have an open response, which is not queued yet. */
   #gathering: Watcher[];
   /** Watchers whose stream became full. They leave the batch when the slice ends. */
   readonly #leaving: Watcher[];

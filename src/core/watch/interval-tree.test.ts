@@ -41,7 +41,7 @@ test("IntervalTree.stab() visits few nodes among ten thousand intervals that do 
   const tree = new IntervalTree<number>();
   const name = (i: number): string => `k${String(i).padStart(6, "0")}`;
   let compared = 0;
-  // Count the comparisons with interval ends, as a measure of the nodes visited.
+  // Count the comparisons with the search point, as a measure of the nodes visited.
   for (let i = 0; i < 10_000; i++) tree.insert(name(i), name(i + 1), i);
   const probe = {
     [Symbol.toPrimitive]: (): string => {

@@ -52,7 +52,7 @@ function watchDeletion(bytesMax: number, ranges: readonly { from: number; to: nu
   return { watches, slowWatchers, largestHeld };
 }
 
-function checkTold({ keys, told, reason }: ReturnType<typeof watchDeletion>["watches"][number], note = ""): void {
+function checkDelivered({ keys, told, reason }: ReturnType<typeof watchDeletion>["watches"][number], note = ""): void {
   assert.equal(reason, "", note);
   assert.deepEqual(
     told.flat(),
@@ -70,13 +70,13 @@ test("a watcher whose events exceed the memory limit is cancelled, while one wit
   ]);
   assert.match(watches[0]!.reason, /the events of revision 3 exceed the member's free memory \(30000 bytes\)/);
   assert.deepEqual(watches[0]!.told, []);
-  checkTold(watches[1]!);
+  checkDelivered(watches[1]!);
 });
 
 test("events that watchers share count once towards the memory limit", () => {
   const { watches, slowWatchers } = watchDeletion(100_000, Array(20).fill({ from: 0, to: KEYS.length, prevKv: true }));
   assert.equal(slowWatchers, 0);
-  for (const watch of watches) checkTold(watch);
+  for (const watch of watches) checkDelivered(watch);
 });
 
 test("watchers whose events fit only one watcher at a time all get them, within the memory limit", () => {
@@ -84,7 +84,7 @@ test("watchers whose events fit only one watcher at a time all get them, within 
   const { watches, slowWatchers, largestHeld } = watchDeletion(30_000, ranges);
   assert.equal(slowWatchers, 4);
   assert.ok(largestHeld <= 30_000, `${largestHeld} bytes were held`);
-  for (const watch of watches) checkTold(watch);
+  for (const watch of watches) checkDelivered(watch);
 });
 
 test("for any set of ranges, a watcher gets every event unless its own events exceed the limit", () => {
@@ -96,7 +96,7 @@ test("for any set of ranges, a watcher gets every event unless its own events ex
       return { from, to: from + 1 + prng.integer(KEYS.length - from), prevKv: prng.chance(0.7) };
     });
     for (const watch of watchDeletion(bytesMax, ranges).watches) {
-      if (watch.reason === "") checkTold(watch, `seed ${seed}`);
+      if (watch.reason === "") checkDelivered(watch, `seed ${seed}`);
       else assert.ok(watch.told.length === 0 && watch.keys.length * EVENT_BYTES > bytesMax, `seed ${seed}`);
     }
   }

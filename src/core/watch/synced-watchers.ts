@@ -44,7 +44,7 @@ export class SyncedWatchers {
   /** Bundles that must read the current transaction later from the store, usually because their stream is full. */
   readonly #lagging: WatcherBundle[];
   /** Watchers removed from the index to limit the work. They become unsynced when the next transaction is notified. */
-  readonly #takenOut: Set<Watcher>;
+  readonly #evicted: Set<Watcher>;
   /** The changes of the next transaction that were encoded in advance, in order. */
   #prepared: EventRun[];
   /** The work that queueing the prepared runs will take, counted against `looksMax`. */
@@ -74,7 +74,7 @@ export class SyncedWatchers {
     this.#groups = [];
     this.#groupsFrom = [0];
     this.#lagging = [];
-    this.#takenOut = new Set();
+    this.#evicted = new Set();
     this.#prepared = [];
     this.#preparedLooks = 0;
     this.#preparedBytes = 0;
@@ -88,7 +88,7 @@ export class SyncedWatchers {
   }
 
   remove(watcher: Watcher): void {
-    if (watcher.bundle === undefined) this.#takenOut.delete(watcher);
+    if (watcher.bundle === undefined) this.#evicted.delete(watcher);
     else this.#index.remove(watcher);
   }
 
@@ -100,7 +100,7 @@ export class SyncedWatchers {
       for (const group of run.groups) {
         if (group.end !== undefined) {
           this.#preparedLooks += group.bundles.length;
-          if (this.#preparedLooks > this.#looksMax) this.#takeOut(group);
+          if (this.#preparedLooks > this.#looksMax) this.#evict(group);
         }
         for (const bundle of group.bundles)
           if (!this.#isOverfull && !bundle.stream.full && bundle.wants(run)) run.blocks(bundle, this.#source);
@@ -126,7 +126,7 @@ export class SyncedWatchers {
       this.#notifyEach(events, 0, events.length, revision);
     }
     if (this.#lagging.length > 0) this.#moveLagging(revision);
-    if (this.#takenOut.size > 0) this.#moveTakenOut(revision);
+    if (this.#evicted.size > 0) this.#moveEvicted(revision);
     return this.#queuedEvents;
   }
 
@@ -145,11 +145,11 @@ export class SyncedWatchers {
   }
 
   /**
-   * Appends the groups that watch a key, and counts the work: one look per range group or per bundle, as `lookFor`
+   * Appends the groups that watch a key, and counts the work: one look per range group or per bundle, as `countPer`
    * says. Bundles that filter out the change count too, because checking the filter is work. If earlier keys have used
    * up `looksMax`, the range groups are removed from the index.
    */
-  #lookUp(key: string, into: WatcherGroup[], lookFor: "group" | "bundle"): void {
+  #lookUp(key: string, into: WatcherGroup[], countPer: "group" | "bundle"): void {
     const from = into.length;
     const isSpent = this.#looks > this.#looksMax;
     this.#index.groupsOf(key, into);
@@ -157,18 +157,18 @@ export class SyncedWatchers {
     for (let g = from; g < into.length; g++) {
       const group = into[g]!;
       if (group.end === undefined) continue;
-      if (isSpent) this.#takeOut(group);
-      else looks += lookFor === "group" ? 1 : group.bundles.length;
+      if (isSpent) this.#evict(group);
+      else looks += countPer === "group" ? 1 : group.bundles.length;
     }
     // The first look is not counted: it is cheaper than applying the change was.
     if (looks > 1) this.#looks += looks - 1;
   }
 
-  #takeOut({ bundles }: WatcherGroup): void {
+  #evict({ bundles }: WatcherGroup): void {
     while (bundles.length > 0) {
       for (const watcher of bundles.at(-1)!.lend()) {
         this.#index.remove(watcher);
-        this.#takenOut.add(watcher);
+        this.#evicted.add(watcher);
       }
     }
   }
@@ -181,36 +181,37 @@ export class SyncedWatchers {
     this.#isOverfull = false;
     const { others, othersBefore } = outsideOf(runs, events);
     this.#findGroups(others);
-    this.#putUnpreparedAside(runs, revision);
-    let told = 0;
+    this.#markUnpreparedLagging(runs, revision);
+    let notified = 0;
     for (const [i, run] of runs.entries()) {
-      this.#notifyEach(others, told, othersBefore[i]!, revision);
+      this.#notifyEach(others, notified, othersBefore[i]!, revision);
       for (const group of run.groups) this.#notifyGroup(group, run, revision);
-      told = othersBefore[i]!;
+      notified = othersBefore[i]!;
     }
-    this.#notifyEach(others, told, others.length, revision);
+    this.#notifyEach(others, notified, others.length, revision);
   }
 
   /**
    * Marks bundles as lagging if some of their events were not encoded in advance. Encoding them here could mean
    * visiting a million changes and reading previous values.
    */
-  #putUnpreparedAside(runs: readonly EventRun[], revision: number): void {
+  #markUnpreparedLagging(runs: readonly EventRun[], revision: number): void {
     let { lowestKey, highestKey } = runs[0]!;
     for (const run of runs) {
       if (run.lowestKey < lowestKey) ({ lowestKey } = run);
       if (run.highestKey > highestKey) ({ highestKey } = run);
       for (const { bundles } of run.groups)
-        for (const bundle of bundles) if (bundle.wants(run) && !run.isMadeFor(bundle)) this.#putAside(bundle, revision);
+        for (const bundle of bundles)
+          if (bundle.wants(run) && !run.isMadeFor(bundle)) this.#markLagging(bundle, revision);
     }
     for (const { key, end, bundles } of this.#index.newGroups!) {
       if (key > highestKey || (end === undefined ? key < lowestKey : end <= lowestKey)) continue;
-      for (const bundle of bundles) this.#putAside(bundle, revision);
+      for (const bundle of bundles) this.#markLagging(bundle, revision);
     }
     this.#index.newGroups = undefined;
   }
 
-  #putAside(bundle: WatcherBundle, revision: number): void {
+  #markLagging(bundle: WatcherBundle, revision: number): void {
     if (bundle.leaving || revision < bundle.minRevision) return;
     bundle.leaving = true;
     this.#lagging.push(bundle);
@@ -233,7 +234,7 @@ export class SyncedWatchers {
     for (let i = 0; i < bundles.length; i++) {
       const bundle = bundles[i]!;
       if (revision < bundle.minRevision || !bundle.wants(bytes) || bundle.leaving) continue;
-      if (bundle.stream.full && bundle.tail?.headerRevision !== revision) this.#putAside(bundle, revision);
+      if (bundle.stream.full && bundle.tail?.headerRevision !== revision) this.#markLagging(bundle, revision);
       else if (bytes instanceof EventRun)
         for (const block of bytes.blocks(bundle, this.#source)) this.#queue(bundle, block, revision);
       else this.#queue(bundle, bundle.encoded(bytes, this.#source), revision);
@@ -259,12 +260,12 @@ export class SyncedWatchers {
     this.#lagging.length = 0;
   }
 
-  #moveTakenOut(revision: number): void {
-    for (const watcher of this.#takenOut) {
+  #moveEvicted(revision: number): void {
+    for (const watcher of this.#evicted) {
       if (watcher.stream.closed) continue;
       watcher.minRevision = Math.max(watcher.minRevision, revision);
       this.#fellBehind(watcher);
     }
-    this.#takenOut.clear();
+    this.#evicted.clear();
   }
 }

@@ -18,9 +18,9 @@ import { type Watcher, WatcherState } from "./watcher.ts";
  */
 const SLICE_CHANGES_MAX = 500;
 /** A batch must scan this many changes for each newly written one, or it would never reach the current revision. */
-const LOOKS_PER_CHANGE = 2;
+const SCANNED_PER_CHANGE = 2;
 /** Caps the backlog of scan work, so that one deletion of a million keys does not speed up the scans for long. */
-const OWED_LOOKS_MAX = 100 * SLICE_CHANGES_MAX;
+const SCAN_BACKLOG_MAX = 100 * SLICE_CHANGES_MAX;
 const NEAREST_CLASS_REVISIONS = 64;
 const CLASS_FACTOR = 4;
 /**
@@ -50,7 +50,7 @@ export interface UnsyncedWatchersOwner {
    * streams that have work.
    */
   catchUpReady(stream: WatchStream): void;
-  /** The watcher has every change up to the present. */
+  /** The watcher has received every change up to the current revision. */
   caughtUp(watcher: Watcher): void;
   /** Changes that the watcher still needs were compacted. */
   historyGone(watcher: Watcher, compactRevision: number): void;
@@ -71,11 +71,11 @@ export class UnsyncedWatchers {
    * Watchers that were synced and then fell behind. A compaction cancels them only when it starts deleting changes that
    * they need.
    */
-  readonly #setBack: Set<Watcher>;
+  readonly #formerlySynced: Set<Watcher>;
   /** Streams that have waiting watchers and free space in their queue. */
   readonly #eligible: Set<WatchStream>;
   /** The streams that became eligible, or gained a waiting watcher, since the last slice. */
-  readonly #offered: Set<WatchStream>;
+  readonly #newlyEligible: Set<WatchStream>;
   /** Running batches, keyed by the distance class in which they started. The first entry runs the next slice. */
   readonly #batches: Map<number, CatchUpBatch>;
   /** Distance classes in which a watcher is waiting for the running batch to finish. */
@@ -83,21 +83,21 @@ export class UnsyncedWatchers {
   /** Slices left until all eligible streams are searched for new batches. */
   #slicesLeft: number;
   #signaled: boolean;
-  #owedLooks: number;
+  #scanBacklog: number;
 
   constructor(source: EventSource, owner: UnsyncedWatchersOwner) {
     this.count = 0;
     this.steps = 0;
     this.#source = source;
     this.#owner = owner;
-    this.#setBack = new Set();
+    this.#formerlySynced = new Set();
     this.#eligible = new Set();
-    this.#offered = new Set();
+    this.#newlyEligible = new Set();
     this.#batches = new Map();
     this.#awaited = new Set();
     this.#slicesLeft = 0;
     this.#signaled = false;
-    this.#owedLooks = 0;
+    this.#scanBacklog = 0;
   }
 
   /** Whether {@link catchUp} has something to do now. */
@@ -107,14 +107,14 @@ export class UnsyncedWatchers {
 
   /** True if new changes arrive faster than the slices scan them. */
   get isOutpaced(): boolean {
-    return this.#owedLooks > 0;
+    return this.#scanBacklog > 0;
   }
 
   /** Records that `changes` new changes were written, which adds to the scan backlog. */
   historyGrew(changes: number): void {
     if (!this.hasWork) return;
-    const looks = changes * LOOKS_PER_CHANGE * Math.max(1, this.#batches.size);
-    this.#owedLooks = Math.min(OWED_LOOKS_MAX, this.#owedLooks + looks);
+    const looks = changes * SCANNED_PER_CHANGE * Math.max(1, this.#batches.size);
+    this.#scanBacklog = Math.min(SCAN_BACKLOG_MAX, this.#scanBacklog + looks);
   }
 
   /** Adds a watcher that has received every change below its `minRevision`. */
@@ -126,22 +126,22 @@ export class UnsyncedWatchers {
   }
 
   /** Like {@link add}, for a synced watcher that fell behind because a change could not be queued for it. */
-  setBack(watcher: Watcher): void {
-    this.#setBack.add(watcher);
+  addFormerlySynced(watcher: Watcher): void {
+    this.#formerlySynced.add(watcher);
     this.add(watcher);
   }
 
   /** Whether a formerly synced watcher still needs stored changes below this revision. */
   needsHistoryBelow(revision: number): boolean {
     const { retainedRevision } = this.#source;
-    for (const { minRevision } of this.#setBack)
+    for (const { minRevision } of this.#formerlySynced)
       if (minRevision < revision && minRevision >= retainedRevision) return true;
     return false;
   }
 
   #leave(watcher: Watcher): void {
     this.count--;
-    this.#setBack.delete(watcher);
+    this.#formerlySynced.delete(watcher);
   }
 
   remove(watcher: Watcher): void {
@@ -155,27 +155,27 @@ export class UnsyncedWatchers {
   }
 
   /** Called after a response was taken from the stream's queue, which may have freed enough space to catch up. */
-  shrunk(stream: WatchStream): void {
+  onResponseTaken(stream: WatchStream): void {
     if (stream.waiting.size === 0) return;
     this.steps++;
-    if (stream.hasRoom && !this.#eligible.has(stream)) this.#offer(stream);
+    if (stream.hasRoom && !this.#eligible.has(stream)) this.#markEligible(stream);
   }
 
   forget(stream: WatchStream): void {
     this.#eligible.delete(stream);
-    this.#offered.delete(stream);
+    this.#newlyEligible.delete(stream);
   }
 
   #wait(watcher: Watcher): void {
     const { stream } = watcher;
     watcher.state = WatcherState.Waiting;
     stream.waiting.add(watcher);
-    if (stream.hasRoom) this.#offer(stream);
+    if (stream.hasRoom) this.#markEligible(stream);
   }
 
-  #offer(stream: WatchStream): void {
+  #markEligible(stream: WatchStream): void {
     this.#eligible.add(stream);
-    this.#offered.add(stream);
+    this.#newlyEligible.add(stream);
     if (this.#signaled) return;
     this.#signaled = true;
     this.#owner.catchUpReady(stream);
@@ -188,7 +188,7 @@ export class UnsyncedWatchers {
   catchUp(revision: number, changesMax: number = SLICE_CHANGES_MAX): number {
     const searchesAll = this.#slicesLeft-- === 0;
     if (searchesAll) this.#slicesLeft = SLICES_PER_SEARCH;
-    this.#formBatches([...(searchesAll ? this.#eligible : this.#offered)], revision);
+    this.#formBatches([...(searchesAll ? this.#eligible : this.#newlyEligible)], revision);
     let queued = 0;
     const [next] = this.#batches;
     if (next !== undefined) {
@@ -200,7 +200,7 @@ export class UnsyncedWatchers {
       if (batch.gatheredBytes > 0) this.#limitGathered();
     }
     this.#signaled = this.hasWork;
-    this.#owedLooks = this.hasWork ? Math.max(0, this.#owedLooks - changesMax) : 0;
+    this.#scanBacklog = this.hasWork ? Math.max(0, this.#scanBacklog - changesMax) : 0;
     return queued;
   }
 
@@ -229,14 +229,15 @@ export class UnsyncedWatchers {
     this.steps++;
     const { compactRevision, retainedRevision } = this.#source;
     for (const watcher of batch.membersBelow(compactRevision)) {
-      if (this.#setBack.has(watcher) && watcher.minRevision >= retainedRevision) continue;
+      if (this.#formerlySynced.has(watcher) && watcher.minRevision >= retainedRevision) continue;
       batch.remove(watcher);
       this.#leave(watcher);
       this.#owner.historyGone(watcher, compactRevision);
     }
     if (batch.members.size === 0) return 0;
-    const hasSetBack = retainedRevision < compactRevision && [...batch.members].some((w) => this.#setBack.has(w));
-    for (const watcher of batch.slice(revision, hasSetBack ? retainedRevision : compactRevision, changesMax)) {
+    const hasFormerlySynced =
+      retainedRevision < compactRevision && [...batch.members].some((w) => this.#formerlySynced.has(w));
+    for (const watcher of batch.slice(revision, hasFormerlySynced ? retainedRevision : compactRevision, changesMax)) {
       watcher.interrupted = true;
       this.#wait(watcher);
     }
@@ -252,10 +253,10 @@ export class UnsyncedWatchers {
 
   /** Forms a batch of up to 512 waiting watchers for each distance class that has none. */
   #formBatches(streams: readonly WatchStream[], revision: number): void {
-    this.#offered.clear();
+    this.#newlyEligible.clear();
     const chosen = new Map<number, Watcher[]>();
     for (const stream of streams) {
-      // A stream that has filled up in the meantime is dropped here. `shrunk` makes it eligible again.
+      // A stream that has filled up in the meantime is dropped here. `onResponseTaken` makes it eligible again.
       const { waiting, hasRoom } = stream;
       const before = waiting.size;
       if (hasRoom) this.#choose(waiting, revision, chosen);
@@ -296,8 +297,9 @@ export class UnsyncedWatchers {
       }
     }
     this.#batches.clear();
-    // The new store may be in the middle of a compaction.
-    this.#setBack.clear();
+    // Treat no watcher as formerly synced: the new store may be in the middle of a compaction, with some changes
+    // already deleted.
+    this.#formerlySynced.clear();
     this.#slicesLeft = 0;
   }
 }

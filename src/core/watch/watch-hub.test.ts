@@ -318,20 +318,20 @@ test("a progress request does not visit all watches of its stream", () => {
   hub.restore();
   for (const startRevision of [0, 1, 3]) hub.create(stream, { ...ANY, key: "k", startRevision });
   stream.watchers.values = () => assert.fail("all were looked at");
-  const isTold = (): boolean => {
+  const isNotified = (): boolean => {
     while (hub.take(stream) !== undefined);
     hub.requestProgress(stream);
     return hub.take(stream)?.watchId === -1;
   };
-  assert.equal(isTold(), false);
+  assert.equal(isNotified(), false);
   while (hub.catchUp());
-  assert.equal(isTold(), false, "one waits for revision 3");
+  assert.equal(isNotified(), false, "one waits for revision 3");
   hub.notify(history.write([{ key: "k", value: "v" }]), 3);
-  assert.deepEqual([isTold(), isTold()], [true, true]);
+  assert.deepEqual([isNotified(), isNotified()], [true, true]);
   hub.create(stream, { ...ANY, key: "k", startRevision: 9, watchId: 9 });
-  assert.equal(isTold(), false);
+  assert.equal(isNotified(), false);
   hub.cancel(stream, 9);
-  assert.equal(isTold(), true);
+  assert.equal(isNotified(), true);
 });
 
 test("the watches of a closed stream are removed in slices, and nothing is queued for them", () => {

@@ -40,7 +40,10 @@ const TOTAL_BYTES_MAX: number = 256 * 1024 * 1024;
  */
 const JOIN_FROM = 128;
 
-/** Default of {@link WatchHubOptions.looksMax}: enough for 128 puts to almost 2000 streams. */
+/**
+ * Default work limit per event-loop iteration ({@link WatchHubOptions.looksMax}): enough to deliver 128 puts to almost
+ * 2000 streams.
+ */
 export const LOOKS_MAX = 250_000;
 
 /** Number of closed streams' watchers to remove from the index per slice, which takes a millisecond or two. */
@@ -111,7 +114,7 @@ export class WatchHub {
     };
     this.#streams = new TransientSet();
     const revisionBytesMax = options?.revisionBytesMax ?? (() => Number.POSITIVE_INFINITY);
-    this.#synced = new SyncedWatchers(source, (watcher) => this.#unsynced.setBack(watcher), {
+    this.#synced = new SyncedWatchers(source, (watcher) => this.#unsynced.addFormerlySynced(watcher), {
       secret: options?.secret,
       looksMax: options?.looksMax ?? LOOKS_MAX,
       revisionBytesMax,
@@ -318,7 +321,7 @@ export class WatchHub {
       this.#pendingEvents -= eventCount;
       this.#eventsTotal += eventCount;
     }
-    this.#unsynced.shrunk(stream);
+    this.#unsynced.onResponseTaken(stream);
     return response;
   }
 

@@ -26,13 +26,13 @@ const SEARCHED_BUNDLES_MAX = 8;
 const FLAG_COMBINATIONS = 16;
 const Flag = { NoPut: 1, NoDelete: 2, PrevKv: 4, Fragment: 8, Leaving: 16, Lent: 32 } as const;
 /** The `key` of a bundle that accepts no further watchers, because its watcher starts at a future revision. */
-const ALONE = -1;
+const UNSHARED = -1;
 
 /** The watchers in a group that have the same stream and the same options. */
 export class WatcherBundle {
   readonly group: WatcherGroup;
   readonly stream: WatchStream;
-  /** The stream and options packed into a number, or {@link ALONE} if the bundle accepts no further watchers. */
+  /** The stream and options packed into a number, or {@link UNSHARED} if the bundle accepts no further watchers. */
   readonly key: number;
   /** Changes below this revision are not delivered to the bundle. */
   readonly minRevision: number;
@@ -83,7 +83,7 @@ export class WatcherBundle {
     this.#flags = isSet ? this.#flags | Flag.Leaving : this.#flags & ~Flag.Leaving;
   }
 
-  /** Valid until the next change of the bundle. */
+  /** The bundle's watchers. The array is valid until a watcher is added or removed. */
   get watchers(): readonly Watcher[] {
     return this.#watchers;
   }
@@ -147,14 +147,14 @@ export class WatcherGroup {
 
   /** `nextRevision` is the revision of the next change that will be looked up in the index. */
   add(watcher: Watcher, nextRevision: number): void {
-    const alone = watcher.minRevision > nextRevision;
-    const key = alone ? ALONE : bundleKey(watcher);
-    let bundle = alone ? undefined : this.#find(key);
+    const isUnshared = watcher.minRevision > nextRevision;
+    const key = isUnshared ? UNSHARED : bundleKey(watcher);
+    let bundle = isUnshared ? undefined : this.#find(key);
     if (bundle === undefined) {
-      bundle = new WatcherBundle(this, watcher, key, alone ? watcher.minRevision : 0);
+      bundle = new WatcherBundle(this, watcher, key, isUnshared ? watcher.minRevision : 0);
       bundle.slot = this.bundles.length;
       this.bundles = appended(this.bundles, bundle);
-      if (!alone) this.#byKey?.set(key, bundle);
+      if (!isUnshared) this.#byKey?.set(key, bundle);
     }
     bundle.add(watcher);
   }
@@ -175,7 +175,7 @@ export class WatcherGroup {
     const { bundles } = this;
     if (this.#byKey === undefined && bundles.length > SEARCHED_BUNDLES_MAX) {
       this.#byKey = new Map();
-      for (const bundle of bundles) if (bundle.key !== ALONE) this.#byKey.set(bundle.key, bundle);
+      for (const bundle of bundles) if (bundle.key !== UNSHARED) this.#byKey.set(bundle.key, bundle);
     }
     if (this.#byKey !== undefined) return this.#byKey.get(key);
     for (let i = 0; i < bundles.length; i++) if (bundles[i]!.key === key) return bundles[i];
