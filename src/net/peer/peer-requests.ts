@@ -5,7 +5,7 @@
  */
 
 import { idHex, utf8, utf8Text } from "../../base/bytes.ts";
-import { etcdError } from "../../base/errors/etcd-error.ts";
+import { EtcdError, type EtcdErrorName, etcdError } from "../../base/errors/etcd-error.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
 import { decodeLeaseBatch, encodeLeaseBatch, LEASE_BATCH_PATH } from "../../codec/lease-batch.ts";
 import { parseReadRefusal } from "../../core/kv/response-limit.ts";
@@ -30,7 +30,6 @@ import {
 import { PeerResponseError } from "./peer-error.ts";
 import type { LocalPeer } from "./peer-headers.ts";
 import { DISK_STATES, type DiskState, type HashKv } from "./peer-server.ts";
-import { UrlOrder } from "./url-order.ts";
 
 export interface PeerRequestsOptions {
   readonly dialer: PeerDialer;
@@ -296,4 +295,50 @@ function hashOf(json: ParsedJson | undefined): HashKv | undefined {
     return undefined;
   }
   return { hash, compactRevision, hashRevision, revision };
+}
+
+/** Refusals that the member would repeat at each of its URLs. */
+const FINAL_REFUSALS: ReadonlySet<EtcdErrorName | undefined> = new Set([
+  "LeaseNotFound",
+  "MemberNotFound",
+  "MemberNotLearner",
+  "LearnerNotReady",
+  "Compacted",
+  "FutureRev",
+] as const);
+
+/**
+ * At which of a member's URLs a question is asked. DIVERGES: etcd always begins with the first, and waits there if it
+ * is silent. Here the one from which the member's messages stream comes first.
+ */
+class UrlOrder {
+  readonly #isStreaming: (url: string) => boolean;
+
+  constructor(isStreaming: (url: string) => boolean) {
+    this.#isStreaming = isStreaming;
+  }
+
+  sorted(urls: readonly string[]): readonly string[] {
+    const streaming = urls.length > 1 ? urls.find(this.#isStreaming) : undefined;
+    return streaming === undefined ? urls : [streaming, ...urls.filter((url) => url !== streaming)];
+  }
+
+  /**
+   * Asks one after the other: a refusal may be that of a proxy. If none gives an answer, rejects with the last refusal,
+   * or else with DialError.
+   */
+  async firstAnswer<T>(urls: readonly string[], ask: (url: string) => Promise<T>): Promise<T> {
+    let refusal: unknown;
+    let lost: DialError | undefined;
+    for (const url of this.sorted(urls)) {
+      try {
+        return await ask(url);
+      } catch (error) {
+        if (error instanceof DialError) lost = error;
+        else if (this.#isStreaming(url) || (error instanceof EtcdError && FINAL_REFUSALS.has(error.kind))) throw error;
+        else refusal = error;
+      }
+    }
+    throw refusal ?? lost ?? new DialError("the member has no peer URLs");
+  }
 }

@@ -15,7 +15,7 @@ import {
 export const SNAPSHOT_PATH = "/raft/snapshot";
 /**
  * Our senders announce the size of the database in this header, which etcd ignores. It also promises a body that does
- * not fall silent (steady-body.ts).
+ * not fall silent (snapshot-sender.ts).
  */
 export const DATABASE_BYTES_HEADER = "x-etcd-ts-database-bytes";
 

@@ -6,10 +6,11 @@
  * The receiver answers once it has stored the database and handed the message to raft. Source: etcd
  * rafthttp/snapshot_sender.go.
  */
-import { idHex } from "../../base/bytes.ts";
+import { EMPTY_BYTES, idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
 import type { Message } from "../../core/raft/types.ts";
+import type { Clock } from "../../io/clock.ts";
 import type { Dialed } from "./dialer.ts";
 import { MemberRemovedError } from "./peer-error.ts";
 import { requestHeaders } from "./peer-headers.ts";
@@ -17,7 +18,6 @@ import type { PeerLink } from "./peer-link.ts";
 import { postFailure } from "./post-response.ts";
 import { DATABASE_BYTES_HEADER, SNAPSHOT_PATH } from "./snapshot-body.ts";
 import { StallWatch } from "./stall-watch.ts";
-import { steadyBody } from "./steady-body.ts";
 
 /** The receiver takes no bytes for this long, or has gone by then once it has them all: its connection is dead. */
 const STALL_TIMEOUT_MS = 60_000;
@@ -123,4 +123,44 @@ async function* snapshotBody(
     yield piece;
   }
   onProgress(true);
+}
+
+const BYTE_INTERVAL_MS = 1000;
+/** Enough for a minute. */
+const RESERVE_BYTES = 64;
+
+/**
+ * Keeps a request body from falling silent while its source is slow, so that the receiver can tell a slow disk from
+ * lost bytes. The last bytes of each piece are held back, and leave one by one until the next piece is there.
+ * The same bytes in the same order. As in the source, a piece is valid until the next one is requested.
+ */
+async function* steadyBody(pieces: AsyncIterable<Uint8Array>, clock: Clock): AsyncGenerator<Uint8Array, void, void> {
+  const source = pieces[Symbol.asyncIterator]();
+  let reserve: Uint8Array = EMPTY_BYTES;
+  try {
+    for (;;) {
+      const pending = source.next();
+      for (; reserve.length > 0 && !(await settlesSoon(pending, clock)); reserve = reserve.subarray(1))
+        yield reserve.subarray(0, 1);
+      const next = await pending;
+      if (reserve.length > 0) yield reserve;
+      if (next.done === true) return;
+      const end = Math.max(1, next.value.length - RESERVE_BYTES);
+      reserve = new Uint8Array(next.value.subarray(end));
+      yield next.value.subarray(0, end);
+    }
+  } finally {
+    await source.return?.();
+  }
+}
+
+function settlesSoon(pending: Promise<unknown>, clock: Clock): Promise<boolean> {
+  return new Promise((resolve) => {
+    const timer = clock.setTimer(BYTE_INTERVAL_MS, () => resolve(false));
+    const settled = (): void => {
+      timer.cancel();
+      resolve(true);
+    };
+    pending.then(settled, settled);
+  });
 }

@@ -14,7 +14,6 @@ import type { ClientMemory } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import { currentResponseOf, httpParserOf } from "../socket/node-internals.ts";
 import { CountedRequest } from "./counted-request.ts";
-import { headRefusal } from "./head-refusal.ts";
 import { type HttpHandler, headerOf, serveExchange, splitTarget } from "./http-exchange.ts";
 import { Http1Client } from "./http1-client.ts";
 import type { Http1Exchange } from "./http1-exchange.ts";
@@ -286,3 +285,27 @@ const REFUSALS: Readonly<Record<string, number>> = {
 /** The first line may be no HTTP request: then the connection is closed without a word, as etcd's multiplexer does. */
 const NOT_HTTP: ReadonlySet<string> = new Set(["HPE_INVALID_METHOD", "HPE_INVALID_CONSTANT", "HPE_INVALID_VERSION"]);
 const REQUEST_LINE = /^\S+ \S+ HTTP\/1\.\d\r?\n/;
+
+/**
+ * From here on Node drops fields without a word, also a `Content-Length` that it obeys (CVE-2026-58044). Its newer
+ * releases refuse them.
+ */
+const FIELDS_MAX = 1000;
+
+/**
+ * Heads that node:http lets through although a proxy before it may have read them differently. Their connections end
+ * with the refusal.
+ * The status that the head deserves; undefined for one that can be served.
+ */
+function headRefusal({ rawHeaders, headers, httpVersion }: IncomingMessage): number | undefined {
+  if (rawHeaders.length >= 2 * FIELDS_MAX) return 431;
+  // RFC 9112 section 3.2.
+  let hosts = 0;
+  for (let i = 0; i < rawHeaders.length; i += 2) if (rawHeaders[i]!.toLowerCase() === "host") hosts++;
+  if (hosts > 1) return 400;
+  // Section 6.1.
+  const coding = headers["transfer-encoding"];
+  if (coding === undefined) return undefined;
+  if (httpVersion === "1.0") return 400;
+  return coding.toLowerCase() === "chunked" ? undefined : 501;
+}

@@ -9,7 +9,6 @@ import type { Timer } from "../../../io/clock.ts";
 import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { InputBuffer } from "../socket/socket-input.ts";
-import { SocketStall } from "../socket/socket-stall.ts";
 import { Http2Receiver } from "./http2-receiver.ts";
 import type { Http2ConnectionOptions } from "./http2-sender.ts";
 import type { Http2Stream, StreamCarrier } from "./http2-stream.ts";
@@ -263,5 +262,32 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     }
     this.#sweptReceivedBytes = this.receivedBytes;
     this.#sweptSentBytes = this.output.sentBytes;
+  }
+}
+
+/** Sees a peer that takes nothing from its socket although bytes wait for it. */
+class SocketStall {
+  #unsentBytes: number;
+  #takenBytes: number;
+  #sinceMs: number;
+
+  constructor() {
+    this.#unsentBytes = 0;
+    this.#takenBytes = 0;
+    this.#sinceMs = -1;
+  }
+
+  /**
+   * To be asked every few seconds: has the peer taken nothing for so long? `sentBytes` were handed to the socket since
+   * the start.
+   */
+  isLate(nowMs: number, unsentBytes: number, sentBytes: number, timeoutMs: number): boolean {
+    const taken = sentBytes - unsentBytes;
+    if (unsentBytes === 0 || taken !== this.#takenBytes || unsentBytes < this.#unsentBytes) {
+      this.#sinceMs = nowMs;
+      this.#takenBytes = taken;
+    }
+    this.#unsentBytes = unsentBytes;
+    return unsentBytes > 0 && nowMs - this.#sinceMs >= timeoutMs;
   }
 }

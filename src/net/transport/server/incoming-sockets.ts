@@ -7,6 +7,7 @@ import { rmSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 import type { Clock } from "../../../io/clock.ts";
 import type { Logger } from "../../../io/logger.ts";
+import { TurnBudget } from "../../../io/turn-budget.ts";
 import { bindHost, LISTENING } from "../socket/bind-host.ts";
 import { type ClientMemory, UNLIMITED } from "../socket/client-memory.ts";
 import type { TransportLimits } from "../socket/limits.ts";
@@ -16,7 +17,6 @@ import { probeWhenSilent } from "../socket/tcp-keepalive.ts";
 import type { ListenerTls } from "../socket/tls-context.ts";
 import { ConnectionLimit } from "./connection-limit.ts";
 import { type Guest, Guests, looksLikeGrpc } from "./guests.ts";
-import { HandshakeQueue } from "./handshake-queue.ts";
 import { mayBePreface } from "./preface.ts";
 import { ProtocolSniffer } from "./protocol-sniffer.ts";
 import type { ReservedPort } from "./reserved-port.ts";
@@ -292,4 +292,41 @@ export class IncomingSockets {
 
 function ignoreError(): void {
   // The "close" event that follows does the work.
+}
+
+/**
+ * TLS handshakes that are to begin. Each has the processor for a millisecond or so, and after a restart a thousand
+ * clients come at the same moment: all at once they held the loop for a third of a second.
+ */
+export class HandshakeQueue {
+  readonly #clock: Clock;
+  readonly #waiting: (() => void)[];
+  readonly #budget: TurnBudget;
+  #isRunning: boolean;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#waiting = [];
+    this.#budget = new TurnBudget(clock);
+    this.#isRunning = false;
+  }
+
+  /** `begin` gives a socket, whose first bytes have been read, to a TLS server. */
+  add(begin: () => void): void {
+    this.#waiting.push(begin);
+    if (!this.#isRunning) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    while (this.#waiting.length > 0) {
+      if (this.#budget.isSpent) await new Promise<void>((resolve) => this.#budget.wait(resolve));
+      const begunMs = this.#clock.now();
+      this.#waiting.shift()!();
+      // Node handles bytes that were read before in the next tick.
+      await new Promise<void>((resolve) => process.nextTick(resolve));
+      this.#budget.spend(this.#clock.now() - begunMs);
+    }
+    this.#isRunning = false;
+  }
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Clock } from "../../../io/clock.ts";
-import { HandshakeQueue } from "./handshake-queue.ts";
+import { HandshakeQueue } from "./incoming-sockets.ts";
 
 const tick = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
 
