@@ -1,21 +1,18 @@
-/** How long the steps towards a connection with a peer may take: its name, the connection itself, the TLS handshake. */
+/** Timeouts for the steps of connecting to a peer: name lookup, TCP connection and TLS handshake. */
 import { isIP, type Socket } from "node:net";
 import type { Clock } from "../../io/clock.ts";
 
 /**
- * DIVERGES (ADR 0046): not a part of the time for the connection, which is 2 s by default. A slow name server would
- * keep the members apart for good.
+ * DIVERGES (ADR 0046): the name lookup does not count against the dial timeout, which is 2 s by default. Otherwise a
+ * slow name server would keep members from ever connecting.
  */
 const LOOKUP_TIMEOUT_MS = 10_000;
-/**
- * As in Go: on a machine with too much to do a handshake takes seconds, and one that is given up was work for nothing
- * on both sides.
- */
+/** As in Go. On an overloaded machine a handshake takes seconds, and aborting it wastes the work of both sides. */
 const TLS_HANDSHAKE_TIMEOUT_MS = 10_000;
 
 /**
- * Calls `onTimeout` with the reason when a step of a socket that has just begun to connect to `host` takes too long,
- * and `onStep` when one is done.
+ * Watches a socket that has just started connecting to `host`. Calls `onTimeout` with a reason if a step takes too
+ * long, and `onStep` after each completed step.
  */
 export function limitConnecting(
   socket: Socket,
@@ -23,7 +20,7 @@ export function limitConnecting(
   { clock, dialTimeoutMs }: { readonly clock: Clock; readonly dialTimeoutMs: number },
   { onTimeout, onStep }: { readonly onTimeout: (reason: string) => void; readonly onStep: (() => void) | undefined },
 ): void {
-  // A socket from the pool is connected.
+  // A socket from the connection pool is already connected.
   if (!socket.connecting) return;
   const limit = (ms: number, reason: string) => clock.setTimer(ms, () => onTimeout(reason));
   let timer =
@@ -31,7 +28,7 @@ export function limitConnecting(
   const stop = (): void => timer.cancel();
   socket.once("lookup", () => {
     stop();
-    // A search that was called off reports too.
+    // A cancelled lookup also emits "lookup".
     if (!socket.destroyed) timer = limit(dialTimeoutMs, "dial timeout");
   });
   socket.once("connect", () => {

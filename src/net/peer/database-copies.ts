@@ -1,6 +1,7 @@
 /**
- * `GET /raft/database`: the whole database and its SHA-256, for a member that repairs its own. etcd has no such path.
- * Each member has one transfer at most, so no more transactions are pinned than the cluster has members.
+ * Serves `GET /raft/database`: the whole database and its SHA-256, for a member that is repairing its own database.
+ * etcd has no such endpoint. Each receiver has at most one transfer, so no more read transactions are pinned than the
+ * cluster has members.
  */
 import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -12,10 +13,16 @@ import type { DatabaseCopy, PeerServer } from "./peer-server.ts";
 import { StallWatch } from "./stall-watch.ts";
 
 export const DATABASE_PATH = "/raft/database";
-/** In every response to that path: the size without the checksum, or `DATABASE_REFUSED`. */
+/**
+ * This header is in every response from that endpoint. It holds the database size without the checksum, or
+ * `DATABASE_REFUSED`.
+ */
 export const DATABASE_BYTES_HEADER = "x-etcd-ts-database-bytes";
 export const DATABASE_REFUSED = "refused";
-/** The receiver's disk may be slow, and the sender walks its whole tree before the checksum. */
+/**
+ * The stall timeout of a transfer. It is long because the receiver's disk may be slow, and the sender walks its whole
+ * B+ tree before sending the checksum.
+ */
 export const DATABASE_STALL_MS = 60_000;
 
 interface CopyParts {
@@ -26,7 +33,7 @@ interface CopyParts {
 
 export class DatabaseCopies {
   readonly #parts: CopyParts;
-  /** By receiver. */
+  /** The transfers in progress, by the receiver's member ID. */
   readonly #transfers: Map<bigint, HttpExchange>;
 
   constructor(parts: CopyParts) {
@@ -38,12 +45,15 @@ export class DatabaseCopies {
     for (const exchange of this.#transfers.values()) exchange.abort();
   }
 
-  /** Ends the transfer to this member, if there is one. */
+  /** Aborts the transfer to this member, if there is one. */
   abort(id: bigint): void {
     this.#transfers.get(id)?.abort();
   }
 
-  /** The caller has admitted member `to`. An earlier transfer to it is one that it has given up. */
+  /**
+   * Sends the database to member `to`, which the caller must have validated. An earlier transfer to that member is
+   * considered abandoned, and is aborted.
+   */
   async send(to: bigint, exchange: HttpExchange, headers: Readonly<Record<string, string>>): Promise<void> {
     const { server, logger } = this.#parts;
     const fields = { "remote-peer-id": idHex(to) };

@@ -1,4 +1,4 @@
-/** Asks a member for its database: the receiving end of `database-copies.ts`. */
+/** Requests another member's database. This is the client side of `database-copies.ts`. */
 import { idHex, utf8Text } from "../../base/bytes.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -10,25 +10,25 @@ import { watchedChunks } from "./stall-watch.ts";
 const REFUSAL_BYTES_MAX = 4096;
 
 export interface DatabaseRequest {
-  /** Closing it ends the transfer. */
+  /** Closing the dialer aborts the transfer. */
   readonly dialer: PeerDialer;
   readonly clock: Clock;
   readonly local: LocalPeer;
   readonly source: Pick<Member, "id" | "peerURLs">;
-  /** For the head of the response. */
+  /** The timeout for receiving the response headers. */
   readonly timeoutMs: number;
 }
 
 export interface ArrivingDatabase {
-  /** Without the checksum. */
+  /** The size of the database, without the checksum. */
   readonly sizeBytes: number;
-  /** With the SHA-256 at the end, which the caller verifies. */
+  /** The database, followed by its SHA-256, which the caller must verify. */
   chunks(): AsyncIterable<Uint8Array>;
 }
 
 /**
- * From the first peer URL that gives it. Undefined if the member, or a proxy before it, knows no such request. Rejects
- * with DialError if it refuses or cannot be reached.
+ * Requests the database from the first peer URL that works. Resolves to undefined if the member, or a proxy in front of
+ * it, does not support the request. Rejects with DialError if the member refuses or is unreachable.
  */
 export async function requestDatabase(request: DatabaseRequest): Promise<ArrivingDatabase | undefined> {
   let failure = new DialError("it has no peer URL");

@@ -1,8 +1,8 @@
-/** What became of a message that a peer posted, and what the peer is told. */
+/** The outcome of delivering a Raft message that a peer posted, and the HTTP response for each outcome. */
 import { httpError } from "../transport/http/http-answer.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
 
-/** Whether a message was handed to raft, or why not. */
+/** Whether a message was passed to Raft, or why not. */
 export type Delivery = "delivered" | "from removed member" | "to other member";
 
 export function answerDelivery(
@@ -11,7 +11,8 @@ export function answerDelivery(
   headers: Readonly<Record<string, string>>,
 ): void {
   if (delivery === "delivered") exchange.respond(204, headers, "");
-  // 403 tells the sender that it was removed for good: it then stops. A message that only went astray must not do that.
+  // 403 tells the sender that it was permanently removed, which makes it stop. A merely misrouted message must not get
+  // that status.
   else if (delivery === "from removed member")
     exchange.respond(
       403,

@@ -1,8 +1,8 @@
-/** The error of a request or stream to a peer that ended without a response, in etcd's words. */
+/** Builds the error for a peer request or stream that failed without a response, using etcd's messages. */
 import { CLOSED_AFTER_HANDSHAKE, tlsErrorText } from "../transport/socket/tls-error-text.ts";
 import { DialError } from "./dialer.ts";
 
-/** `isTlsRefusal`: the connection was new and used TLS, so one side has probably refused the other's certificate. */
+/** `isTlsRefusal` means that a new TLS connection failed, so one side has probably rejected the other's certificate. */
 export function dialFailure(cause: unknown, isTlsRefusal: boolean): DialError {
   if (!(cause instanceof Error)) return new DialError(String(cause), { cause });
   const { code } = cause as NodeJS.ErrnoException;

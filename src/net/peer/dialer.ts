@@ -1,11 +1,11 @@
 /**
- * HTTP requests to peers as the peer protocol needs them. `node-dialer.ts` makes them with node:http; tests and the
- * simulation put what they like in between. Deadlines are the caller's: it aborts.
+ * The HTTP client interface that the peer protocol needs. `node-dialer.ts` implements it with node:http; tests and the
+ * simulator have their own implementations. The caller enforces timeouts by aborting.
  */
 
 /**
- * How long a connection is kept that is not in use. etcd's listeners for peers close one after 5 s without a byte: a
- * request must not meet a closed one.
+ * How long an idle connection is kept. etcd's peer listeners close idle connections after 5 s, and a request must not
+ * be sent on one that is being closed.
  */
 export const IDLE_CONNECTION_MS = 3000;
 
@@ -15,52 +15,52 @@ export interface DialRequest {
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   /**
-   * Nothing, the whole body, or pieces that are pulled one after the other: a piece was written when the next one is
-   * asked for.
+   * No body, a complete body, or chunks that are pulled one at a time. Each chunk has been written by the time the next
+   * is requested.
    */
   readonly body: Uint8Array | AsyncIterable<Uint8Array> | undefined;
-  /** The response goes on for as long as both sides live. Without a body only. */
+  /** True if the response is a stream that lasts while both members run. Only for requests without a body. */
   readonly isStream?: boolean;
   /**
-   * Called when the name is found, the connection made, the TLS handshake done. A deadline that is meant for one round
-   * trip begins anew then: with TLS the answer comes after three.
+   * Called after the name lookup, the TCP connection and the TLS handshake. The caller should restart a timeout that is
+   * meant for one round trip, since with TLS the response takes three.
    */
   readonly onStep?: () => void;
 }
 
 export interface Dialed {
-  /** The head of the response. Rejects with DialError when there is none. */
+  /** Resolves when the response headers arrive. Rejects with DialError if there is no response. */
   readonly response: Promise<DialResponse>;
-  /** Ends the exchange and its connection; pending promises reject with DialError. */
+  /** Aborts the request and closes its connection. Pending promises reject with DialError. */
   abort(reason: string): void;
 }
 
-/** The body is read in one of the two ways, or the exchange is aborted. */
+/** A peer's response. The caller must read the body with exactly one of the methods below, or abort the request. */
 export interface DialResponse {
   readonly status: number;
   /** Value of a header by its lowercase name. */
   header(name: string): string | undefined;
-  /** The whole body. Rejects with DialError; beyond the limit too. */
+  /** Reads the whole body. Rejects with DialError if the connection fails or the body exceeds `bytesMax`. */
   body(bytesMax: number): Promise<Uint8Array>;
   /**
-   * Hands over each chunk as it arrives (it belongs to the receiver), then says once that it ended: with an error
+   * Calls `onChunk` for each chunk as it arrives; the callee owns the chunk. Then calls `onEnd` once, with an error
    * unless the body was complete.
    */
   stream(onChunk: (chunk: Uint8Array) => void, onEnd: (error: DialError | undefined) => void): void;
-  /** A third way, unless the request `isStream`: the body arrives as fast as it is pulled. Fails with DialError. */
+  /** Reads the body with back-pressure. Not available for `isStream` requests. Fails with DialError. */
   chunks?(): AsyncIterable<Uint8Array>;
 }
 
 export interface PeerDialer {
   dial(request: DialRequest): Dialed;
-  /** Closes connections that are not in use. */
+  /** Closes idle connections. */
   close(): void;
 }
 
 /** The peer could not be reached, or the connection was lost before the exchange was complete. */
 export class DialError extends Error {
   override readonly name = "DialError";
-  /** One of both sides refused the other's certificate, or their handshake failed otherwise. */
+  /** True if one side rejected the other's certificate, or the TLS handshake failed for another reason. */
   readonly isTlsRefusal: boolean;
 
   constructor(message: string, options: ErrorOptions & { readonly isTlsRefusal?: boolean } = {}) {
@@ -68,7 +68,7 @@ export class DialError extends Error {
     this.isTlsRefusal = options.isTlsRefusal ?? false;
   }
 
-  /** No connection came about: whoever else dials the same peer now has no better luck. */
+  /** True if no connection was established, so that any other dial to this peer would currently fail too. */
   get isUnconnected(): boolean {
     if (this.isTlsRefusal) return true;
     const first: unknown = this.cause instanceof AggregateError ? this.cause.errors[0] : this.cause;

@@ -1,7 +1,10 @@
-/** The whole body of a response, up to a limit, out of the pieces in which it arrives. */
+/** Collects a streamed response body into one buffer, up to a size limit. */
 import { DialError, type DialResponse } from "./dialer.ts";
 
-/** Rejects with DialError; beyond `bytesMax` after it called `stop`, which ends the exchange. */
+/**
+ * Rejects with DialError on failure. If the body exceeds `bytesMax`, it also calls `stop`, which must abort the
+ * request.
+ */
 export function gatheredBody(
   response: Pick<DialResponse, "stream">,
   bytesMax: number,

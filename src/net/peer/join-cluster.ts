@@ -1,6 +1,6 @@
 /**
- * What a member asks of its peers before it starts for the first time: who is in the running cluster that it joins, and
- * whether versions fit (etcd server/etcdserver/bootstrap.go, cluster_util.go).
+ * The requests that a new member makes before it joins a running cluster: it fetches the member list, and checks that
+ * the versions are compatible (etcd server/etcdserver/bootstrap.go, cluster_util.go).
  */
 import { parseGoUrl } from "../../base/go/go-url.ts";
 import { assignIds, learnersRefusal, staticMembers } from "../../core/membership/bootstrap-members.ts";
@@ -11,13 +11,13 @@ import type { FetchedCluster, PeerRequests } from "./peer-requests.ts";
 export type JoinRequests = Pick<PeerRequests, "cluster" | "versions" | "downgradeEnabled">;
 
 export interface JoinOptions {
-  /** Of this member, as --initial-cluster calls it. */
+  /** This member's name in --initial-cluster. */
   readonly name: string;
-  /** Name -> peer URLs of every member, this one included. */
+  /** The peer URLs of every member, including this one, by member name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   readonly initialClusterToken: string;
   readonly maxLearners: number;
-  /** The address of a host name; undefined when it has none, as that of a member that is down may. */
+  /** Resolves a host name. Undefined if it has no address, which can happen while that member is down. */
   readonly resolve: (hostname: string) => Promise<string | undefined>;
 }
 
@@ -25,7 +25,7 @@ export type JoinedCluster =
   | { readonly ok: true; readonly clusterId: bigint; readonly members: readonly Member[]; readonly localId: bigint }
   | { readonly ok: false; readonly reason: string };
 
-/** Asks the others about the running cluster. The reason of a refusal is etcd's text. */
+/** Fetches and validates the running cluster's membership. A failure's reason is etcd's error message. */
 export async function joinExistingCluster(requests: JoinRequests, options: JoinOptions): Promise<JoinedCluster> {
   const local = staticMembers(options.initialCluster, options.initialClusterToken);
   if (!local.ok) return local;
@@ -36,9 +36,11 @@ export async function joinExistingCluster(requests: JoinRequests, options: JoinO
 }
 
 /**
- * DIVERGES: etcd believes the first that answers. One that lags may not know yet that this member was added, and the
- * start fails; or it still names the one that had this address before, whose ID is refused everywhere else. So another
- * is asked when an answer does not fit, or when it says that this member, which has no data, was started already.
+ * Finds this member's ID in the running cluster.
+ * DIVERGES: etcd trusts the first peer that responds. A lagging peer may not know yet that this member was added, so
+ * the start fails. Or it may still list the previous member at this address, whose ID all other peers reject. So the
+ * next peer is tried if a response does not match, or if it says that this member, which has no data, has already
+ * started.
  */
 async function findPlace(
   requests: JoinRequests,
@@ -60,7 +62,7 @@ async function findPlace(
   return startedBefore ?? refusal ?? { ok: false, reason };
 }
 
-/** The members as the local configuration names them, with the IDs that a running one tells. */
+/** Assigns the IDs from a running member's list to the members in the local configuration. */
 async function matched(
   local: readonly Member[],
   existing: FetchedCluster,
@@ -95,7 +97,7 @@ function otherUrls({ initialCluster, name }: Omit<JoinOptions, "resolve">): stri
   return sortedTexts([...initialCluster].flatMap(([each, urls]) => (each === name ? [] : urls)));
 }
 
-/** Compares lists of URLs by the addresses that their host names have now. */
+/** Returns a function that compares two URL lists after resolving their host names. */
 async function urlComparison(
   members: readonly Member[],
   resolve: JoinOptions["resolve"],

@@ -1,7 +1,7 @@
 /**
- * Finds a path to a peer that drops full-size packets, as a wrong MTU does. Heartbeats pass there and entries do not,
- * so the peer looks connected and falls behind. The evidence is a padded probe that gets no response, twice in a row,
- * while small ones do. Any response counts, and etcd ignores the padding.
+ * Detects a network path to a peer that drops full-size packets, as a wrong MTU does. Heartbeats get through but
+ * entries do not, so the peer looks connected and falls behind. The evidence is that a padded probe times out twice in
+ * a row while small probes succeed. Any response counts as success, and etcd ignores the padding.
  */
 import { idHex } from "../../base/bytes.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -10,7 +10,7 @@ import type { Dialed, PeerDialer } from "./dialer.ts";
 import type { PeerCounters } from "./peer-metrics.ts";
 import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
 
-/** More than a jumbo frame, and less than Node's limit on headers. */
+/** Larger than a jumbo frame, and below Node's limit on header size. */
 const PADDING_BYTES = 10_000;
 const PADDING = { "X-Etcd-Ts-Padding": "0".repeat(PADDING_BYTES) };
 const INTERVAL_MS = 30_000;
@@ -29,7 +29,7 @@ export class LargeProbe {
   readonly #parts: Parts;
   #dialed: Dialed | undefined = undefined;
   #dueMs: number = 0;
-  /** The last one timed out. That counts once a small probe that began later has passed. */
+  /** When the last large probe timed out. It counts as a loss once a small probe that started later has succeeded. */
   #timedOutMs: number | undefined = undefined;
   #losses: number = 0;
 
@@ -37,7 +37,7 @@ export class LargeProbe {
     this.#parts = parts;
   }
 
-  /** A small probe that began at `startMs` has passed. */
+  /** Called when a small probe that started at `startMs` has succeeded. */
   onSmallPassed(url: string, startMs: number): void {
     if (this.#timedOutMs !== undefined) {
       if (startMs < this.#timedOutMs) return;
@@ -49,7 +49,10 @@ export class LargeProbe {
     if (this.#dialed === undefined && this.#parts.clock.now() >= this.#dueMs) void this.#send(url);
   }
 
-  /** Small probes fail too, or are no longer sent: the size of packets is not the cause. */
+  /**
+   * Clears the evidence. Called when small probes fail too, so that packet size is not the cause, or when probing
+   * stops.
+   */
   reset(): void {
     this.#dialed?.abort("stopped");
     this.#dialed = undefined;
@@ -59,7 +62,7 @@ export class LargeProbe {
     this.#parts.counters.losesLargePackets = false;
   }
 
-  /** Never rejects. */
+  /** Sends one padded probe. Never rejects. */
   async #send(url: string): Promise<void> {
     const { clock, dialer, counters, logger, peerId } = this.#parts;
     this.#dueMs = clock.now() + INTERVAL_MS;
@@ -71,7 +74,7 @@ export class LargeProbe {
       hasTimedOut = true;
       dialed.abort("probe timed out");
     });
-    // Only silence is evidence. A refusal or a reset has passed the path.
+    // Only a timeout is evidence of lost packets, so an error response or a reset is ignored.
     await dialed.response.then((response) => response.body(RESPONSE_BYTES_MAX)).catch(() => undefined);
     watch.stop();
     if (this.#dialed !== dialed) return;

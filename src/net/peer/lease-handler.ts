@@ -1,7 +1,7 @@
 /**
- * Leases asked of the leader by other members: `/leases` renews one, `/leases/internal` tells its time to live. Bodies
- * are protobuf (etcd server/lease/leasehttp/http.go). `/leases/batch` is ours, and renews many
- * (`codec/lease-batch.ts`).
+ * Serves the lease requests that other members forward to the leader. `/leases` renews a lease and `/leases/internal`
+ * returns its TTL, both with protobuf bodies (etcd server/lease/leasehttp/http.go). `/leases/batch` is our extension,
+ * and renews many leases (`lease-batch.ts`).
  */
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -21,7 +21,7 @@ export const LEASE_NOT_FOUND_TEXT = "lease not found";
 interface Endpoint {
   answer(server: PeerServer, body: Uint8Array): Promise<Uint8Array>;
   readonly contentType: string;
-  /** Of refusals that have none of their own. */
+  /** The HTTP status for errors that have no specific status. */
   readonly refusalStatus: number;
 }
 
@@ -31,7 +31,7 @@ const ENDPOINTS: ReadonlyMap<string, Endpoint> = new Map([
   [LEASE_BATCH_PATH, { answer: renewBatch, contentType: "application/octet-stream", refusalStatus: 503 }],
 ]);
 
-/** False when the path is none of these. */
+/** Serves a lease request. Returns false if the path is not a lease endpoint. */
 export async function serveLeases(exchange: HttpExchange, server: PeerServer): Promise<boolean> {
   const endpoint = ENDPOINTS.get(exchange.path);
   if (endpoint === undefined) return false;

@@ -1,7 +1,7 @@
 /**
- * What peers ask a member about itself and its cluster: `/members`, `/members/promote/<id>`, `/members/hashkv`,
- * `/downgrade/enabled`, `/version` (etcd server/etcdserver/api/etcdhttp/peer.go, corrupt.go, server.go), and our own
- * `/members/disk`.
+ * Serves peers' requests about this member and its cluster: `/members`, `/members/promote/<id>`, `/members/hashkv`,
+ * `/downgrade/enabled`, `/version` (etcd server/etcdserver/api/etcdhttp/peer.go, corrupt.go, server.go), and our
+ * extension `/members/disk`.
  */
 
 import { idHex, utf8Text } from "../../base/bytes.ts";
@@ -20,15 +20,18 @@ const PROMOTE_PREFIX = "/members/promote/";
 const HASH_REQUEST_BYTES_MAX = 64 * 1024;
 const JSON_TYPE = { "content-type": "application/json" };
 
-/** A `GET /members` with this header gets the member's token claim in it. etcd neither sends nor reads it. */
+/**
+ * If a `GET /members` request has this header, the response has it too, with what the member knows about its cluster's
+ * initial token (`cluster-recognition.ts`). etcd neither sends nor reads the header.
+ */
 export const TOKEN_CLAIM_HEADER = "x-etcd-ts-token";
 
-/** The response that has the token claim also names the member that responds. */
+/** A response with {@link TOKEN_CLAIM_HEADER} also has this header, with the responding member's ID. */
 export const MEMBER_ID_HEADER = "x-etcd-ts-member";
 
 export const DISK_STATE_PATH = "/members/disk";
 
-/** Texts that etcd's peers look for in an answer. */
+/** Error texts that etcd's peers match in a response. */
 export const HASH_COMPACTED_TEXT = "mvcc: required revision has been compacted";
 export const HASH_FUTURE_TEXT = "mvcc: required revision is a future revision";
 export const PROMOTE_NOT_FOUND_TEXT = "membership: ID not found";
@@ -41,7 +44,7 @@ interface MemberParts {
   readonly logger: Logger;
 }
 
-/** False when the path is none of these. */
+/** Serves a request about this member or its cluster. Returns false if the path is not one of these endpoints. */
 export async function serveMembers(exchange: HttpExchange, parts: MemberParts): Promise<boolean> {
   const { path } = exchange;
   if (path === "/members") answerMembers(exchange, parts);
@@ -75,7 +78,7 @@ async function promote(exchange: HttpExchange, { local, server, logger }: Member
   if (!isMethod(exchange, "POST")) return;
   const headers = clusterHeader(local);
   const text = exchange.path.slice(PROMOTE_PREFIX.length);
-  // To read a million digits as a BigInt takes a third of a second.
+  // Limit the length first, because parsing a million digits as a BigInt takes a third of a second.
   const digits = /^0*([0-9]{1,20})$/.exec(text)?.[1];
   const id = digits === undefined ? undefined : BigInt(digits);
   if (id === undefined || id >= 1n << 64n) {
@@ -145,7 +148,7 @@ async function answerDowngradeEnabled(exchange: HttpExchange, { local, server }:
   }
 }
 
-/** `/version`, for peers and clients alike (etcd server/etcdserver/api/etcdhttp/version.go). */
+/** Serves `/version` for both peers and clients (etcd server/etcdserver/api/etcdhttp/version.go). */
 export function answerVersion(exchange: HttpExchange, { cluster, storage }: DataVersions): void {
   if (!isMethod(exchange, "GET")) return;
   const body = {
@@ -156,7 +159,7 @@ export function answerVersion(exchange: HttpExchange, { cluster, storage }: Data
   exchange.respond(200, JSON_TYPE, JSON.stringify(body));
 }
 
-/** Go leaves zeros out. */
+/** Omits a zero from JSON, like Go's `omitempty`. */
 function nonZero(value: number): number | undefined {
   return value === 0 ? undefined : value;
 }

@@ -1,7 +1,7 @@
 /**
- * The dialer over node:http and node:https. Connections are kept open and used again; TLS material is asked for before
- * each request, so that new certificates are used without a restart (Go reads the files at each handshake). Streams
- * over TCP go past node:http.
+ * The peer dialer on top of node:http and node:https. Connections are kept alive and reused. The TLS material is
+ * fetched before each request, so that new certificates take effect without a restart (Go reads the files at each
+ * handshake). Raft streams over TCP bypass node:http (stream-exchange.ts).
  */
 import {
   type ClientRequest,
@@ -36,23 +36,21 @@ import { type DialSource, StreamExchange } from "./stream-exchange.ts";
 export interface NodeDialerOptions {
   readonly clock: Clock;
   /**
-   * Time for a connection, milliseconds. The lookup of its host and its TLS handshake have ten seconds each of their
-   * own.
+   * The timeout for the TCP connection. The name lookup and the TLS handshake each have a separate timeout of ten
+   * seconds.
    */
   readonly dialTimeoutMs: number;
   /**
-   * Key, certificate, CAs and checks for https URLs, asked for before each request: return the same object until
-   * something changed. Absent: the system's CAs, no certificate. What it throws fails the request.
+   * Returns the key, certificate, CAs and checks for https URLs. It is called before each request, and must return the
+   * same object until something changes. If it throws, the request fails. Default: the system's CAs and no client
+   * certificate.
    */
   readonly tls?: (() => DialTls) | undefined;
   /** The local address to connect from (feature SetMemberLocalAddr). */
   readonly localAddress?: string | undefined;
 }
 
-/**
- * A peer may take minutes before it answers a request with a body in pieces: the system then asks whether the
- * connection still lives, as Go has it do.
- */
+/** TCP keepalive for a request with a streamed body, as in Go, because the peer may take minutes to respond. */
 const LONG_REQUEST_KEEPALIVE_MS = 15_000;
 
 export class NodeDialer implements PeerDialer {
@@ -90,7 +88,10 @@ export class NodeDialer implements PeerDialer {
     this.#secure?.destroy();
   }
 
-  /** Undefined for a URL that makes no sense, or unusable TLS files: the usual way says why. */
+  /**
+   * Opens a Raft stream. Returns undefined for an invalid URL or unusable TLS files, so that the node:http path reports
+   * the error.
+   */
   #dialStream({ url, method, headers, onStep }: DialRequest): Dialed | undefined {
     const parsed = parseGoUrl(url);
     if (!parsed.ok || Number(parsed.url.port) > 0xffff) return undefined;
@@ -130,7 +131,8 @@ export class NodeDialer implements PeerDialer {
         : { host: ipv4Localhost(hostname), port: port === "" ? (secure ? 443 : 80) : port, ...byName }),
       ...this.#source,
     };
-    // A body in pieces has a connection of its own: as its first request the receiver takes it past node:http.
+    // A streamed body gets a new connection, because the receiver's fast path (upload.ts) applies only to a
+    // connection's first request.
     const isOwn = body !== undefined && !(body instanceof Uint8Array);
     if (!secure) return httpRequest({ ...options, agent: isOwn ? false : this.#plain }, onResponse);
     const tls = this.#secureAgent();
@@ -141,19 +143,23 @@ export class NodeDialer implements PeerDialer {
       agent: isOwn ? false : tls.agent,
     };
     const opened = httpsRequest(secureOptions, onResponse);
-    // An agent asks for it, but node:tls does not take the option. A write would wait up to 40 ms for the
-    // acknowledgement of the one before.
+    // The agent sets `noDelay`, but node:tls ignores that option. With Nagle's algorithm, a write would wait up to 40
+    // ms for the previous write's ACK.
     opened.setNoDelay(true);
     return askIfRequestRefused(opened, tls.material.secondOpinion);
   }
 
-  /** Connections made with earlier material are closed once they are idle. */
+  /**
+   * Returns the HTTPS agent for the current TLS material. When the material changes, the old agent's connections are
+   * closed once they are idle.
+   */
   #secureAgent(): { agent: HttpsAgent; material: DialTls } {
     const material = this.#options.tls?.() ?? this.#material ?? {};
     if (this.#secure === undefined || material !== this.#material) {
       const before = this.#secure;
       this.#material = material;
-      // As in etcd no session is resumed. It would show no certificates to a second opinion.
+      // As in etcd, TLS sessions are not resumed. A resumed session would have no certificates for second-opinion.ts to
+      // verify.
       const pooling = { keepAlive: true, timeout: IDLE_CONNECTION_MS, maxCachedSessions: 0 };
       // Node 26 reuses a connection only if its identity check belongs to the agent, not to the request.
       const { checkServerIdentity } = material;
@@ -210,7 +216,7 @@ class NodeExchange implements Dialed {
         pump(opened, body).catch((error: unknown) => this.abort(reasonOf(error)));
       }
     });
-    // Whoever aborts may not wait for the response.
+    // Avoid an unhandled rejection: a caller that aborts might not await the response.
     this.response.catch(ignore);
   }
 
@@ -225,10 +231,13 @@ function hasNewTlsConnection(request: ClientRequest | undefined): boolean {
 }
 
 function ignore(): void {
-  // The promise that was handed out tells its holder.
+  // A caller that awaits the `response` promise still sees the error.
 }
 
-/** Each piece is with the system when the next one is asked for: its memory may be used again. */
+/**
+ * Writes a streamed body. Each chunk has reached the kernel before the next is requested, so the source may reuse its
+ * buffer.
+ */
 async function pump(request: ClientRequest, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   let wake = ignore;
   request.on("close", () => wake());

@@ -1,6 +1,6 @@
-/** Outcomes of requests to a peer that are more than a lost connection. */
+/** Errors for requests that reached a peer and were rejected. */
 
-/** Answered, but not with what was asked for. */
+/** The peer responded with an error or with unexpected content. */
 export class PeerResponseError extends Error {
   override readonly name = "PeerResponseError";
   readonly status: number;
@@ -11,7 +11,7 @@ export class PeerResponseError extends Error {
   }
 }
 
-/** The peer says that this member was removed from the cluster for good. */
+/** The peer reports that this member was permanently removed from the cluster. */
 export class MemberRemovedError extends Error {
   override readonly name = "MemberRemovedError";
 

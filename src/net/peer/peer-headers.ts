@@ -1,5 +1,5 @@
 /**
- * Who speaks to whom: the headers of every request between peers, and what makes a receiver refuse one.
+ * The headers that identify the sender of every peer request, and the version and cluster ID checks on them.
  * Source of behaviour: etcd server/etcdserver/api/rafthttp/util.go and http.go (checkClusterCompatibilityFromHeader).
  */
 import { idHex } from "../../base/bytes.ts";
@@ -17,13 +17,13 @@ import type { HttpExchange } from "../transport/http/http-exchange.ts";
 export interface LocalPeer {
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  /** What this member advertises to its peers. */
+  /** This member's advertised peer URLs. */
   readonly peerUrls: readonly string[];
 }
 
 export type Incompatibility = "incompatible version" | "cluster ID mismatch";
 
-/** Headers of each request to a peer. */
+/** The headers for every request to a peer. */
 export function requestHeaders(local: LocalPeer): Record<string, string> {
   const headers: Record<string, string> = {
     "X-Server-From": idHex(local.memberId),
@@ -35,12 +35,15 @@ export function requestHeaders(local: LocalPeer): Record<string, string> {
   return headers;
 }
 
-/** In answers: a sender that takes this member for one of another cluster says in its log which. */
+/** The cluster ID header for responses. A sender logs its value when the cluster IDs do not match. */
 export function clusterHeader(local: LocalPeer): Record<string, string> {
   return { "x-etcd-cluster-id": idHex(local.clusterId) };
 }
 
-/** Why a request must not be served; undefined when it may. */
+/**
+ * Checks the sender's version and cluster ID. Logs and returns the incompatibility, or returns undefined if the request
+ * may be served.
+ */
 export function refuseIncompatible(
   exchange: HttpExchange,
   local: LocalPeer,
@@ -76,20 +79,20 @@ export function refuseIncompatible(
   return refusal;
 }
 
-/** The member that a request says it comes from, with its peer URLs; undefined when it does not say both. */
+/** The member ID and peer URLs that a request's headers claim for its sender. Undefined unless both are present. */
 export function senderOf(exchange: HttpExchange): { id: bigint; urls: string[] } | undefined {
   const id = parseIdHex(exchange.header("x-server-from") ?? "");
   const urls = exchange.header("x-peerurls") ?? "";
   return id === undefined || urls === "" ? undefined : { id, urls: urls.split(",") };
 }
 
-/** True when a peer of this version (header X-Server-Version of its reply) serves both kinds of stream. */
+/** True if a peer with this X-Server-Version response header supports both kinds of Raft stream. */
 export function speaksStreams(header: string | undefined): boolean {
   const remote = headerVersion(header);
   return remote !== undefined && compareVersions(minorVersion(remote), version(2, 1)) >= 0;
 }
 
-/** etcd 2.0 sent no versions. */
+/** A missing version header means etcd 2.0, which sent none. */
 function headerVersion(header: string | undefined): Version | undefined {
   return parseVersion(header === undefined || header === "" ? "2.0.0" : header);
 }

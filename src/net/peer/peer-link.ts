@@ -1,4 +1,4 @@
-/** What all ways to and from one peer share. */
+/** The dependencies that one peer's streams, pipeline and snapshot sender share. */
 import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { PeerDialer } from "./dialer.ts";
@@ -18,8 +18,8 @@ export interface PeerLink {
   readonly logger: Logger;
   readonly status: PeerStatus;
   readonly counters: PeerCounters;
-  /** Messages to the peer were lost. */
+  /** Called when messages to the peer were lost. */
   readonly onUnreachable: () => void;
-  /** The peer says that this member was removed. */
+  /** Called when the peer reports that this member was removed from the cluster. */
   readonly onRemoved: () => void;
 }

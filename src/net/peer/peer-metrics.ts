@@ -1,10 +1,10 @@
 /**
- * Counters of the traffic with peers, bumped as plain fields and read at scrape time (families etcd_network_* of
- * etcd server/etcdserver/api/rafthttp/metrics.go). Label values are member IDs in hexadecimal, as etcd prints them.
+ * Counters of peer traffic, incremented as plain fields and read at scrape time (the etcd_network_* metrics of etcd
+ * server/etcdserver/api/rafthttp/metrics.go). Label values are member IDs in hexadecimal, as in etcd.
  */
 import { exponentialBounds, Histogram } from "../../base/histogram.ts";
 
-/** What is counted per remote member; the family is named beside each field. */
+/** The counters for one remote member. Each field's comment names its Prometheus metric and labels. */
 export class PeerCounters {
   /** peer_sent_bytes_total{To} */
   sentBytes = 0;
@@ -39,18 +39,15 @@ export class PeerCounters {
 const ROUND_TRIP_BOUNDS = exponentialBounds(0.0001, 2, 16);
 const SNAPSHOT_BOUNDS = exponentialBounds(0.1, 2, 10);
 
-/** How many different failing remote addresses are told apart. */
+/** The most remote addresses that get their own failure counter. The rest are counted as "other". */
 const ADDRESSES_MAX = 1000;
-/**
- * How many members are counted. A message may come from any ID: without certificates whoever reaches the port says who
- * it is.
- */
+/** The most member IDs that get counters. Without peer certificates, anyone who can reach the port can claim any ID. */
 const PEERS_MAX = 1000;
 
 export class PeerMetrics {
-  /** By member ID. Counters stay after a member is gone. */
+  /** The counters by member ID. They remain after a member is removed. */
   readonly peers: Map<bigint, PeerCounters> = new Map();
-  /** peer_received_failures_total{From} of requests whose sender is not known: by remote address. */
+  /** peer_received_failures_total{From} for requests with an unknown sender, by remote address. */
   readonly receivedFailuresByAddress: Map<string, number> = new Map();
   /** snapshot_receive_failures{From="UNKNOWN_SNAPSHOT_SENDER"} */
   unknownSnapshotFailures = 0;

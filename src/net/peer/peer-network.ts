@@ -1,8 +1,10 @@
 /**
- * All connections of a member with the others, both ways, in etcd's peer protocol (etcd rafthttp/transport.go).
+ * A member's incoming and outgoing connections with all other members, using etcd's peer protocol (etcd
+ * rafthttp/transport.go).
  *
- * Members are peers once the membership says so; before that, whoever asks is remembered as a remote, so that answers
- * reach it by single requests (a member that joins is known to others before it knows them).
+ * A *peer* is a member in the applied membership. A sender that is not in it yet is recorded as a *remote*, so that
+ * Raft's responses can reach it through single POST requests. This is needed because others know a joining member
+ * before it knows them.
  */
 import { idHex } from "../../base/bytes.ts";
 import { parseUrlList } from "../../base/go/go-url.ts";
@@ -37,13 +39,13 @@ export interface PeerNetworkOptions {
   readonly metrics?: PeerMetrics | undefined;
 }
 
-/** Most members that are answered before they are known. */
+/** The limit on remotes: senders that are not in the membership yet. */
 const REMOTES_MAX = 64;
 /** How many URLs of removed peers are remembered, and for how long. */
 const FORMER_URLS_MAX = 8;
 const FORMER_MS = 3600_000;
 
-/** The member's PeerTransport, and the handler for the listeners on its peer URLs. */
+/** Implements the member's `PeerTransport`, and provides the HTTP handler for its peer listeners. */
 export class PeerNetwork {
   readonly metrics: PeerMetrics;
   readonly #options: PeerNetworkOptions;
@@ -109,7 +111,7 @@ export class PeerNetwork {
     }
   }
 
-  /** Sends or drops; never waits. */
+  /** Sends messages without blocking. A message that cannot be queued is dropped. */
   send(messages: readonly Message[]): void {
     const touched: Peer[] = [];
     for (const message of messages) {
@@ -133,7 +135,7 @@ export class PeerNetwork {
     for (const peer of touched) peer.flush();
   }
 
-  /** Resolves to true when the receiver has stored it. */
+  /** Sends a snapshot. Resolves to true once the receiver has stored it. */
   sendSnapshot(message: Message, database: SnapshotDatabase): Promise<boolean> {
     const peer = this.#peers.get(message.to);
     return peer === undefined ? Promise.resolve(false) : peer.sendSnapshot(message, database);
@@ -184,7 +186,7 @@ export class PeerNetwork {
     });
   }
 
-  /** The URLs of the peers that were removed lately. A present peer may have one of them again. */
+  /** The URLs of recently removed peers. A current peer may be using one of them again. */
   formerUrls(): string[] {
     const oldestMs = this.#options.clock.now() - FORMER_MS;
     return [...new Set(this.#former.flatMap(({ url, removedMs }) => (removedMs > oldestMs ? url : [])))];
@@ -195,8 +197,8 @@ export class PeerNetwork {
   }
 
   /**
-   * Remembers how to answer a member that the membership does not know yet. Ignored when it does, or when the URLs are
-   * none.
+   * Records the URLs of a member that is not in the membership yet, so that messages can be sent to it. Does nothing if
+   * the member is already known or the URLs are invalid.
    */
   addRemote(id: bigint, urls: readonly string[]): void {
     const { local, dialer, clock, logger, server } = this.#options;
@@ -229,7 +231,7 @@ export class PeerNetwork {
     });
   }
 
-  /** Clock time since which the peer is active; undefined while it is not. */
+  /** The clock time at which the peer became active. Undefined while it is inactive. */
   activeSinceMs(id: bigint): number | undefined {
     return this.#peers.get(id)?.status.activeSinceMs;
   }
@@ -238,17 +240,17 @@ export class PeerNetwork {
     return Math.max(0, ...Array.from(this.#peers.values(), (peer) => peer.roundTripMs));
   }
 
-  /** The connections with the peer are gone, and there are no new ones yet: whatever is sent to it now is lost. */
+  /** True if all connections with the peer are down, so that any message sent to it now is lost. */
   isCutOff(id: bigint): boolean {
     return this.#peers.get(id)?.isCutOff ?? false;
   }
 
-  /** Whether the messages of a peer stream from this URL now. */
+  /** Whether a peer's message stream is currently connected at this URL. */
   isStreaming(url: string): boolean {
     return [...this.#peers.values()].some((peer) => peer.streamingUrl === url);
   }
 
-  /** Ends all connections, the dialer's too. */
+  /** Closes all connections, including the dialer's. */
   stop(): void {
     if (this.#stopped) return;
     this.#stopped = true;
@@ -287,7 +289,10 @@ export class PeerNetwork {
     return "delivered";
   }
 
-  /** Raft hears of it in a turn of its own: losses show while raft's own messages are being sent. */
+  /**
+   * Reports to Raft in a later event-loop iteration, because losses are detected while Raft's own messages are being
+   * sent.
+   */
   #reportUnreachable(id: bigint): void {
     if (this.#stopped) return;
     if (this.#unreachable.size === 0)

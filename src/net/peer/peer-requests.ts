@@ -1,7 +1,7 @@
 /**
- * Questions to other members over their peer URLs: who is in the cluster, which versions run, hashes of the key space,
- * leases and promotions that only the leader can handle. A question goes to one URL after the other until one answers
- * (etcd server/etcdserver/cluster_util.go, corrupt.go, lease/leasehttp/http.go).
+ * Requests to other members' peer URLs: the member list, versions, key-value hashes, and the lease and promotion
+ * requests that only the leader can handle. Each request tries the URLs in order until one responds (etcd
+ * server/etcdserver/cluster_util.go, corrupt.go, lease/leasehttp/http.go).
  */
 
 import { idHex, utf8, utf8Text } from "../../base/bytes.ts";
@@ -35,9 +35,9 @@ export interface PeerRequestsOptions {
   readonly dialer: PeerDialer;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** For each request, milliseconds (etcd: 5 s and two elections). */
+  /** The timeout of each request (in etcd, 5 s plus two election timeouts). */
   readonly timeoutMs: number;
-  /** As `PeerNetwork.isStreaming`. Absent: there are no streams. */
+  /** See `PeerNetwork.isStreaming`. Omit it if there are no Raft streams. */
   readonly isStreaming?: (url: string) => boolean;
 }
 
@@ -48,7 +48,7 @@ export interface FetchedCluster {
 
 const JOIN_TIMEOUT_MS = 10_000;
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
-/** So much of a refusal is logged. */
+/** At most this many bytes of an error response are logged. */
 const REFUSAL_BYTES_MAX = 200;
 const LEASE_ANSWER_BYTES_MAX = 100 * 1024 * 1024;
 
@@ -68,8 +68,8 @@ export class PeerRequests {
   }
 
   /**
-   * The members of a running cluster, from the first URL that tells. Undefined when none does, or when it knows of no
-   * members.
+   * Fetches a running cluster's members from the first URL that returns a valid response. Undefined if none does, or if
+   * the list is empty.
    */
   async cluster(urls: readonly string[]): Promise<FetchedCluster | undefined> {
     for (const url of urls) {
@@ -92,14 +92,14 @@ export class PeerRequests {
     return undefined;
   }
 
-  /** What `/version` says; undefined when nobody answers. */
+  /** Fetches a member's `/version`. Undefined if no URL returns a valid response. */
   async versions(urls: readonly string[]): Promise<MemberVersions | undefined> {
     for (const url of this.#urls.sorted(urls)) {
       const address = `${url}/version`;
       const answer = await this.#get(address, "failed to reach the peer URL");
       const json = answer === undefined ? undefined : parseJson(answer.body);
       if (json !== undefined && isJsonObject(json)) {
-        // Without the first it is somebody else's JSON.
+        // JSON without the `etcdserver` field comes from some other server.
         const { etcdserver: server, etcdcluster: cluster = "" } = json;
         if (typeof server === "string" && typeof cluster === "string") return { server, cluster };
       }
@@ -108,7 +108,10 @@ export class PeerRequests {
     return undefined;
   }
 
-  /** Undefined when that very member does not say, as etcd and earlier releases do not. */
+  /**
+   * Fetches a member's disk state. Undefined unless that exact member reports it, which etcd and earlier etcd-ts
+   * releases do not.
+   */
   async diskState(
     urls: readonly string[],
     asked: Pick<LocalPeer, "clusterId" | "memberId">,
@@ -123,7 +126,7 @@ export class PeerRequests {
     return undefined;
   }
 
-  /** Whether a downgrade is under way; undefined when nobody answers. */
+  /** Whether a downgrade is in progress. Undefined if no URL returns a valid response. */
   async downgradeEnabled(urls: readonly string[]): Promise<boolean | undefined> {
     for (const url of urls) {
       const address = `${url}/downgrade/enabled`;
@@ -136,7 +139,10 @@ export class PeerRequests {
     return undefined;
   }
 
-  /** Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch) or another error when no URL gave a hash. */
+  /**
+   * Fetches a member's key-value hash. Rejects with EtcdError (Compacted, FutureRev, ClusterIDMismatch), or with
+   * another error if no URL returned a hash.
+   */
   async hashKv(urls: readonly string[], clusterId: bigint, revision: number): Promise<HashKv> {
     return this.#urls.firstAnswer(urls, async (url) => {
       const answer = await this.#ask({
@@ -151,8 +157,8 @@ export class PeerRequests {
       if (answer.status === 412 && text === "cluster ID mismatch") throw etcdError("ClusterIDMismatch");
       const found = answer.status === 200 ? hashOf(parseJson(answer.body)) : undefined;
       if (found === undefined) throw new PeerResponseError(answer.status, `unknown error: ${text}`);
-      // DIVERGES: the revision is in the body, so a cache on the way may answer an earlier question. Older versions of
-      // etcd name none.
+      // DIVERGES: check the hash's revision. The requested revision is in the body of a GET, so an HTTP cache may
+      // return the response to an earlier request. Older versions of etcd report no revision.
       if (revision !== 0 && found.hashRevision !== 0 && found.hashRevision !== revision)
         throw new PeerResponseError(200, `the hash is of revision ${found.hashRevision}, not of ${revision}`);
       return found;
@@ -160,8 +166,8 @@ export class PeerRequests {
   }
 
   /**
-   * Renews a lease on the leader; resolves to the TTL in seconds. Rejects with EtcdError LeaseNotFound, or any error
-   * when it could not be asked.
+   * Renews a lease on the leader, and resolves to its TTL in seconds. Rejects with EtcdError LeaseNotFound, or with
+   * another error if the request failed.
    */
   async renewLease(urls: readonly string[], id: bigint): Promise<number> {
     return this.#leaseAnswer(urls, "/leases", LeaseKeepAliveRequest.encode({ id }), (body) => {
@@ -171,7 +177,7 @@ export class PeerRequests {
     });
   }
 
-  /** Likewise. */
+  /** Fetches a lease's remaining TTL from the leader. Rejects like {@link renewLease}. */
   async leaseTimeToLive(urls: readonly string[], id: bigint, keys: boolean): Promise<LeaseTime> {
     const request = LeaseInternalRequest.encode({ leaseTimeToLiveRequest: { id, keys } });
     return this.#leaseAnswer(urls, "/leases/internal", request, (body) => {
@@ -182,8 +188,8 @@ export class PeerRequests {
   }
 
   /**
-   * What `PeerServer.renewLeases` gives on the leader; undefined if that, or a proxy before it, knows no such request.
-   * Rejects when it could not be asked.
+   * Calls `PeerServer.renewLeases` on the leader. Resolves to undefined if the leader, or a proxy in front of it, does
+   * not support the request. Rejects if the request failed.
    */
   async renewLeases(urls: readonly string[], ids: readonly bigint[]): Promise<readonly number[] | undefined> {
     try {
@@ -195,7 +201,7 @@ export class PeerRequests {
           body: encodeLeaseBatch(ids),
         });
         const ttls = status === 200 ? decodeLeaseBatch(body) : undefined;
-        // Any text of the right length decodes, also that of a proxy.
+        // Validate the TTLs, because any body of the right length decodes, even a proxy's error page.
         if (ttls?.length !== ids.length || ttls.some((ttl) => ttl < 0 || ttl > LEASE_TTL_SECONDS_MAX))
           throw new PeerResponseError(status, utf8Text(body).trimEnd());
         return ttls.map(Number);
@@ -207,8 +213,9 @@ export class PeerRequests {
   }
 
   /**
-   * Promotes a learner on the leader; resolves to the members afterwards. `token`: the asking user's. Rejects with
-   * EtcdError MemberNotFound, MemberNotLearner or LearnerNotReady, or any error when it could not be asked.
+   * Promotes a learner on the leader, and resolves to the new member list. `token` is the requesting user's auth token.
+   * Rejects with EtcdError MemberNotFound, MemberNotLearner or LearnerNotReady, or with another error if the request
+   * failed.
    */
   async promoteMember(urls: readonly string[], id: bigint, token?: string): Promise<readonly Member[]> {
     return this.#urls.firstAnswer(urls, async (url) => {
@@ -236,7 +243,7 @@ export class PeerRequests {
       if (answer.status === 200) return read(answer.body);
       if (answer.status === 408) throw etcdError("TimeoutWaitAppliedIndex");
       const text = utf8Text(answer.body).trimEnd();
-      // DIVERGES: etcd believes every 404, also that of a proxy that has no route for a moment.
+      // DIVERGES: etcd treats every 404 as "lease not found", even one from a proxy that briefly has no route.
       if (answer.status === 404 && text === LEASE_NOT_FOUND_TEXT) throw etcdError("LeaseNotFound");
       throw parseReadRefusal(text) ?? new PeerResponseError(answer.status, `lease: unknown error(${text})`);
     });
@@ -247,7 +254,7 @@ export class PeerRequests {
       const request: DialRequest = { method: "GET", url: address, headers: {}, body: undefined };
       const answer = await this.#ask(request, ANSWER_BYTES_MAX, timeoutMs);
       if (answer.status === 200) return answer;
-      // As that of a member that is stopping.
+      // Treat an error status, such as that of a stopping member, like a failed dial.
       throw new DialError(`status ${answer.status}: ${utf8Text(answer.body.subarray(0, REFUSAL_BYTES_MAX)).trimEnd()}`);
     } catch (error) {
       if (!(error instanceof DialError)) throw error;
@@ -281,7 +288,7 @@ function parseJson(body: Uint8Array): ParsedJson | undefined {
 function hashOf(json: ParsedJson | undefined): HashKv | undefined {
   if (json === undefined || !isJsonObject(json)) return undefined;
   const header = json.header ?? null;
-  // Go leaves zeros out, but a store's revision is at least 1: without it this is somebody else's JSON.
+  // Go omits zero fields, but a store's revision is at least 1. JSON without it comes from some other server.
   const revision = isJsonObject(header) ? header.revision : undefined;
   const hash = json.hash ?? 0;
   const compactRevision = json.compact_revision ?? 0;
@@ -297,7 +304,7 @@ function hashOf(json: ParsedJson | undefined): HashKv | undefined {
   return { hash, compactRevision, hashRevision, revision };
 }
 
-/** Refusals that the member would repeat at each of its URLs. */
+/** Errors that the member would return at every URL, so that trying another is pointless. */
 const FINAL_REFUSALS: ReadonlySet<EtcdErrorName | undefined> = new Set([
   "LeaseNotFound",
   "MemberNotFound",
@@ -308,8 +315,8 @@ const FINAL_REFUSALS: ReadonlySet<EtcdErrorName | undefined> = new Set([
 ] as const);
 
 /**
- * At which of a member's URLs a question is asked. DIVERGES: etcd always begins with the first, and waits there if it
- * is silent. Here the one from which the member's messages stream comes first.
+ * The order in which a member's peer URLs are tried. DIVERGES: etcd always starts with the first URL, and waits if it
+ * does not respond. Here the URL with a connected message stream comes first.
  */
 class UrlOrder {
   readonly #isStreaming: (url: string) => boolean;
@@ -324,8 +331,8 @@ class UrlOrder {
   }
 
   /**
-   * Asks one after the other: a refusal may be that of a proxy. If none gives an answer, rejects with the last refusal,
-   * or else with DialError.
+   * Tries the URLs in order, even after an error response, which may come from a proxy. If none succeeds, rejects with
+   * the last error response, or else with DialError.
    */
   async firstAnswer<T>(urls: readonly string[], ask: (url: string) => Promise<T>): Promise<T> {
     let refusal: unknown;

@@ -1,16 +1,16 @@
 /**
- * How a peer is looked for that takes no connections. In etcd both streams dial every 100 ms, and so does whatever raft
- * has to say; a refused try costs Node about a millisecond. Here one of the streams dials as often, the other follows
- * as soon as somebody answers, and messages are given up without a try.
+ * Coordinates redialing of a peer that accepts no connections. In etcd both streams redial every 100 ms, and each Raft
+ * message dials too, but a refused dial costs Node about a millisecond. Here only one stream, the *searcher*, redials
+ * at that rate. The other stream follows as soon as the peer responds, and messages are dropped without dialing.
  */
 import type { Clock } from "../../io/clock.ts";
 import { Pauses } from "../../io/pauses.ts";
 
-/** The other stream tries on its own so often: the one that searches may hang. */
+/** The other stream still redials at this interval, in case the searcher's dial hangs. */
 const FOLLOWER_TRY_MS = 1000;
 
 export class PeerSearch {
-  /** Of those that follow. */
+  /** The waits of the streams that are not the searcher. */
   readonly #pauses: Pauses;
   #searcher: object | undefined;
   #refusal: string | undefined;
@@ -21,14 +21,14 @@ export class PeerSearch {
     this.#refusal = undefined;
   }
 
-  /** Why the last try failed; undefined while there is a way to the peer, as far as is known. */
+  /** The error of the last dial. Undefined while the peer is believed to be reachable. */
   get refusal(): string | undefined {
     return this.#refusal;
   }
 
   /**
-   * `stream` came to no connection. Resolves when it is to dial again: for the one that searches at once, so that it
-   * keeps its usual pace; for others when the peer answers, and after a second without.
+   * Reports that `stream` could not connect. Resolves when it should redial: immediately for the searcher, which keeps
+   * its usual pace, and for the other stream when the peer responds or after one second.
    */
   refused(stream: object, refusal: string): Promise<void> {
     this.#refusal = refusal;
@@ -36,7 +36,7 @@ export class PeerSearch {
     return this.#searcher === stream ? Promise.resolve() : this.#pauses.wait(FOLLOWER_TRY_MS);
   }
 
-  /** Somebody answered, or nobody searches any more. */
+  /** Ends the search and wakes the waiting stream. Called when the peer has responded, or a stream has stopped. */
   end(): void {
     this.#searcher = undefined;
     this.#refusal = undefined;

@@ -1,79 +1,83 @@
-/** What the peer network asks of the member that it serves. */
+/** The interface through which the peer network calls the local member. */
 import type { LeaseTime } from "../../core/lease/lease-time.ts";
 import type { Member } from "../../core/membership/member.ts";
 import type { Message } from "../../core/raft/types.ts";
 
 export interface PeerServer {
-  /** A message for raft. Sender and receiver were checked. */
+  /** Passes a message to Raft. Its sender and recipient were already validated. */
   step(message: Message): void;
-  /** Messages to that member were lost. Never called from inside `send`. */
+  /** Reports that messages to this member were lost. Never called from inside `send`. */
   reportUnreachable(id: bigint): void;
-  /** Another member says that this one was removed for good. May be called several times. */
+  /** Called when a peer reports that this member was permanently removed. May be called several times. */
   removedFromCluster(): void;
-  /** True for IDs that were members and can never be again. */
+  /** True for the ID of a removed member. Such an ID can never rejoin. */
   isRemoved(id: bigint): boolean;
   members(): readonly Member[];
-  /** See `core/membership/cluster-recognition.ts`. */
+  /** What this member knows about its cluster's initial token. See `cluster-recognition.ts`. */
   tokenClaim?(): string;
   /**
-   * Stores the database of the snapshot at that index, durably; resolves to its bytes. Keeps nothing when the chunks
-   * fail.
+   * Durably stores the database of the snapshot at `index`, and resolves to its size in bytes. Stores nothing if
+   * reading the chunks fails.
    */
   saveDatabase(index: number, chunks: AsyncIterable<Uint8Array>, announcedBytes?: number): Promise<number>;
-  /** For a member that repairs its own. Rejects if this one's is known to be damaged. */
+  /**
+   * Opens a copy of the database for a member that is repairing its own. Rejects if the local database is known to be
+   * damaged.
+   */
   openDatabase(): Promise<DatabaseCopy>;
   diskState(): DiskState;
   versions(): DataVersions;
-  /** On the leader. `token`: the asking user's, undefined without one. Rejects with EtcdError. */
+  /** Promotes a learner, on the leader. `token` is the requesting user's auth token, if any. Rejects with EtcdError. */
   promoteMember(id: bigint, token: string | undefined): Promise<readonly Member[]>;
-  /** Hash at a revision (0: the current one). Rejects with EtcdError Compacted or FutureRev. */
+  /** The key-value hash at a revision (0: the current one). Rejects with EtcdError Compacted or FutureRev. */
   hashKv(revision: number): Promise<HashKv>;
-  /** Whether a downgrade is under way, after a linearizable read. Rejects when that fails. */
+  /** Whether a downgrade is in progress, checked after a linearizable read. Rejects if that read fails. */
   downgradeEnabled(): Promise<boolean>;
   /**
-   * Renews a lease if this member leads, once everything committed is applied; resolves to its TTL in seconds.
-   * Rejects with EtcdError: TimeoutWaitAppliedIndex, LeaseNotFound, NotPrimaryLessor.
+   * Renews a lease if this member is the leader, after all committed entries are applied. Resolves to the TTL in
+   * seconds. Rejects with EtcdError: TimeoutWaitAppliedIndex, LeaseNotFound, NotPrimaryLessor.
    */
   renewLease(id: bigint): Promise<number>;
-  /** Likewise. */
+  /** Returns a lease's remaining TTL, with the same conditions and errors as {@link renewLease}. */
   leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseTime>;
   /**
-   * Renews those that need not be waited for: a TTL or NOT_RENEWED for each. Rejects with EtcdError:
-   * TimeoutWaitAppliedIndex, NotPrimaryLessor.
+   * Renews the leases that can be renewed without waiting, and resolves to a TTL or NOT_RENEWED for each ID. Rejects
+   * with EtcdError: TimeoutWaitAppliedIndex, NotPrimaryLessor.
    */
   renewLeases(ids: readonly bigint[]): Promise<readonly number[]>;
 }
 
 /**
- * - `outvoted`: its pages are intact, but its hash differs from that of a majority.
- * - `misplaced`: its files were removed, moved or replaced, so it acknowledges no entries.
+ * The states of a member's data on disk:
+ * - `outvoted`: the database's pages are intact, but its hash differs from the majority's.
+ * - `misplaced`: the member's files were removed, moved or replaced, so it acknowledges no entries.
  */
 export const DISK_STATES = ["intact", "damaged", "outvoted", "misplaced"] as const;
 export type DiskState = (typeof DISK_STATES)[number];
 
 export interface DatabaseCopy {
-  /** Without the checksum. */
+  /** The size of the database, without the checksum. */
   readonly sizeBytes: number;
-  /** The last is the SHA-256 of the others. If a page is damaged, they fail before it. */
+  /** The database, with its SHA-256 as the last chunk. If a page is damaged, iteration fails before the checksum. */
   readonly chunks: AsyncIterable<Uint8Array>;
   /** Releases the pinned transaction. May be called more than once. */
   close(): void;
 }
 
-/** What `/version` says beside the version of the program. */
+/** The versions that `/version` reports in addition to the server's own version. */
 export interface DataVersions {
-  /** Undefined until the cluster has decided. */
+  /** The cluster version. Undefined until the cluster has decided it. */
   readonly cluster: string | undefined;
   readonly storage: string | undefined;
 }
 
 export interface HashKv {
   readonly hash: number;
-  /** -1 before the first compaction. */
+  /** The compacted revision, or -1 before the first compaction. */
   readonly compactRevision: number;
   readonly hashRevision: number;
   /** Revision of the store when it was hashed. */
   readonly revision: number;
-  /** As that of `KeyValueHash`. It is not sent. */
+  /** See `KeyValueHash.isAmbiguous`. This field is not sent to peers. */
   readonly isAmbiguous?: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * Whether a peer is reached: any stream or request that works makes it active, any stream that fails makes it inactive,
- * and without streams any request (etcd rafthttp/peer_status.go).
+ * Tracks whether a peer is active. Any successful stream or request makes it active. A failed stream makes it inactive,
+ * and so does a failed request if no stream is connected (etcd rafthttp/peer_status.go).
  */
 import { idHex } from "../../base/bytes.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -15,7 +15,10 @@ export class PeerStatus {
   readonly #isStreaming: () => boolean;
   #sinceMs: number | undefined;
 
-  /** `isStreaming`: the peer holds a stream open. Absent for one that has none. */
+  /**
+   * `isStreaming` returns whether the peer has a stream open. It is omitted for a member that is not in the membership
+   * yet.
+   */
   constructor(
     id: bigint,
     parts: { clock: Clock; logger: Logger; counters: PeerCounters; isStreaming?: () => boolean },
@@ -28,7 +31,7 @@ export class PeerStatus {
     this.#sinceMs = undefined;
   }
 
-  /** Clock time since which the peer is active; undefined while it is not. */
+  /** The clock time at which the peer became active. Undefined while it is inactive. */
   get activeSinceMs(): number | undefined {
     return this.#sinceMs;
   }
@@ -44,7 +47,10 @@ export class PeerStatus {
     this.#counters.active = 1;
   }
 
-  /** `source` and `action` say what failed: "stream Message", "dial". */
+  /**
+   * Marks the peer as inactive. `source` and `action` describe the failure for the log, such as "stream Message" and
+   * "dial".
+   */
   deactivate(source: string, action: string, reason: string): void {
     const error = `failed to ${action} ${idHex(this.#id)} on ${source} (${reason})`;
     if (this.#sinceMs === undefined) {
@@ -57,14 +63,14 @@ export class PeerStatus {
   }
 
   /**
-   * A single request failed. DIVERGES: where a stream works that says nothing about the peer; etcd takes it for
-   * inactive until a connection is made anew, and refuses changes of the membership for as long.
+   * Reports a failed request. DIVERGES: the failure is ignored while a stream works. etcd marks the peer inactive until
+   * it reconnects, and rejects membership changes for that long.
    */
   requestFailed(source: string, action: string, reason: string): void {
     if (!this.#isStreaming()) this.deactivate(source, action, reason);
   }
 
-  /** The peer is no longer one: it does not count as active any more. */
+  /** Marks the peer as inactive without logging a failure, as when it is removed. */
   forget(): void {
     if (this.#sinceMs === undefined) return;
     this.#sinceMs = undefined;

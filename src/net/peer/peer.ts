@@ -1,6 +1,6 @@
 /**
- * A known member: two streams each way, the pipeline as the way out until its streams are up, snapshots by requests of
- * their own, and probes (etcd rafthttp/peer.go).
+ * The connections with one known member: two Raft streams in each direction, a pipeline of POST requests for use while
+ * the streams are down, separate requests for snapshots, and health probes (etcd rafthttp/peer.go).
  */
 import { idHex } from "../../base/bytes.ts";
 import { type Message, MessageType } from "../../core/raft/types.ts";
@@ -29,7 +29,7 @@ export interface PeerParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly onMessage: (message: Message) => void;
-  /** Messages to that member were lost. */
+  /** Called when messages to this member were lost. */
   readonly onUnreachable: (id: bigint) => void;
   readonly onRemoved: () => void;
 }
@@ -89,7 +89,7 @@ export class Peer {
     return this.status.activeSinceMs === undefined ? 0 : this.#prober.roundTripMs;
   }
 
-  /** There is no connection with it, either way. */
+  /** True if there is no connection with the peer in either direction. */
   get isCutOff(): boolean {
     return !this.#messageWriter.isWorking && !this.status.isActive;
   }
@@ -98,7 +98,10 @@ export class Peer {
     return this.#picker.streaming;
   }
 
-  /** Queues a message on the best way there is, or drops it. `flush` follows. */
+  /**
+   * Queues a message on the matching stream, or else on the pipeline, and drops it if that queue is full. The caller
+   * must call `flush` afterwards.
+   */
   queue(message: Message): void {
     if (message.type === MessageType.MsgSnap) this.#orDrop(this.#pipeline.send(message), message, "pipeline");
     else if (message.type === MessageType.MsgApp && this.#msgAppWriter.isWorking)
@@ -116,7 +119,7 @@ export class Peer {
     return this.#snapshots.send(message, database);
   }
 
-  /** Sends the stream of that kind on this exchange from now on. */
+  /** Uses this HTTP response for the outgoing stream of that kind from now on. */
   attach(kind: StreamKind, exchange: HttpExchange): void {
     (kind === MSGAPP_STREAM ? this.#msgAppWriter : this.#messageWriter).attach(exchange);
   }

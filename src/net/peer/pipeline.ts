@@ -1,6 +1,6 @@
 /**
- * Raft messages to a peer by single POST requests, at most four at a time: the way until streams are up, and the only
- * one to members that are not known yet. Source of behaviour: etcd rafthttp/pipeline.go.
+ * Sends Raft messages to a peer as individual POST requests, at most four at a time. It is used while the streams are
+ * down, and for members that are not in the membership yet. Source of behaviour: etcd rafthttp/pipeline.go.
  */
 import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -15,16 +15,19 @@ import { StallWatch } from "./stall-watch.ts";
 
 const CONNECTIONS_MAX = 4;
 const PIPELINE_QUEUE_MAX = 64;
-/** A request that takes longer has lost its connection: it must not hold one of the four for minutes. */
+/**
+ * A request that takes longer is assumed to have lost its connection. It must not occupy one of the four slots for
+ * minutes.
+ */
 const POST_TIMEOUT_MS = 10_000;
 /**
- * Besides, its body may travel as slowly as this: a quarter of 256 kbit/s. A member that has yet to learn of its leader
- * opens no streams to it, and gets its entries only this way, a megabyte at a time.
+ * The timeout is extended so that the body may be sent at this rate, a quarter of 256 kbit/s. A member that does not
+ * know its leader yet opens no streams to it, and receives entries only through the pipeline, a megabyte at a time.
  */
 const BYTES_PER_MS_MIN = 8;
 
 export interface PipelineLink extends PeerLink {
-  /** Of the peer's streams; a member that is not known yet has none. */
+  /** The redial state of the peer's streams. Absent for a member that is not in the membership yet. */
   readonly search?: PeerSearch | undefined;
 }
 
@@ -42,7 +45,7 @@ export class Pipeline {
     link.logger.info("started HTTP pipelining with remote peer", this.#fields());
   }
 
-  /** False when the queue is full and the message dropped. */
+  /** Queues a message. Returns false if the queue is full and the message was dropped. */
   send(message: Message): boolean {
     if (this.#stopped) return true;
     const refusal = this.#link.search?.refusal;
@@ -94,7 +97,8 @@ export class Pipeline {
     } catch (error) {
       if (!this.#stopped) {
         picker.unreachable(base);
-        // Raft also passes on what others sent here: then it is about them.
+        // Raft also forwards other members' messages. A "removed" response to one of those is about its original
+        // sender.
         if (error instanceof MemberRemovedError && message.from === local.memberId) onRemoved();
         this.#lost(reasonOf(error));
       }

@@ -1,4 +1,4 @@
-/** What the answer to a posted raft message means (etcd rafthttp/util.go checkPostResponse). */
+/** Interprets the response to a posted Raft message (etcd rafthttp/util.go checkPostResponse). */
 import { idHex, utf8Text } from "../../base/bytes.ts";
 import type { Logger } from "../../io/logger.ts";
 import type { DialResponse } from "./dialer.ts";
@@ -6,10 +6,13 @@ import { MemberRemovedError, PeerResponseError } from "./peer-error.ts";
 import type { LocalPeer } from "./peer-headers.ts";
 
 const BODY_BYTES_MAX = 64 * 1024;
-/** Of what the peer says, so much goes into our log. */
+/** At most this many bytes of the peer's error response are logged. */
 const REASON_BYTES_MAX = 256;
 
-/** Reads the answer; the error, or undefined when the message was taken. Rejects with DialError. */
+/**
+ * Reads the response. Resolves to an error if the peer rejected the message, and otherwise to undefined. Rejects with
+ * DialError.
+ */
 export async function postFailure(
   response: DialResponse,
   parts: { readonly local: LocalPeer; readonly peerId: bigint; readonly logger: Logger },
@@ -19,8 +22,8 @@ export async function postFailure(
     case 204:
       return undefined;
     case 403: {
-      // DIVERGES: etcd stops at every 403, also at that of a proxy, or of the member that took the place of the
-      // addressee at its URL.
+      // DIVERGES: check the body. etcd stops on every 403, even one from a proxy, or from another member that now has
+      // the recipient's URL.
       const reason = utf8Text(body.subarray(0, REASON_BYTES_MAX)).trimEnd();
       if (reason.includes("from removed member")) return new MemberRemovedError();
       return new PeerResponseError(403, `the message was refused: ${reason}`);

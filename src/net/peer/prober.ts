@@ -1,6 +1,6 @@
 /**
- * Asks a peer every 2.5 s for its time: round trips, and clocks that differ (etcd rafthttp/probing_status.go over the
- * probing package). A failed probe moves on to the peer's next URL.
+ * Probes a peer every 2.5 s to measure the round-trip time and clock drift (etcd rafthttp/probing_status.go and the
+ * probing package). After a failed probe, the peer's next URL is tried.
  */
 import { idHex, utf8Text } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -13,13 +13,14 @@ import type { PeerCounters } from "./peer-metrics.ts";
 import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
 
 /**
- * The connection of the last probe is still there: with a handshake before it a probe takes two or three round trips.
+ * Shorter than the idle timeout, so that the last probe's connection is reused. With a new handshake, a probe would
+ * take two or three round trips.
  */
 const PROBE_INTERVAL_MS = IDLE_CONNECTION_MS - 500;
 const LOOK_INTERVAL_MS = 30_000;
 const LOOK_UNHEALTHY_INTERVAL_MS = 5000;
 const CLOCK_DRIFT_MAX_MS = 1000;
-/** Weight of the newest round trip in the smoothed one. */
+/** The weight of the newest sample in the moving average of the round-trip time. */
 const SMOOTHING = 0.125;
 const ANSWER_BYTES_MAX = 4096;
 
@@ -58,11 +59,11 @@ export class Prober {
     this.#clockDriftMs = 0;
     this.#stopped = false;
     this.#probing = parts.clock.setRepeating(PROBE_INTERVAL_MS, () => void this.#probe());
-    // Looked at early, so that trouble is told early.
+    // Schedule the first health check soon, so that problems are logged early.
     this.#looking = parts.clock.setTimer(LOOK_UNHEALTHY_INTERVAL_MS, () => this.#look());
   }
 
-  /** Smoothed; 0 before the first response. */
+  /** The moving average of the round-trip time. 0 before the first response. */
   get roundTripMs(): number {
     return this.#roundTripMs;
   }
@@ -76,7 +77,7 @@ export class Prober {
     this.#large.reset();
   }
 
-  /** Never rejects. */
+  /** Sends one probe. Never rejects. */
   async #probe(): Promise<void> {
     if (this.#dialed !== undefined) return;
     const { urls, dialer, clock } = this.#parts;
@@ -140,7 +141,10 @@ export class Prober {
   }
 }
 
-/** The time in `{"OK":true,"Now":"..."}`, milliseconds since the epoch; undefined when this is something else. */
+/**
+ * Parses the time in a probe response, `{"OK":true,"Now":"..."}`, as milliseconds since the epoch. Undefined for any
+ * other text.
+ */
 export function probedTimeMs(text: string): number | undefined {
   let answer: unknown;
   try {

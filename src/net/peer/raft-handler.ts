@@ -1,7 +1,7 @@
 /**
- * The endpoints that carry raft: `/raft`, `/raft/stream/...`, `/raft/snapshot`, `/raft/probing` (etcd rafthttp/http.go
- * and the probing package), and our own `/raft/database`.
- * Whatever arrives is refused with etcd's words and status, and costs no more memory than what was sent.
+ * Serves the Raft endpoints: `/raft`, `/raft/stream/...`, `/raft/snapshot`, `/raft/probing` (etcd rafthttp/http.go and
+ * the probing package), and our extension `/raft/database`. Invalid requests are rejected with etcd's status and
+ * message. No request allocates more memory than the bytes that it actually sent.
  */
 import { idHex } from "../../base/bytes.ts";
 import { decodePeerMessage, MESSAGE_BYTES_MAX } from "../../codec/raft-stream/peer-message.ts";
@@ -20,15 +20,15 @@ import { watchedChunks } from "./stall-watch.ts";
 import { MESSAGE_STREAM, MSGAPP_STREAM, type StreamKind } from "./stream-kind.ts";
 
 /**
- * Peers dial a member that stands still every 5 s. When it goes on it finds a dozen requests from each, all given up
- * but the last, and hears of that some turns after the request: in one it reads the end of the connection, in the next
- * it closes it.
+ * Event-loop iterations to wait before attaching a stream, so that abandoned requests are noticed. Peers redial a
+ * frozen member every 5 s, so when it resumes, it finds a dozen requests from each, all abandoned except the last.
+ * Noticing that takes one iteration to read the EOF and another to close the socket.
  */
 const HANG_UP_TURNS = 3;
 
-/** The part of the network that the handler needs. */
+/** The part of `PeerNetwork` that the handler needs. */
 export interface RaftHandlerParts extends SnapshotReceiverParts {
-  /** Hands the exchange to the peer's writer; false when the member is not known. */
+  /** Passes the exchange to the peer's stream writer. Returns false if the member is unknown. */
   attachStream(id: bigint, kind: StreamKind, exchange: HttpExchange): boolean;
   isPeer(id: bigint): boolean;
   addRemote(id: bigint, urls: readonly string[]): void;
@@ -45,13 +45,13 @@ export class RaftHandler {
     this.copies = new DatabaseCopies(parts);
   }
 
-  /** Ends the snapshots that are being received, and the copies that are being sent. */
+  /** Aborts incoming snapshots and outgoing database copies. */
   stop(): void {
     this.#snapshots.stop();
     this.copies.stop();
   }
 
-  /** False when the path is none of these. */
+  /** Serves a Raft request. Returns false if the path is not a Raft endpoint. */
   async serve(exchange: HttpExchange): Promise<boolean> {
     const { path } = exchange;
     if (path === "/raft") await this.#message(exchange);
@@ -93,7 +93,7 @@ export class RaftHandler {
     answerDelivery(exchange, this.#parts.deliver(decoded.message), headers);
   }
 
-  /** The body, as long as it keeps coming. */
+  /** Reads the whole request body, and aborts if it stalls for the read timeout. */
   #body(exchange: HttpExchange): Promise<Uint8Array> {
     const chunks = watchedChunks(exchange.bodyStream(), {
       clock: this.#parts.clock,
@@ -130,7 +130,10 @@ export class RaftHandler {
     if (from !== undefined) await this.copies.send(from, exchange, headers);
   }
 
-  /** The sender, if it is a member and means this one; else the refusal was answered. */
+  /**
+   * Returns the sender's ID if the sender is a known peer and has addressed this member. Otherwise sends an error
+   * response and returns undefined.
+   */
   #admittedMember(exchange: HttpExchange, idText: string, headers: Record<string, string>): bigint | undefined {
     const { logger, local, server } = this.#parts;
     const fields = {
@@ -150,13 +153,13 @@ export class RaftHandler {
       httpError(exchange, 410, "removed member", headers);
       return undefined;
     }
-    // DIVERGES: etcd says this only of senders that it knows. A member that was replaced before its first entry knows
-    // none, and nobody tells it of its removal.
+    // DIVERGES: etcd logs an ID mismatch only for known senders. A member that was replaced before its first entry
+    // knows no peers, so it would never get a hint of its removal.
     const to = exchange.header("x-raft-to") ?? "";
     const isForOther = to !== idHex(local.memberId);
     if (isForOther) logger.warn("ignored streaming request; ID mismatch", { ...fields, "remote-peer-id-header": to });
     if (!this.#parts.isPeer(from)) {
-      // It may have joined after the last entry that we have applied.
+      // The sender may have joined after the last entry that this member has applied.
       const urls = exchange.header("x-peerurls") ?? "";
       if (urls !== "") this.#parts.addRemote(from, urls.split(","));
       if (!isForOther) logger.warn("failed to find remote peer in cluster", fields);
@@ -177,7 +180,10 @@ export class RaftHandler {
     if (!this.#parts.attachStream(id, kind, exchange)) exchange.end();
   }
 
-  /** Whether a posted message may be read; else the refusal was answered. */
+  /**
+   * Checks the method, version and cluster ID of a posted message. On failure, sends an error response and returns
+   * false.
+   */
   #isAdmitted(exchange: HttpExchange): boolean {
     if (!isMethod(exchange, "POST") || !this.#isCompatible(exchange, clusterHeader(this.#parts.local))) return false;
     const sender = senderOf(exchange);

@@ -1,5 +1,5 @@
 /**
- * The body of a request to `/raft/snapshot`, read as it comes:
+ * Parses the body of a `/raft/snapshot` request as it arrives:
  *
  *   size:uint64 big-endian   message: raftpb.Message, `size` bytes   the database, to the end
  */
@@ -11,11 +11,11 @@ import {
   SNAPSHOT_MESSAGE_BYTES_MAX,
 } from "../../codec/raft-stream/peer-message.ts";
 
-/** Where members send their database to. */
+/** The endpoint to which members post snapshots. */
 export const SNAPSHOT_PATH = "/raft/snapshot";
 /**
- * Our senders announce the size of the database in this header, which etcd ignores. It also promises a body that does
- * not fall silent (snapshot-sender.ts).
+ * etcd-ts senders announce the database's size in this header, which etcd ignores. It also promises that the body never
+ * pauses for long (`steadyBody` in snapshot-sender.ts).
  */
 export const DATABASE_BYTES_HEADER = "x-etcd-ts-database-bytes";
 
@@ -43,7 +43,7 @@ export class SnapshotBody {
     }
   }
 
-  /** What follows the message. Fails at its end unless it had the announced size. */
+  /** Yields the database that follows the message. Throws at the end if its size differs from `announcedBytes`. */
   async *rest(announcedBytes?: number): AsyncGenerator<Uint8Array, void, void> {
     let bytes = this.#queue.length;
     try {
@@ -61,7 +61,7 @@ export class SnapshotBody {
     }
   }
 
-  /** No more of it is wanted. */
+  /** Stops reading the body. */
   async leave(): Promise<void> {
     this.#queue.clear();
     await this.#chunks.return?.(undefined);
@@ -71,7 +71,7 @@ export class SnapshotBody {
     while (this.#queue.length < count) {
       const next = await this.#chunks.next();
       if (next.done === true) return false;
-      // Good until the next one is asked for, and the queue keeps it.
+      // Copy the chunk, because it is valid only until the next is requested, and the queue retains it.
       this.#queue.push(next.value.slice());
     }
     return true;

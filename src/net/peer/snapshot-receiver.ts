@@ -1,6 +1,5 @@
 /**
- * The receiving end of a posted snapshot (snapshot-sender.ts): stores the database, hands the message to raft, then
- * answers.
+ * Receives a posted snapshot (snapshot-sender.ts): stores the database, passes the MsgSnap to Raft, and then responds.
  * Source of behaviour: etcd rafthttp/http.go (snapshotHandler).
  */
 import { idHex } from "../../base/bytes.ts";
@@ -16,7 +15,7 @@ import type { PeerServer } from "./peer-server.ts";
 import { DATABASE_BYTES_HEADER, SnapshotBody } from "./snapshot-body.ts";
 import { type ConnectionTimeouts, watchedChunks } from "./stall-watch.ts";
 
-/** A sender that sends nothing for this long is gone. Its disk may be slow. */
+/** A sender that is silent for this long is considered dead. The limit is generous because its disk may be slow. */
 const STALL_TIMEOUT_MS = 60_000;
 
 export interface SnapshotReceiverParts {
@@ -31,9 +30,9 @@ export interface SnapshotReceiverParts {
 
 export class SnapshotReceiver {
   readonly #parts: SnapshotReceiverParts;
-  /** Those that are being received. */
+  /** The snapshot requests in progress. */
   readonly #exchanges: Set<HttpExchange>;
-  /** Transfers that were ended for their silence since the last one that arrived. */
+  /** The number of transfers aborted for stalling since the last successful one. */
   #stalls: number;
 
   constructor(parts: SnapshotReceiverParts) {
@@ -42,12 +41,12 @@ export class SnapshotReceiver {
     this.#stalls = 0;
   }
 
-  /** Ends the snapshots that are being received. */
+  /** Aborts all incoming snapshots. */
   stop(): void {
     for (const exchange of this.#exchanges) exchange.abort();
   }
 
-  /** For a request whose sender was admitted. Resolves once it is answered. */
+  /** Handles a snapshot request whose headers were already validated. Resolves once the response was sent. */
   async receive(exchange: HttpExchange): Promise<void> {
     this.#exchanges.add(exchange);
     try {
@@ -58,8 +57,9 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Silence of a steady body means that bytes were lost, and the leader sends nothing else until this transfer ends.
-   * The limit doubles with each such failure, in case the network only stands still for a while.
+   * The stall timeout for a sender that promises never to pause for long (`steadyBody` in snapshot-sender.ts). It is
+   * short, because silence then means lost bytes, and the leader sends nothing else until the transfer ends. It doubles
+   * after each stall, in case the network is only pausing.
    */
   #steadyLimitMs(): number {
     return Math.min(this.#parts.timeouts.readMs * 2 ** this.#stalls, STALL_TIMEOUT_MS);

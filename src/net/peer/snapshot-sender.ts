@@ -1,9 +1,9 @@
 /**
- * A MsgSnap and the database it stands for, in one POST whose body is pulled as the connection takes it:
+ * Sends a MsgSnap and its database in one POST request, with back-pressure:
  *
  *   | length n: 8, big-endian | raftpb.Message: n | database file |
  *
- * The receiver answers once it has stored the database and handed the message to raft. Source: etcd
+ * The receiver responds once it has stored the database and passed the message to Raft. Source: etcd
  * rafthttp/snapshot_sender.go.
  */
 import { EMPTY_BYTES, idHex } from "../../base/bytes.ts";
@@ -19,7 +19,10 @@ import { postFailure } from "./post-response.ts";
 import { DATABASE_BYTES_HEADER, SNAPSHOT_PATH } from "./snapshot-body.ts";
 import { StallWatch } from "./stall-watch.ts";
 
-/** The receiver takes no bytes for this long, or has gone by then once it has them all: its connection is dead. */
+/**
+ * The transfer is aborted if the receiver reads nothing for this long. Once everything is sent, the receiver's liveness
+ * is checked at this interval.
+ */
 const STALL_TIMEOUT_MS = 60_000;
 
 export interface SnapshotDatabase {
@@ -38,7 +41,7 @@ export class SnapshotSender {
     this.#stopped = false;
   }
 
-  /** Resolves to true when the receiver has stored it. Never rejects. */
+  /** Resolves to true once the receiver has stored the snapshot. Never rejects. */
   async send(message: Message, database: SnapshotDatabase): Promise<boolean> {
     const { local, peerId, dialer, picker, clock, logger, status, counters, onUnreachable, onRemoved } = this.#link;
     if (this.#stopped) return false;
@@ -54,8 +57,9 @@ export class SnapshotSender {
     const base = picker.pick();
     let isSent = false;
     const onStall = (): void => {
-      // It writes the database to its disk, however slow that is. Should its connection be lost meanwhile, the system
-      // finds out. That it is heard of at another URL says nothing about whoever listens at this one.
+      // Once everything is sent, keep waiting while the receiver is active, however slowly it writes to disk. TCP
+      // keepalive detects a lost connection. A stream from another of its URLs proves nothing about the server at this
+      // URL.
       const isThere = status.isActive && (picker.streaming ?? base) === base;
       if (isSent && isThere) watch = new StallWatch(clock, STALL_TIMEOUT_MS, onStall);
       else dialed.abort("the receiver stalled");
@@ -101,7 +105,7 @@ export class SnapshotSender {
       watch.stop();
       counters.snapshotSendsInFlight--;
       this.#posts.delete(dialed);
-      // An answer before the end of the body (a refusal) leaves pieces behind.
+      // After an early error response, the rest of the body is still being sent, so abort the request.
       dialed.abort("done");
     }
   }
@@ -126,13 +130,13 @@ async function* snapshotBody(
 }
 
 const BYTE_INTERVAL_MS = 1000;
-/** Enough for a minute. */
+/** The bytes held back from each chunk. At one byte per second, they cover a pause of a minute. */
 const RESERVE_BYTES = 64;
 
 /**
- * Keeps a request body from falling silent while its source is slow, so that the receiver can tell a slow disk from
- * lost bytes. The last bytes of each piece are held back, and leave one by one until the next piece is there.
- * The same bytes in the same order. As in the source, a piece is valid until the next one is requested.
+ * Keeps a request body from pausing while its source is slow, so that the receiver can tell a slow disk from lost
+ * bytes. The last bytes of each chunk are held back, and are sent one per second until the next chunk is ready. The
+ * byte sequence is unchanged. As in the source, a chunk is valid until the next is requested.
  */
 async function* steadyBody(pieces: AsyncIterable<Uint8Array>, clock: Clock): AsyncGenerator<Uint8Array, void, void> {
   const source = pieces[Symbol.asyncIterator]();

@@ -1,16 +1,16 @@
 /**
- * Calls back when nothing has happened for a while: the read and write deadlines of connections between peers. One
- * timer, however often it is touched.
+ * An inactivity timer, which implements the read and write timeouts of peer connections. It uses a single timer,
+ * however often activity is reported.
  */
 import type { Clock, Timer } from "../../io/clock.ts";
 
 /**
- * The least read and write deadline that a peer can have, and the default, milliseconds (etcd DefaultConnReadTimeout,
+ * The default and minimum read and write timeout of a peer connection (etcd DefaultConnReadTimeout,
  * DefaultConnWriteTimeout).
  */
 export const CONNECTION_TIMEOUT_MS = 5000;
 
-/** This member's deadlines for streams and messages: `--raft-read-timeout`, `--raft-write-timeout`. */
+/** This member's timeouts for streams and messages: `--raft-read-timeout` and `--raft-write-timeout`. */
 export interface ConnectionTimeouts {
   readonly readMs: number;
   readonly writeMs: number;
@@ -25,7 +25,7 @@ export class StallWatch {
   #touchedMs: number;
   #timer: Timer | undefined;
 
-  /** Starts at once. */
+  /** The timeout starts running immediately. */
   constructor(clock: Clock, limitMs: number, onStall: () => void) {
     this.#clock = clock;
     this.#limitMs = limitMs;
@@ -34,7 +34,7 @@ export class StallWatch {
     this.#timer = this.#arm(limitMs);
   }
 
-  /** Something happened. */
+  /** Records activity, which restarts the timeout. */
   touch(): void {
     this.#touchedMs = this.#clock.now();
   }
@@ -57,12 +57,12 @@ export class StallWatch {
   }
 }
 
-/** The chunks of a body; when none comes for the limit, `onStall` is called, which is to make them fail. */
+/** Passes chunks through, and calls `onStall` if none arrives within `limitMs`. `onStall` must make the source fail. */
 export async function* watchedChunks(
   chunks: AsyncIterable<Uint8Array>,
   parts: { readonly clock: Clock; readonly limitMs: number; readonly onStall: () => void },
 ): AsyncGenerator<Uint8Array, void, void> {
-  // The consumer's own time (a slow disk) does not count.
+  // Time spent in the consumer, such as on a slow disk, does not count.
   let watch: StallWatch | undefined = new StallWatch(parts.clock, parts.limitMs, parts.onStall);
   try {
     for await (const chunk of chunks) {

@@ -1,7 +1,7 @@
 /**
- * A request on a connection of its own whose response goes on for as long as both members live: how raft's messages
- * arrive. Thousands a second come this way, so they pass neither the stream of the socket nor node:http (ADR 0007):
- * what was read goes through the response reader at once.
+ * The client side of a Raft stream: a GET request on a dedicated connection, whose response lasts while both members
+ * run. Thousands of messages per second arrive this way, so reads bypass both the socket's stream and node:http, and go
+ * directly to `ResponseReader` (ADR 0007).
  */
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -17,8 +17,8 @@ import { DialError, type Dialed, type DialResponse } from "./dialer.ts";
 import { gatheredBody } from "./gathered-body.ts";
 
 /**
- * Where connections come from. With a local address Node tries only the first address of a name: that must be of the
- * same family.
+ * The local address to dial from. With a local address, Node tries only a host's first address, so the lookup must be
+ * restricted to the same family.
  */
 export interface DialSource {
   readonly localAddress: string;
@@ -30,16 +30,16 @@ export interface StreamTarget {
   readonly port: number;
   readonly source?: DialSource | undefined;
   readonly tls?: DialTls | undefined;
-  /** The whole request. */
+  /** The serialized HTTP request: request line and headers. */
   readonly head: string;
-  /** As in a `DialRequest`. */
+  /** See `DialRequest.onStep`. */
   readonly onStep?: (() => void) | undefined;
 }
 
 export interface StreamExchangeParts {
   readonly clock: Clock;
   readonly input: InputBuffer;
-  /** Time for the connection, milliseconds. */
+  /** The timeout for the TCP connection. */
   readonly dialTimeoutMs: number;
 }
 
@@ -50,7 +50,7 @@ export class StreamExchange implements Dialed, DialResponse {
   #head: ResponseHead | undefined;
   #reason: string | undefined;
   #failure: Error | undefined;
-  /** Pieces that came before anybody asked for the body. */
+  /** Body chunks that arrived before `stream()` was called. */
   #early: Uint8Array[];
   #onChunk: ((chunk: Uint8Array) => void) | undefined;
   #onEnd: ((error: DialError | undefined) => void) | undefined;
@@ -64,7 +64,7 @@ export class StreamExchange implements Dialed, DialResponse {
     this.#onEnd = undefined;
     const { promise, resolve, reject } = settlement<DialResponse>();
     this.response = promise;
-    // Whoever aborts may not wait for the response.
+    // Avoid an unhandled rejection: a caller that aborts might not await the response.
     this.response.catch(ignore);
     this.#reader = new ResponseReader({
       head: (head) => {
@@ -127,7 +127,7 @@ export class StreamExchange implements Dialed, DialResponse {
     else if (this.#reader.isComplete) this.#socket.destroy();
   }
 
-  /** What became of the body, once the connection is closed. */
+  /** The error for an incomplete body, or undefined if it was complete. Valid once the connection has closed. */
   #outcome(): DialError | undefined {
     const isWhole = this.#reader.isComplete || (this.#reader.endsWithConnection && this.#failure === undefined);
     return isWhole && this.#reason === undefined ? undefined : this.#error("the connection was lost");
@@ -153,5 +153,5 @@ function hangUp(): Error {
 }
 
 function ignore(): void {
-  // The promise that was handed out tells its holder.
+  // A caller that awaits the `response` promise still sees the error.
 }

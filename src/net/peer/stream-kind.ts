@@ -1,12 +1,14 @@
-/** The two kinds of stream between peers (etcd rafthttp/stream.go). */
+/**
+ * The two kinds of Raft stream between peers: one for MsgApp, and one for all other messages (etcd rafthttp/stream.go).
+ */
 import { MessageStreamDecoder, MessageStreamEncoder } from "../../codec/raft-stream/message-stream.ts";
 import { MsgAppStreamDecoder, MsgAppStreamEncoder } from "../../codec/raft-stream/msgapp-stream.ts";
 import type { StreamDecoder, StreamEncoder } from "../../codec/raft-stream/stream-codec.ts";
 
 export interface StreamKind {
-  /** As logs call it. */
+  /** The stream's name in logs. */
   readonly name: string;
-  /** Path of the endpoint; the ID of the member that dials follows. */
+  /** The endpoint's path, to which the dialing member appends its ID. */
   readonly path: string;
   createEncoder(): StreamEncoder;
   createDecoder(local: bigint, remote: bigint): StreamDecoder;

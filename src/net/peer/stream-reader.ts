@@ -1,7 +1,7 @@
 /**
- * The receiving end of a stream from a peer: dials the peer's stream endpoint, hands on the messages that arrive, and
- * dials again when the connection ends, at most every 100 ms. A connection that is silent for the read timeout (5 s) is
- * dead: the sender's link heartbeats come more often.
+ * The receiving end of a Raft stream. It dials the peer's stream endpoint, delivers the messages that arrive, and
+ * redials when the connection closes, at most every 100 ms. A connection that is silent for the read timeout (5 s) is
+ * considered dead, because the sender's link heartbeats are more frequent.
  * Source of behaviour: etcd rafthttp/stream.go (streamReader).
  */
 import { idHex, utf8Text } from "../../base/bytes.ts";
@@ -20,16 +20,17 @@ import { MESSAGE_STREAM, type StreamKind } from "./stream-kind.ts";
 const REDIAL_MS = 100;
 const REFUSAL_BYTES_MAX = 4096;
 /**
- * An unfinished message must arrive at least at this rate (16 kbit/s), or it counts as silence. When a proxy has
- * dropped its end, the heartbeats that follow would otherwise keep it alive for hours. DIVERGES: etcd waits (ADR 0059).
+ * An incomplete message must arrive at this rate (16 kbit/s) or faster, or the read timeout applies. If a proxy has
+ * dropped the end of a message, the following heartbeats would be read as its content, and keep the connection alive
+ * for hours. DIVERGES: etcd keeps waiting (ADR 0059).
  */
 const BYTES_PER_MS_MIN = 2;
 
 export interface StreamReaderLink extends PeerLink {
   readonly kind: StreamKind;
-  /** That of the peer's other stream too. */
+  /** The redial state, shared with the peer's other stream. */
   readonly search: PeerSearch;
-  /** A message other than a link heartbeat. */
+  /** Called for each message except link heartbeats. */
   readonly onMessage: (message: Message) => void;
 }
 
@@ -38,7 +39,7 @@ export class StreamReader {
   #dialed: Dialed | undefined;
   #stopped: boolean;
 
-  /** Dials at once. */
+  /** Starts dialing immediately. */
   constructor(link: StreamReaderLink) {
     this.#link = link;
     this.#dialed = undefined;
@@ -54,7 +55,7 @@ export class StreamReader {
     this.#link.search.end();
   }
 
-  /** Never rejects. */
+  /** Dials and reads in a loop until stopped. Never rejects. */
   async #run(): Promise<void> {
     const { clock, logger } = this.#link;
     while (!this.#stopped) {
@@ -95,7 +96,7 @@ export class StreamReader {
     if (failure !== undefined && !this.#stopped) status.deactivate(kind.name, "read", failure);
   }
 
-  /** Resolves with the response once the peer streams. */
+  /** Resolves to the response once the peer has accepted the stream. */
   async #dial(base: string): Promise<DialResponse> {
     const { kind, local, peerId, dialer, picker, clock, timeouts } = this.#link;
     const dialed = dialer.dial({
@@ -153,7 +154,10 @@ export class StreamReader {
     }
   }
 
-  /** Until the stream ends. Resolves to what went wrong; undefined when the peer closed it. */
+  /**
+   * Delivers messages until the stream ends. Resolves to an error text, or to undefined if the peer closed the stream
+   * cleanly.
+   */
   #receive(response: DialResponse): Promise<string | undefined> {
     const { kind, local, peerId, clock, timeouts, counters, onMessage } = this.#link;
     const dialed = this.#dialed!;

@@ -1,12 +1,12 @@
 /**
- * The sending end of a stream to a peer: messages go out on the response that the peer holds open by its GET. Without
- * one it does not work and the peer's other ways are used.
+ * The sending end of a Raft stream. Messages are written to the response of a GET request that the peer keeps open.
+ * Without such a request, `isWorking` is false and messages use another stream or the pipeline.
  *
- * - `queue` and `flush` never wait. One write is under way at a time; what is queued meanwhile leaves together with the
- *   next, so a busy stream batches by itself and an idle one sends at once.
- * - The queue is bounded in messages and bytes; beyond that messages are dropped, as raft expects of a network.
- * - A link heartbeat leaves every 5/3 s, so that the reader's deadline of 5 s or more tells a dead connection from an
- *   idle one. A write of which no part is taken within the write timeout (5 s) ends the connection.
+ * - `queue` and `flush` never block. One write is in progress at a time, and messages queued meanwhile form the next
+ *   write. So a busy stream batches automatically, and an idle one sends immediately.
+ * - The queue is limited in messages and bytes. Excess messages are dropped, which Raft tolerates.
+ * - A link heartbeat is sent every 5/3 s, so that the reader's timeout of at least 5 s can tell a dead connection from
+ *   an idle one. A write that makes no progress within the write timeout (5 s) closes the connection.
  *
  * Source of behaviour: etcd rafthttp/stream.go (streamWriter).
  */
@@ -23,22 +23,23 @@ import type { PeerLink } from "./peer-link.ts";
 import { CONNECTION_TIMEOUT_MS } from "./stall-watch.ts";
 import type { StreamKind } from "./stream-kind.ts";
 
-/** Most messages that wait for a stream (etcd streamBufSize), and most bytes. */
+/** The limits of a stream's queue, in messages (etcd streamBufSize) and in bytes. */
 export const STREAM_QUEUE_MAX = 4096;
 export const STREAM_QUEUE_BYTES_MAX: number = 64 * 1024 * 1024;
-/** About how much one write carries at most. */
+/** The approximate size limit of one batch of messages. */
 const WRITE_BYTES_MAX = 1024 * 1024;
-/** After so many the event loop gets a turn: writes to a peer that keeps up never wait. */
+/** Yield to the event loop after this many bytes, because writes to a fast peer never wait. */
 const BURST_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * The least part of a write; each part has its 5 s. DIVERGES: etcd's writes take longer over a megabit a second, and
- * end there again and again: a member that is behind never catches up.
+ * A large write is split into parts of at least this size, each with its own write timeout (5 s). DIVERGES: etcd's
+ * timeout covers the whole write, so on a link of one megabit per second it expires repeatedly, and a lagging member
+ * never catches up.
  */
 const PART_BYTES_MIN = 256 * 1024;
-/** What a message takes in the queue besides its data, about; and each of its entries. */
+/** The approximate overhead of a queued message, and of each of its entries. */
 const MESSAGE_BYTES = 64;
 const ENTRY_BYTES = 24;
-/** A write that was not taken for so long may never be. */
+/** At shutdown, a write that has been pending for this long is considered stuck. */
 const STANDSTILL_MS = 1000;
 
 export interface StreamWriterLink extends PeerLink {
@@ -50,13 +51,16 @@ export class StreamWriter {
   readonly #heartbeat: Timer;
   #exchange: HttpExchange | undefined;
   #encoder: StreamEncoder;
-  /** For writes of one part. Each connection has its own, since a lost one may never release it. */
+  /**
+   * A reusable encoding buffer for batches of up to `PART_BYTES_MIN`. Each connection gets a new one, because a lost
+   * connection may never release it.
+   */
   #memory: ReusedBuffer = new ReusedBuffer(PART_BYTES_MIN);
   #queue: Message[];
   #queuedBytes: number;
   #writing: boolean;
   #writeStartMs: number;
-  /** Of the write under way: what the connection has yet to be given. */
+  /** The bytes of the current batch that have not been passed to the connection yet. */
   #rest: Uint8Array;
   #burstBytes: number;
   #stopped: boolean;
@@ -76,12 +80,12 @@ export class StreamWriter {
     link.logger.info("started stream writer with remote peer", this.#fields());
   }
 
-  /** True while a peer holds the stream open. */
+  /** True while the peer holds the stream open. */
   get isWorking(): boolean {
     return this.#exchange !== undefined;
   }
 
-  /** Sends on this exchange from now on; the response was started. Takes the place of an earlier one. */
+  /** Sends on this exchange from now on, replacing any earlier one. Its response headers must have been sent. */
   attach(exchange: HttpExchange): void {
     if (this.#stopped) {
       exchange.end();
@@ -103,7 +107,10 @@ export class StreamWriter {
     logger.info("established TCP streaming connection with remote peer", this.#fields());
   }
 
-  /** False when the queue is full and the message dropped. Precondition: isWorking. `flush` follows. */
+  /**
+   * Queues a message. Returns false if the queue is full and the message was dropped. Requires `isWorking`, and the
+   * caller must call `flush` afterwards.
+   */
   queue(message: Message): boolean {
     if (message.type === MessageType.MsgApp) this.#dropRepeated(message.index);
     const bytes = messageWeight(message);
@@ -117,9 +124,9 @@ export class StreamWriter {
   }
 
   /**
-   * Raft sends all entries from an index on again while it does not know whether they arrived: with each heartbeat, a
-   * megabyte at a time. Over a slow way the answer comes late, and copies would fill the queue faster than they leave.
-   * Those that still wait give way to the newest.
+   * Drops queued MsgApps that a new one at `index` supersedes. While Raft is unsure whether entries arrived, it resends
+   * them with each heartbeat, a megabyte at a time. On a slow link the response comes late, and the duplicates would
+   * fill the queue faster than it drains.
    */
   #dropRepeated(index: number): void {
     const queue = this.#queue;
@@ -139,7 +146,7 @@ export class StreamWriter {
 
   #writePart(exchange: HttpExchange): void {
     const whole = this.#rest;
-    // Each part costs a busy loop a turn: of a long message they are longer.
+    // Use larger parts for a long message, because on a busy member each part costs one event-loop iteration.
     const part = this.#rest.subarray(0, Math.max(PART_BYTES_MIN, this.#rest.length >>> 2));
     this.#rest = this.#rest.subarray(part.length);
     this.#writeStartMs = this.#link.clock.now();
@@ -177,8 +184,8 @@ export class StreamWriter {
   }
 
   /**
-   * What waits for the last write leaves before the end: it may tell a member that its removal is committed. Not behind
-   * a write that stands still.
+   * At shutdown, sends the messages that are waiting for the current write, because they may tell a member that its
+   * removal is committed. Does nothing if that write is stuck.
    */
   #sendRest(): void {
     const exchange = this.#exchange;
@@ -227,13 +234,13 @@ export class StreamWriter {
     onUnreachable();
   }
 
-  /** Lets go of the connection and of what waits for it. True when there was one. */
+  /** Closes the current stream and drops its queued messages. Returns true if there was a stream. */
   #detach(): boolean {
     const exchange = this.#exchange;
     if (exchange === undefined) return false;
     this.#exchange = undefined;
     exchange.onCancel = undefined;
-    // A write that is stuck would keep its bytes for as long as the system tries to deliver them.
+    // Abort a pending write, which would otherwise retain its bytes for as long as the kernel keeps retransmitting.
     if (this.#writing) exchange.abort();
     else exchange.end();
     this.#writing = false;
@@ -255,7 +262,7 @@ export class StreamWriter {
   }
 }
 
-/** What a message weighs in the queue: near enough to its bytes, without encoding it. */
+/** Estimates a message's size without encoding it. */
 function messageWeight(message: Message): number {
   let bytes = MESSAGE_BYTES + message.context.length;
   for (const entry of message.entries) bytes += ENTRY_BYTES + entry.data.length;

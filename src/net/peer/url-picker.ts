@@ -1,4 +1,4 @@
-/** Which of a peer's URLs to use: one until it fails, then the next (etcd rafthttp/urlpick.go). */
+/** Chooses which of a peer's URLs to dial: the same one until it fails, then the next (etcd rafthttp/urlpick.go). */
 import { assert } from "../../base/assert.ts";
 
 export class UrlPicker {
@@ -13,7 +13,10 @@ export class UrlPicker {
     this.#streaming = undefined;
   }
 
-  /** The one of them from which the peer's messages stream now. It is known to lead to that member of this cluster. */
+  /**
+   * The URL at which the peer's message stream is currently connected. That URL is known to reach the right member of
+   * this cluster.
+   */
   get streaming(): string | undefined {
     return this.#urls.find((url) => url === this.#streaming);
   }
@@ -32,7 +35,7 @@ export class UrlPicker {
     return this.#urls[this.#picked]!;
   }
 
-  /** The URL failed: unless another took its place meanwhile, the next one is used. */
+  /** Reports that `url` failed. Advances to the next URL, unless that has already happened. */
   unreachable(url: string): void {
     if (url === this.#urls[this.#picked]) this.#picked = (this.#picked + 1) % this.#urls.length;
   }

@@ -1,13 +1,13 @@
 /**
- * Checks the static configuration of a member without data against itself, before it begins or joins a cluster. Source
- * of behaviour: etcd config.ServerConfig VerifyBootstrap and VerifyJoinExisting, pkg/netutil.
+ * Checks that the static configuration of a member without data is self-consistent, before it bootstraps or joins a
+ * cluster. Source of behaviour: etcd config.ServerConfig VerifyBootstrap and VerifyJoinExisting, pkg/netutil.
  */
 import { joinHostPort, splitHostPort } from "../../base/go/go-address.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { type GoUrl, hostUrl, parseGoUrl, urlTexts } from "../../base/go/go-url.ts";
 import { urlsMapText } from "../../core/membership/member-urls.ts";
 
-/** What the checks need of the configuration; `snapshot restore` has no more. */
+/** The part of the configuration that the checks need. It is minimal so that `snapshot restore` can supply it too. */
 export interface BootstrapSettings {
   readonly name: string;
   readonly advertisePeerUrls: readonly GoUrl[];
@@ -15,12 +15,14 @@ export interface BootstrapSettings {
 }
 
 /**
- * The address of a host, of which there is one spelling, or undefined when it has none (after the retries that the
- * resolver chooses to make).
+ * Resolves a host to an address in canonical form, or to undefined if it has none. The implementation may retry first.
  */
 export type ResolveHost = (host: string) => Promise<string | undefined>;
 
-/** Why the configuration of a new cluster is refused, or undefined. `members` is the parsed initial cluster. */
+/**
+ * Returns the error in a new cluster's configuration, or undefined if it is valid. `members` is the parsed
+ * --initial-cluster.
+ */
 export async function bootstrapRefusal(
   config: BootstrapSettings,
   members: ReadonlyMap<string, readonly string[]>,
@@ -34,7 +36,7 @@ export async function bootstrapRefusal(
   return undefined;
 }
 
-/** Why the configuration of a member that joins is refused, or undefined. */
+/** Returns the error in a joining member's configuration, or undefined if it is valid. */
 export function joinRefusal(
   config: BootstrapSettings,
   members: ReadonlyMap<string, readonly string[]>,
@@ -75,7 +77,9 @@ async function advertiseRefusal(
   return `failed to resolve ${advertisedText} to match --initial-cluster=${ownText} (${why})`;
 }
 
-/** Why two sorted lists are not the same addresses, or undefined when they are, by text or after resolving names. */
+/**
+ * Describes how two sorted URL lists differ. Undefined if they are equal, either as text or after resolving host names.
+ */
 async function differenceOf(
   a: readonly string[],
   b: readonly string[],

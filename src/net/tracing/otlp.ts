@@ -1,38 +1,41 @@
 /**
- * Spans as an ExportTraceServiceRequest of OTLP (opentelemetry-proto 1.10), written from the back to the front:
+ * Encodes spans as an OTLP ExportTraceServiceRequest (opentelemetry-proto 1.10). The protobuf is written back to front,
+ * with these field numbers:
  *
  *   ExportTraceServiceRequest  1 resource_spans
  *   ResourceSpans              1 resource, 2 scope_spans
  *   Resource                   1 attributes
  *   ScopeSpans                 1 scope, 2 spans
  *   InstrumentationScope       1 name, 2 version
- *   Span    1 trace_id, 2 span_id, 3 trace_state, 4 parent_span_id, 5 name, 6 kind, 7 start and 8 end (fixed64, Unix nanoseconds),
- *           9 attributes, 11 events, 15 status, 16 flags (fixed32)
+ *   Span    1 trace_id, 2 span_id, 3 trace_state, 4 parent_span_id, 5 name, 6 kind, 7 start and 8 end (fixed64,
+ *           Unix nanoseconds),  9 attributes, 11 events, 15 status, 16 flags (fixed32)
  *   Event   1 time (fixed64), 2 name      Status   2 message, 3 code
  *   KeyValue   1 key, 2 value             AnyValue   1 string, 2 bool, 3 int
  *
- * Only one resource and its scopes go into a request, so that a handwritten encoder is shorter than a schema. Times
- * become wall time here: spans carry those of the monotonic clock.
+ * A request has only one resource and its scopes, so a handwritten encoder is shorter than a schema. Spans carry
+ * monotonic times, which are converted to wall-clock time here.
  */
 import { putBig, putInt64, putText, putUint32 } from "../../proto/writer.ts";
 import type { Attributes, AttributeValue, Span, SpanEvent, SpanScope } from "./span.ts";
 
 const STATUS_ERROR = 2;
-/** Flags above those of the trace: it is known whether the parent is remote; it is. */
+/**
+ * OTLP span flags, above the W3C trace flags: "it is known whether the parent is remote", and "the parent is remote".
+ */
 const HAS_IS_REMOTE = 0x100;
 const IS_REMOTE = 0x200;
-// DIVERGES: ADR 0021.
-/** Longer texts are cut: keys can be megabytes long, and collectors refuse messages above four. */
+// DIVERGES: etcd does not truncate span texts (ADR 0021).
+/** Longer texts are truncated, because keys can be megabytes long and collectors reject messages above 4 MiB. */
 const TEXT_MAX = 16 * 1024;
 const VARINT = 0;
 const FIXED64 = 1;
 const DELIMITED = 2;
 const FIXED32 = 5;
-/** More than the fixed parts of a span, an attribute and an event take. */
+/** Upper bounds for the fixed encoded size of a span, and of an attribute or event. */
 const SPAN_OVERHEAD_BYTES = 160;
 const ITEM_OVERHEAD_BYTES = 40;
 
-/** Not less than the bytes of the encoded span. */
+/** An upper bound for the span's encoded size. */
 export function spanBytesMax(span: Span): number {
   let bytes = SPAN_OVERHEAD_BYTES + textMax(span.name) + textMax(span.trace.state) + textMax(span.error ?? "");
   for (const part of span.attributes) bytes += ITEM_OVERHEAD_BYTES + (typeof part === "string" ? textMax(part) : 0);
@@ -44,10 +47,7 @@ function textMax(text: string): number {
   return Math.min(text.length, TEXT_MAX) * 3;
 }
 
-/**
- * The request with all spans. `wallOffsetMs`: what to add to the times of spans to have milliseconds since the Unix
- * epoch.
- */
+/** Encodes one export request. Adding `wallOffsetMs` to a span's times gives milliseconds since the Unix epoch. */
 export function encodeExport(resource: Attributes, spans: readonly Span[], wallOffsetMs: number): Uint8Array {
   let bytesMax = SPAN_OVERHEAD_BYTES;
   for (const part of resource) bytesMax += ITEM_OVERHEAD_BYTES + textMax(String(part));
@@ -86,7 +86,7 @@ class BackWriter {
     return this.#into.subarray(this.#at);
   }
 
-  /** Tag and length of what was written between here and `end`. */
+  /** Prepends the tag and length of the nested message between the current position and `end`. */
   #close(field: number, end: number): void {
     this.#at = putUint32(this.#into, this.#at, end - this.#at);
     this.#tag(field, DELIMITED);
@@ -134,7 +134,7 @@ class BackWriter {
     }
   }
 
-  /** A member of a oneof: zeros are written too. */
+  /** Writes an AnyValue. It is a protobuf oneof, so zero values are written too. */
   #value(value: AttributeValue): void {
     const into = this.#into;
     switch (typeof value) {

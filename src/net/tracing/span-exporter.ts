@@ -1,10 +1,10 @@
 /**
- * Sends spans that ended to a collector, in batches, over OTLP on gRPC. The queue is bounded in spans and bytes: what
- * does not fit is dropped and counted, and nobody waits. Numbers and retries are those of the Go SDK
+ * Sends finished spans to a collector in batches, with OTLP over gRPC. The queue is limited in spans and bytes. Spans
+ * that do not fit are dropped and counted, so callers never block. Limits and retries follow the Go SDK
  * (sdk/trace/batch_span_processor.go, otlptracegrpc).
  *
- * A batch is tried for ten seconds at most and then lost, so that a collector that is away costs the queue and one call
- * at a time.
+ * A batch is retried for at most ten seconds and then dropped, so an unreachable collector costs only a full queue and
+ * one call at a time.
  */
 import { contiguous } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
@@ -20,17 +20,17 @@ import { encodeExport, spanBytesMax } from "./otlp.ts";
 import type { Attributes, Span } from "./span.ts";
 
 const EXPORT_PATH = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
-// DIVERGES: ADR 0021, etcd bounds neither.
-/** Spans waiting, together. */
+// DIVERGES: etcd limits neither the queue nor a batch in bytes (ADR 0021).
+/** The limit on the total size of queued spans. */
 const QUEUE_BYTES_MAX = 16 * 1024 * 1024;
-/** Of one request: collectors take messages of four MiB. */
+/** The size limit of one export request. Collectors accept messages of up to 4 MiB. */
 const BATCH_BYTES_MAX = 3 * 1024 * 1024;
-/** Encoded in one go. */
+/** The number of spans encoded per event-loop iteration. */
 const SLICE_SPANS = 128;
 const EXPORT_TIMEOUT_MS = 10_000;
 const RETRY_MS = 5000;
 const CLOSE_TIMEOUT_MS = 3000;
-/** The log hears of failures this often at most. */
+/** The minimum time between logged warnings about failed exports. */
 const WARNING_INTERVAL_MS = 60_000;
 const RETRYABLE: ReadonlySet<GrpcCode> = new Set([
   GrpcCode.Canceled,
@@ -42,11 +42,11 @@ const RETRYABLE: ReadonlySet<GrpcCode> = new Set([
 ]);
 
 export interface BatchLimits {
-  /** Spans that may wait. */
+  /** The maximum number of queued spans. */
   readonly queueMax: number;
-  /** Spans of a request. */
+  /** The maximum number of spans per export request. */
   readonly batchMax: number;
-  /** How long spans wait for others. */
+  /** How long a partial batch waits for more spans. */
   readonly delayMs: number;
 }
 
@@ -56,13 +56,16 @@ export interface SpanExporterOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** `host:port`; gRPC's forms `dns:///host:port`, `passthrough:///host:port`, `unix:path` and `unix:///path` too. */
+  /**
+   * The collector's `host:port`, or one of gRPC's target forms: `dns:///host:port`, `passthrough:///host:port`,
+   * `unix:path`, `unix:///path`.
+   */
   readonly address: string;
-  /** Absent: the collector is not behind an HTTP proxy. */
+  /** Chooses an HTTP proxy for the collector. If absent, the collector is dialed directly. */
   readonly proxyFor?: ProxyChoice | undefined;
-  /** Sent with each call, names in lowercase: who may send, for example. */
+  /** Headers for each export call, such as credentials. Names are lowercase. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** Who sends: the attributes of all spans. */
+  /** The OpenTelemetry resource: attributes that identify this process, and apply to all its spans. */
   readonly resource: Attributes;
   readonly limits?: BatchLimits | undefined;
 }
@@ -80,13 +83,13 @@ export class SpanExporter {
   #queuedBytes: number;
   #timer: Timer | undefined;
   #channel: GrpcChannel | undefined;
-  /** Settles when nothing is being sent. */
+  /** The export in progress, if any. It settles when sending stops. */
   #sending: Promise<void> | undefined;
   #closed: boolean;
-  /** Before another try. */
+  /** The delays between retries, which `close()` cuts short. */
   readonly #pauses: Pauses;
   #warnedMs: number;
-  /** Spans that found no room, or whose batch could not be sent. */
+  /** The number of spans dropped because the queue was full or their batch could not be sent. */
   dropped: number;
 
   constructor(options: SpanExporterOptions) {
@@ -113,7 +116,7 @@ export class SpanExporter {
     return this.#queue.length;
   }
 
-  /** Takes a span that ended. Returns at once. */
+  /** Queues a finished span, without blocking. */
   add(span: Span): void {
     const bytes = spanBytesMax(span);
     if (this.#closed || this.#queue.length >= this.#limits.queueMax || this.#queuedBytes + bytes > QUEUE_BYTES_MAX) {
@@ -138,7 +141,7 @@ export class SpanExporter {
     });
   }
 
-  /** One batch, then as many as are full; what is left waits for others. All of it once closed. */
+  /** Sends one batch, and then further batches while they are full. After `close()`, sends everything. */
   async #sendAll(): Promise<void> {
     do {
       const batch = this.#takeBatch();
@@ -167,7 +170,10 @@ export class SpanExporter {
     return batch;
   }
 
-  /** In slices of a millisecond or two: messages put behind each other are one with the elements of both. */
+  /**
+   * Encodes a batch in slices of one or two milliseconds. Concatenated protobuf messages decode as one message with the
+   * repeated fields of all.
+   */
   async #encode(batch: readonly Span[]): Promise<Uint8Array> {
     const offsetMs = this.#clock.wallNow() - this.#clock.now();
     const parts: Uint8Array[] = [];
@@ -218,7 +224,7 @@ export class SpanExporter {
     });
   }
 
-  /** Sends what waits, for three seconds at most. Spans that come later are dropped. */
+  /** Sends the queued spans, waiting at most three seconds. Spans added later are dropped. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -228,7 +234,7 @@ export class SpanExporter {
     const timeout = new Promise<void>((resolve) => {
       timer = this.#clock.setTimer(CLOSE_TIMEOUT_MS, resolve);
     });
-    // A channel that is being dialled may be there after that time.
+    // Also close the channel after the drain, because a dial in progress may complete after the timeout.
     const drained = this.#drain().finally(() => this.#channel?.close());
     await Promise.race([drained, timeout]);
     timer?.cancel();
@@ -244,7 +250,7 @@ export class SpanExporter {
   }
 }
 
-/** Where a gRPC target leads. The port is 443 when there is none, as in gRPC. */
+/** Parses a gRPC target into an address. As in gRPC, the port defaults to 443. */
 export function collectorAddress(target: string): {
   address: { host: string; port: number } | { socketPath: string };
   authority: string;

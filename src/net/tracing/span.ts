@@ -1,17 +1,16 @@
 /**
- * A span that is recorded: every span that exists is sampled, calls that are not have none. It is handed to its
- * tracer's sink when it ends.
+ * A trace span. Only sampled calls have a span, so every span is recorded. A span is passed to its tracer when it ends.
  */
 
 export const SpanKind = { Internal: 1, Server: 2 } as const;
 export type SpanKind = (typeof SpanKind)[keyof typeof SpanKind];
 
-/** Numbers and bigints are integers. */
+/** The value of a span attribute. Numbers and bigints are encoded as integers. */
 export type AttributeValue = string | boolean | number | bigint;
-/** Names and values in turn. */
+/** Span attributes, as alternating names and values. */
 export type Attributes = readonly (string | AttributeValue)[];
 
-/** Which part of the program made a span: the instrumentation scope. */
+/** The OpenTelemetry instrumentation scope: the part of the program that created a span. */
 export interface SpanScope {
   readonly name: string;
   readonly version: string;
@@ -19,11 +18,11 @@ export interface SpanScope {
 
 export interface SpanEvent {
   readonly name: string;
-  /** Milliseconds of Clock.now(). */
+  /** The time of the event, in terms of `Clock.now()`. */
   readonly atMs: number;
 }
 
-/** What is the same for all spans of a trace, and how a tracer goes on with one. */
+/** The data that all spans of a trace share: its ID, its flags and its W3C tracestate. */
 export interface SpanTrace {
   /** 32 lowercase hexadecimal digits. */
   readonly traceId: string;
@@ -42,9 +41,9 @@ export interface SpanStart {
   readonly kind: SpanKind;
   readonly scope: SpanScope;
   readonly attributes: Attributes;
-  /** Empty for the root of a trace. */
+  /** The parent span's ID. Empty for the root span of a trace. */
   readonly parentSpanId: string;
-  /** The parent, if any, is a span of another process. */
+  /** True if the parent span, if there is one, belongs to another process. */
   readonly isParentRemote: boolean;
 }
 
@@ -62,9 +61,9 @@ export class Span {
   readonly startMs: number;
   readonly attributes: (string | AttributeValue)[];
   readonly events: SpanEvent[];
-  /** Set when the status is Error. */
+  /** The status message, set if the span's status is Error. */
   error: string | undefined;
-  /** Milliseconds of Clock.now(); -1 until it ended. */
+  /** The end time in terms of `Clock.now()`, or -1 while the span is open. */
   endMs: number;
   readonly #sink: SpanSink;
 
@@ -84,7 +83,7 @@ export class Span {
     this.#sink = sink;
   }
 
-  /** A span of the server inside of this one. */
+  /** Starts an internal child span. */
   child(name: string, attributes: Attributes): Span {
     return new Span(this.#sink, this.trace, {
       name,
@@ -96,7 +95,7 @@ export class Span {
     });
   }
 
-  /** Something that happened now. Nothing after the end. */
+  /** Records an event at the current time. Ignored once the span has ended. */
   event(name: string): void {
     if (this.endMs < 0) this.events.push({ name, atMs: this.#sink.now() });
   }
@@ -105,7 +104,7 @@ export class Span {
     if (this.endMs < 0) this.attributes.push(name, value);
   }
 
-  /** Once; later calls do nothing. */
+  /** Ends the span. Later calls do nothing. */
   end(): void {
     if (this.endMs >= 0) return;
     this.endMs = this.#sink.now();

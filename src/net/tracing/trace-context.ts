@@ -1,8 +1,7 @@
 /**
- * The headers by which a client says which trace a call belongs to: W3C Trace Context, `traceparent` and `tracestate`
- * (https://www.w3.org/TR/trace-context/). What is accepted is what the Go SDK accepts
- * (go.opentelemetry.io/otel/propagation), which reads a traceparent of version 0 strictly and ignores a tracestate that
- * breaks a rule.
+ * Parses the W3C Trace Context headers `traceparent` and `tracestate`, with which a client links a call to its trace
+ * (https://www.w3.org/TR/trace-context/). The rules are the Go SDK's (go.opentelemetry.io/otel/propagation): a
+ * traceparent of version 0 is parsed strictly, and an invalid tracestate is ignored.
  *
  *   traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01
  *                |  trace ID, 16 bytes               parent span, 8   flags
@@ -12,14 +11,14 @@ import { trimEnd } from "../../base/text/trim-end.ts";
 
 export const TraceFlag = { Sampled: 1, Random: 2 } as const;
 
-/** The span of a client that a call continues. */
+/** The client's span that is the parent of a call's span. */
 export interface RemoteParent {
-  /** Lowercase hexadecimal, 32 and 16 digits. */
+  /** The trace ID has 32 lowercase hexadecimal digits, and the span ID has 16. */
   readonly traceId: string;
   readonly spanId: string;
-  /** The bits of {@link TraceFlag}; others are dropped. */
+  /** The bits of {@link TraceFlag}. Other bits are dropped. */
   readonly flags: number;
-  /** As it is passed on; empty without one. */
+  /** The normalized `tracestate` header. Empty if it is absent or invalid. */
   readonly state: string;
 }
 
@@ -27,10 +26,10 @@ const TRACEPARENT = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(
 const ZEROS = /^0+$/;
 const LIST_MEMBERS_MAX = 32;
 const STATE_KEY = /^(?:[a-z][a-z0-9_\-*/]{0,255}|[a-z0-9][a-z0-9_\-*/]{0,240}@[a-z][a-z0-9_\-*/]{0,13})$/;
-/** Printable ASCII but comma and equals sign; no space at the end. */
+/** A tracestate value: printable ASCII except comma and equals sign, with no trailing space. */
 const STATE_VALUE = /^[\x20-\x2b\x2d-\x3c\x3e-\x7e]{0,255}[\x21-\x2b\x2d-\x3c\x3e-\x7e]$/;
 
-/** Undefined when the header names no valid parent: the call then begins a trace of its own. */
+/** Returns undefined if the header is invalid. The call then starts a new trace. */
 export function parseTraceparent(header: string, tracestate: string | undefined): RemoteParent | undefined {
   const match = TRACEPARENT.exec(header);
   if (match === null) return undefined;
@@ -55,7 +54,8 @@ export function parseTraceparent(header: string, tracestate: string | undefined)
 }
 
 /**
- * The list without empty members and padding; empty when a member is malformed, given twice or there are more than 32.
+ * Removes empty entries and padding from a tracestate list. Returns "" if an entry is malformed or duplicated, or if
+ * there are more than 32.
  */
 export function normalTraceState(header: string): string {
   const seen = new Set<string>();

@@ -1,7 +1,7 @@
 /**
- * Begins spans: of gRPC calls as etcd's otelgrpc handler does, and of what the server does on its own. Sampling follows
- * the parent; a trace that begins here is sampled by its ID (go.opentelemetry.io/otel/sdk/trace, ParentBased and
- * TraceIDRatioBased).
+ * Starts spans for gRPC calls, like etcd's otelgrpc handler, and for the server's background work. A span with a parent
+ * inherits the parent's sampling decision. A new trace is sampled by its ID (go.opentelemetry.io/otel/sdk/trace,
+ * ParentBased and TraceIDRatioBased).
  */
 import { GRPC_STATUS_NAMES, GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Clock } from "../../io/clock.ts";
@@ -11,7 +11,9 @@ import { type Attributes, ETCD_SCOPE, Span, SpanKind, type SpanScope, type SpanS
 import { parseTraceparent, TraceFlag } from "./trace-context.ts";
 
 const PER_MILLION = 1_000_000;
-/** The scope and version of the instrumentation that etcd 3.7.1 uses, so that dashboards find the spans of both. */
+/**
+ * The instrumentation scope and version that etcd 3.7.1 uses, so that the same dashboards work for etcd and etcd-ts.
+ */
 const CALL_SCOPE: SpanScope = {
   name: "go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc",
   version: "0.68.0",
@@ -29,16 +31,16 @@ const FAILURES: ReadonlySet<GrpcCode> = new Set([
 export interface TracerOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** Of traces that begin here, 0 to 1,000,000. */
+  /** The sampling rate for traces that start in this process, from 0 to 1,000,000. */
   readonly samplingRatePerMillion: number;
-  /** Takes spans that ended; must return at once. */
+  /** Receives each finished span. It must not block. */
   readonly onEnd: (span: Span) => void;
 }
 
 export class Tracer implements SpanSink {
   readonly #clock: Clock;
   readonly #random: Random;
-  /** Trace IDs whose last eight bytes are below this share of their range are sampled. */
+  /** The sampling ratio. A trace is sampled if the last eight bytes of its ID, as a fraction of 2^64, are below it. */
   readonly #ratio: number;
   readonly #onEnd: (span: Span) => void;
 
@@ -61,7 +63,10 @@ export class Tracer implements SpanSink {
     this.#onEnd(span);
   }
 
-  /** The span of a gRPC call; undefined when it is not sampled. `metadata` looks up a key of the request. */
+  /**
+   * Starts the span of a gRPC call, or returns undefined if the call is not sampled. `metadata` looks up a request
+   * header.
+   */
   call(method: string, connection: ConnectionInfo, metadata: (key: string) => string | undefined): Span | undefined {
     const header = metadata("traceparent");
     const parent = header === undefined ? undefined : parseTraceparent(header, metadata("tracestate"));
@@ -83,7 +88,7 @@ export class Tracer implements SpanSink {
     );
   }
 
-  /** A span of the server that nobody asked for; undefined when it is not sampled. */
+  /** Starts a root span for the server's background work, or returns undefined if it is not sampled. */
   root(name: string, attributes: Attributes): Span | undefined {
     const traceId = this.#sampledTraceId();
     if (traceId === undefined) return undefined;
@@ -113,7 +118,10 @@ function hex64(value: bigint): string {
   return value.toString(16).padStart(16, "0");
 }
 
-/** `127.0.0.1:2379` or `[::1]:2379`; anything else (a Unix socket) is an address without a port. */
+/**
+ * Splits `127.0.0.1:2379` or `[::1]:2379` into address and port attributes. Anything else, such as a Unix socket, has
+ * no port.
+ */
 function addressAttributes(address: string): Attributes {
   const match = /^(?:\[([^\]]*)\]|([^:]*)):(\d+)$/.exec(address);
   if (match === null) return ["server.address", address];

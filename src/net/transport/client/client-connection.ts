@@ -25,49 +25,55 @@ import { CLOSED_AFTER_HANDSHAKE, tlsErrorText } from "../socket/tls-error-text.t
 import { type CallListener, GrpcClientCall } from "./grpc-client-call.ts";
 import { ResponseHead } from "./response-head.ts";
 
-/** What the owner of a connection hears of it. */
+/** The events that a connection reports to its owner. */
 export interface ClientConnectionEvents {
-  /** The server's first SETTINGS are here: it does speak HTTP/2. */
+  /** Called when the server's first SETTINGS frame arrives, which proves that it speaks HTTP/2. */
   onReady(): void;
-  /** The server takes no more calls on this connection; those open go on. */
+  /** Called when the connection accepts no more calls. Open calls continue. */
   onDraining(reason: string): void;
-  /** Once, last. */
+  /** Called once, as the last event. */
   onClosed(reason: string): void;
 }
 
-/** Stream numbers are not used again: a connection that used up this many should be replaced (as grpc-go does). */
+/** Stream IDs cannot be reused, so a connection that has passed this ID must be replaced (as in grpc-go). */
 const STREAM_ID_LAST = 0x60000000;
 const PING: Uint8Array = new Uint8Array(8);
 
 export class ClientConnection extends Http2Connection implements KeepaliveTarget {
   readonly account: undefined = undefined;
   readonly deadlines: Deadlines;
-  /** For copies of the messages that came in one frame. */
+  /** A slab for copies of received messages that fit in one frame. */
   readonly messageMemory: ByteSlab;
-  /** Why the connection ended; undefined while it lives. */
+  /** The reason why the connection closed. Undefined while it is open. */
   failure: string | undefined;
-  /** No new calls: the server said goodbye, numbers are used up or the owner closes. */
+  /**
+   * True once no new calls are accepted: the server sent GOAWAY, the stream IDs are used up, or the owner is closing
+   * the connection.
+   */
   draining: boolean;
-  /** For the next connection to this server: with half as many pings if it has found these too many (gRFC A8). */
+  /**
+   * The keepalive options for the next connection to this server. The interval doubles after a "too_many_pings" GOAWAY
+   * (gRFC A8).
+   */
   nextKeepalive: KeepaliveOptions;
   readonly #heads: HeadCache<ResponseHead>;
   readonly #events: ClientConnectionEvents;
   readonly #pinger: Pinger;
   readonly #permitWithoutStream: boolean;
   /**
-   * Calls that wait for one of the streams that the server allows at once, or for the socket. Thousands may be given up
-   * together.
+   * Calls that wait because of the server's limit on concurrent streams, or the socket's back-pressure. A Set, because
+   * thousands may be cancelled at once.
    */
   readonly #waiting: Set<GrpcClientCall>;
   /**
-   * The oldest of them, the first one last, and some that were given up. A Set finds its first member by going through
-   * all that were deleted in front of it: 5 us of 10,000.
+   * A reversed copy of `#waiting`, so that `pop()` yields the oldest call. It may contain cancelled calls. Taking the
+   * Set's own first element is slow, because V8 skips over all deleted entries: 5 us for 10,000.
    */
   #inTurn: GrpcClientCall[];
   #willOpenWaiting: boolean;
   #nextStreamId: number;
   #ready: boolean;
-  /** Of a GOAWAY with an error: why the server is about to close. */
+  /** The text of a received GOAWAY with an error code, which explains the close that follows. */
   #complaint: string | undefined;
 
   constructor(
@@ -106,7 +112,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     this.queueFlush();
   }
 
-  /** Starts a call, at once or when there is room for another stream. */
+  /** Starts a call immediately, or queues it until another stream may be opened. */
   call(
     head: PreparedBlock,
     timeout: string | undefined,
@@ -115,7 +121,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   ): GrpcClientCall {
     const call = new GrpcClientCall(this, head, timeout, listener);
     if (this.draining || this.ended) {
-      // The listener must not hear of the end before the caller has the call.
+      // Fail the call asynchronously, so that the caller has the call object before its listener runs.
       queueMicrotask(() => call.onUnprocessed(this.failure ?? "the connection is draining"));
       return call;
     }
@@ -132,8 +138,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   }
 
   /**
-   * Not while the socket is full: behind a server that does not read, the head and the reset of each call that is given
-   * up would stay there, in 5 KB.
+   * Whether another stream may be opened. Not while the socket is backed up: if the server does not read, each
+   * cancelled call's HEADERS and RST_STREAM would stay buffered, at 5 KB of memory per call.
    */
   get #hasRoom(): boolean {
     return this.streams.size < this.peer.maxConcurrentStreams && !this.output.blocked;
@@ -149,13 +155,14 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     if (this.#nextStreamId > STREAM_ID_LAST) this.#startDraining("stream numbers are used up");
   }
 
-  /** Takes a call back that still waits for a stream. */
+  /** Removes a call that is still waiting for a stream. */
   withdraw(call: GrpcClientCall): void {
     this.#waiting.delete(call);
   }
 
   #openWaiting(): void {
-    // Calls that end with the connection make room for nobody: those that wait hear of it last.
+    // Streams freed by a closing connection are not reused. The waiting calls are failed separately, in
+    // `#startDraining`.
     if (this.ended || this.draining) return;
     while (this.#waiting.size > 0 && this.#hasRoom) {
       if (this.#inTurn.length === 0) this.#inTurn = [...this.#waiting].reverse();
@@ -185,7 +192,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     }
     this.budget.earn(2);
     if (endStream) stream.remoteEnded = true;
-    // Streams of this connection are calls: the client opened them all.
+    // The cast is safe, because every stream on a client connection is a call that the client opened.
     (stream as GrpcClientCall).onHead(head, endStream);
     if (endStream) this.removeIfDone(stream);
     return !this.ended;
@@ -206,8 +213,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   protected onStreamRemoved(): void {
     if (this.#waiting.size > 0 && !this.#willOpenWaiting) {
       this.#willOpenWaiting = true;
-      // Not at once: whoever gives up a call may be about to give up those that wait too. Each would be sent and reset,
-      // which servers take for a flood.
+      // Defer this, because the code that cancels one call may be about to cancel the waiting calls too. Each would be
+      // sent and then reset, which servers treat as a flood.
       queueMicrotask(() => {
         this.#willOpenWaiting = false;
         this.#openWaiting();
@@ -220,7 +227,10 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     return (streamId & 1) === 0 || streamId >= this.#nextStreamId;
   }
 
-  /** Thousands of calls may be given up at once, and the replies of all of them be on their way: no flood. */
+  /**
+   * DATA for a closed stream never counts as a flood, because thousands of calls may be cancelled while their responses
+   * are in flight.
+   */
   protected override wasGivenUp(): boolean {
     return true;
   }
@@ -239,7 +249,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   }
 
   protected onPingAck(): void {
-    // Any byte shows that the peer lives.
+    // Nothing to do: the keepalive already counts any received byte as a sign of life.
   }
 
   protected onGoAway(lastStreamId: number, code: number, debug: Uint8Array): void {
@@ -268,13 +278,13 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     this.#events.onDraining(reason);
   }
 
-  /** Lets open calls finish, then closes. */
+  /** Lets open calls finish, then closes the connection. */
   drain(): void {
     this.#startDraining("the channel is closing");
     this.onStreamRemoved();
   }
 
-  /** Ends all calls and closes. */
+  /** Fails all calls with `reason` and closes the connection. */
   close(reason: string): void {
     this.failure ??= reason;
     this.#startDraining(reason);
@@ -301,7 +311,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   protected override onLost(error: NodeJS.ErrnoException | undefined): void {
     const closed = error === undefined ? "EOF" : ERRNO_TEXTS[error.code ?? ""];
     const reason = closed ?? tlsErrorText(error!);
-    // In TLS 1.3 a server looks at the client's certificate behind the handshake.
+    // In TLS 1.3 the server checks the client's certificate after the client has finished its handshake, so an early
+    // close probably means a rejection.
     const isRefusal = closed !== undefined && !this.#ready && "encrypted" in this.socket;
     const why = isRefusal ? CLOSED_AFTER_HANDSHAKE : this.#complaint;
     this.failure ??= `error reading from server: ${reason}${why === undefined ? "" : `, ${why}`}`;

@@ -1,15 +1,15 @@
 /**
- * Why a connection failed, and the flags that cure it: for etcdctl's hints, doctor, the proxies and the log of a member
- * that dials its peers. Each text starts with what was observed, and marks a guess with "may" or "probably". Advice
- * only adds words, so it can go by the messages of the system and of TLS.
+ * Explains why a connection failed, and which flags fix it. Used by etcdctl's hints, doctor, the proxies, and the log
+ * of a member that dials its peers. Each text starts with what was observed, and marks a guess with "may" or
+ * "probably". Advice never changes behaviour, so it is safe to choose it by matching system and TLS error messages.
  */
 import { bracketHint } from "../../../base/go/url-brackets.ts";
 import type { PortBehaviour } from "./port-behaviour.ts";
 
-/** The flags at the two ends of a connection. */
+/** The names of the relevant flags on the dialing and the listening side of a connection, for use in advice. */
 export interface Hop {
   readonly port: "client" | "peer";
-  /** Where the dialed address comes from. */
+  /** The flag or setting that the dialed address comes from. */
   readonly address: string;
   readonly ca: string;
   readonly keyPair: string;
@@ -18,13 +18,13 @@ export interface Hop {
   readonly serverCertificate: string;
   readonly useTls: string;
   readonly usePlain: string;
-  /** Why something that accepts a connection closes it unread. */
+  /** Possible reasons why the server accepts a connection and then closes it without reading. */
   readonly dropCauses: string;
 }
 
 const NO_BACKEND = "a gateway, load balancer or port forward in front of it may reach no member";
 
-/** etcdctl and the proxies have the same flags. */
+/** The flags of etcdctl and of the proxies, which use the same names. */
 export const CLIENT_HOP: Hop = {
   port: "client",
   address: "--endpoints",
@@ -43,7 +43,9 @@ export const CLIENT_HOP: Hop = {
     `holds the most. Stop that client, or raise the limit (LimitNOFILE). Or ${NO_BACKEND}.`,
 };
 
-/** A member as a client, whose flags for that are `address` and those that start with `prefix`. */
+/**
+ * The flags of a member that dials a client port. `address` names the endpoint flag, and `prefix` starts its TLS flags.
+ */
 export function memberAsClient({ address, prefix }: { readonly address: string; readonly prefix: string }): Hop {
   const [ca, keyPair] = [`${prefix}cacert`, `${prefix}cert and ${prefix}key`];
   const useTls = `For TLS, use https:// in ${address}, with ${ca}, ${keyPair}.`;
@@ -67,12 +69,12 @@ export const PEER_HOP: Hop = {
 
 export interface ConnectionFailure {
   readonly endpoint: string;
-  /** The message of the system, of TLS or of the server. */
+  /** The error message from the system, from TLS or from the server. */
   readonly reason: string;
   readonly usesTls: boolean;
-  /** `host:port` of the HTTP proxy through which it was dialed. */
+  /** The `host:port` of the HTTP proxy through which the endpoint was dialed, if any. */
   readonly proxy?: string | undefined;
-  /** What a second connection showed. */
+  /** The result of probing the port with a second connection (port-behaviour.ts). */
   readonly behaviour?: PortBehaviour | undefined;
 }
 
@@ -119,7 +121,7 @@ const SYSTEM_RULES: readonly Rule[] = [
 ];
 
 const TLS_RULES: readonly Rule[] = [
-  // This text quotes an alert that was not received, so it comes before the rules for alerts.
+  // This error message quotes a TLS alert that was not really received, so its rule must precede the rules for alerts.
   [
     /closed by the peer after the TLS handshake/,
     (hop) =>
@@ -221,7 +223,7 @@ function otherPorts({ port }: Hop): string {
   return port === "client" ? "peer, metrics and HTTP-only" : "client and metrics";
 }
 
-/** Continues a sentence whose subject is the endpoint. */
+/** Returns the advice as the rest of a sentence whose subject is the endpoint ("is not listening ..."). */
 export function connectionAdvice(failure: ConnectionFailure, hop: Hop = CLIENT_HOP): string {
   const brackets = failure.reason.includes("not a host and a port") ? bracketHint(failure.endpoint) : undefined;
   if (brackets !== undefined) return `is not an address. In ${hop.address}, ${brackets}`;
@@ -233,14 +235,14 @@ export function connectionAdvice(failure: ConnectionFailure, hop: Hop = CLIENT_H
   return hop.port === "client" ? advice + peerPortNote(failure.endpoint) : advice;
 }
 
-/** For a log line about a failed dial. */
+/** Returns the endpoint, without credentials, followed by the advice. For the log entry of a failed dial. */
 export function dialStep(failure: ConnectionFailure, hop: Hop = CLIENT_HOP): string {
   return `${failure.endpoint.replace(/\/\/[^/]*@/, "//")} ${connectionAdvice(failure, hop)}`;
 }
 
-/** True if the reason names no cause, so that `observePort()` may find one. */
+/** True if the error message names no cause, so that probing the port with `observePort()` may find one. */
 export function needsObservation({ reason, proxy }: ConnectionFailure): boolean {
-  // A TLS server's alert reads as a frame that is too large.
+  // A plaintext client misreads a TLS server's alert as an oversized HTTP/2 frame, so that error needs a probe too.
   return proxy === undefined && (reason.includes("frame too large") || statedAdvice(reason, CLIENT_HOP) === undefined);
 }
 
@@ -249,12 +251,13 @@ export function peerPortNote(endpoint: string): string {
 }
 
 function statedAdvice(reason: string, hop: Hop): string | undefined {
-  // No handshake was completed, whatever the rest of the text guesses.
+  // Node's "before secure TLS" error means that no handshake completed. Ignore any guess about certificates in the rest
+  // of the text.
   if (reason.includes("before secure TLS")) return undefined;
   return [...SYSTEM_RULES, ...TLS_RULES, ...PROTOCOL_RULES].find(([pattern]) => pattern.test(reason))?.[1](hop);
 }
 
-/** Through a proxy, this machine resolves and dials only the proxy. */
+/** Advice for a dial through an HTTP proxy. Lookup and connect errors then concern the proxy, not the endpoint. */
 function proxyAdvice({ reason, proxy }: ConnectionFailure): string | undefined {
   if (proxy === undefined) return undefined;
   const advice = (observed: string): string =>
@@ -275,7 +278,7 @@ function observedAdvice({ behaviour }: ConnectionFailure, hop: Hop): string | un
   return behaviour === "plain" ? `does not use TLS. ${hop.usePlain}` : undefined;
 }
 
-/** The other side closed the connection, or stayed silent, without giving a reason. */
+/** Advice for a server that closed the connection, or stayed silent, without giving a reason. */
 function silenceAdvice({ reason, usesTls, behaviour }: ConnectionFailure, hop: Hop): string {
   if (behaviour === "unconnected" || /dial timeout|ETIMEDOUT|connect: connection timed out/.test(reason))
     return `did not accept a TCP connection in time. Its machine may be down, or a firewall may drop the packets. Check ${hop.address}.`;
@@ -297,7 +300,7 @@ function silenceAdvice({ reason, usesTls, behaviour }: ConnectionFailure, hop: H
   return `${closed} ${scheme} If the scheme is right: ${hop.dropCauses}`;
 }
 
-/** Whether nothing has responded at the endpoint. */
+/** Whether the error message means that nothing responded at the endpoint. */
 export function isUnanswered(reason: string): boolean {
   return [REFUSED, UNRESOLVED, UNROUTED, TIMED_OUT, /connect ENOENT/].some((pattern) => pattern.test(reason));
 }

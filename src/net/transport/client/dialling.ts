@@ -1,6 +1,6 @@
 /**
- * A connection that is being made: from the socket over the TLS handshake to the server's first SETTINGS, which show
- * that it speaks HTTP/2.
+ * Dials a gRPC connection: opens the socket, performs the TLS handshake, and waits for the server's first SETTINGS
+ * frame, which proves that it speaks HTTP/2.
  */
 
 import { connect as connectTcp, type Socket } from "node:net";
@@ -27,35 +27,32 @@ import { askForTunnel, type HttpProxy } from "./proxy-tunnel.ts";
 export interface DialOptions {
   readonly clock: Clock;
   readonly address: { readonly host: string; readonly port: number } | { readonly socketPath: string };
-  /** On the way to a host, not to a Unix socket. */
+  /** An HTTP proxy to tunnel through. It is ignored for Unix sockets. */
   readonly proxy?: HttpProxy | undefined;
-  /**
-   * TLS when set; "h2" is negotiated, and `servername` is the host, or the name of the socket's file, unless it says
-   * another.
-   */
+  /** Enables TLS, with ALPN "h2". `servername` defaults to the host, or to the file name of a Unix socket. */
   readonly tls?: DialTls | undefined;
-  /** For the connection, the TLS handshake and the server's first SETTINGS. */
+  /** The total timeout for connecting, the TLS handshake and the server's first SETTINGS frame. */
   readonly dialTimeoutMs?: number | undefined;
-  /** Pings are off by default; `permitWithoutStream` sends them without calls too. */
+  /** Pings are off by default. With `permitWithoutStream`, they are also sent while there are no calls. */
   readonly keepalive?: Partial<KeepaliveOptions> | undefined;
   readonly limits?: Partial<TransportLimits> | undefined;
-  /** These two are called for a connection that was made. */
+  /** `onDraining` and `onClosed` are called only if the dial succeeded. */
   readonly onDraining?: ((reason: string) => void) | undefined;
   readonly onClosed?: ((reason: string) => void) | undefined;
 }
 
-/** A reply of 2 GiB is what Go clients take by default. */
+/** Like Go clients, accept responses of up to 2 GiB by default. */
 const LIMITS: TransportLimits = {
   ...DEFAULT_LIMITS,
   messageBytesMax: 0x7fffffff,
   streamWindowBytes: 4 * 1024 * 1024,
 };
 const KEEPALIVE: KeepaliveOptions = { intervalMs: 0, timeoutMs: 20_000, minTimeMs: 0, permitWithoutStream: false };
-/** As in grpc-go: for the name, the connection, TLS and the first settings together. */
+/** As in grpc-go, this covers the name lookup, the TCP connection, TLS and the first SETTINGS frame together. */
 export const GRPC_DIAL_TIMEOUT_MS = 20_000;
 /**
- * Then the system asks a silent server whether it lives. Of a machine that lost its power a watch would never hear,
- * where pings are off.
+ * The idle time before TCP keepalive probes start. Without them, and with pings off, a watch would never notice that
+ * the server's machine has lost power.
  */
 const IDLE_BEFORE_PROBES_MS = 15_000;
 
@@ -88,13 +85,13 @@ export class Dialling {
     );
   }
 
-  /** `tunnel`: a connection to the server that is there already. */
+  /** `tunnel` is an established connection to the server through a proxy. */
   #connect(tunnel?: Socket): void {
     let socket: Socket;
     try {
       socket = withHostLookup((byName) => openSocket(this.#options, byName, tunnel));
     } catch (error) {
-      // Certificates that are none, for example.
+      // For example, the certificate or key is not valid PEM.
       this.#failOf(error as Error);
       return;
     }
@@ -102,14 +99,14 @@ export class Dialling {
     askIfRefused(socket, this.#options.tls?.secondOpinion);
     let isConnected = false;
     socket.on("error", (error) => {
-      // Behind the handshake the connection says what was lost.
+      // Once connected, `ClientConnection` reports errors itself.
       if (!isConnected) this.#failOf(error);
-      // Node leaves a TLS socket open whose records break.
+      // Node leaves a TLS socket open after a record error.
       socket.destroy();
     });
     const onConnected = (): void => {
       isConnected = true;
-      // Not as options: node:tls takes neither.
+      // Set by method calls, because node:tls ignores both as connect options.
       socket.setNoDelay(true);
       socket.setKeepAlive(true, IDLE_BEFORE_PROBES_MS);
       this.#greet(socket);
@@ -118,12 +115,12 @@ export class Dialling {
     else if (tunnel === undefined) socket.once("connect", onConnected);
     else {
       onConnected();
-      // It paused when the way was free.
+      // The socket was paused when the proxy tunnel was established.
       socket.resume();
     }
   }
 
-  /** Rejects with {@link GrpcError} Unavailable. */
+  /** Resolves to the established connection. Rejects with {@link GrpcError} Unavailable. */
   get connection(): Promise<ClientConnection> {
     return this.#outcome.promise;
   }
@@ -159,7 +156,8 @@ export class Dialling {
         clock,
         limits: { ...LIMITS, ...limits },
         outputBuffers: new OutputBufferPool(),
-        // What has come behind the proxy's answer waits in the socket's stream.
+        // With a proxy, read through "data" events, because bytes that followed the proxy's response are buffered in
+        // the socket's stream.
         input: new InputBuffer(this.#options.proxy !== undefined),
         flushes: new FlushQueue(),
         reads: new TurnBudget(clock),
@@ -189,8 +187,8 @@ export class Dialling {
 }
 
 /**
- * What etcd's clients want a certificate to name: the host, or of a socket `etcd.sock` for `/run/etcd.sock` and
- * `member` for `member:2379`.
+ * The name that etcd's clients expect in the server's certificate: the host or, for a Unix socket, its file name
+ * without a port (`etcd.sock` for `/run/etcd.sock`, `member` for `member:2379`).
  */
 export function serverNameOf(address: DialOptions["address"]): string {
   if ("host" in address) return address.host;
@@ -199,25 +197,25 @@ export function serverNameOf(address: DialOptions["address"]): string {
   return parts.ok ? parts.host : name;
 }
 
-/** Throws what Node finds wrong with the options. */
+/** Opens a TCP, Unix or TLS socket. Throws if Node rejects the options. */
 function openSocket({ address, tls }: DialOptions, byName: LookupSettings, tunnel?: Socket): Socket {
   const target =
     "socketPath" in address ? { path: address.socketPath } : { host: address.host, port: address.port, ...byName };
   if (tls === undefined) return tunnel ?? connectTcp(target);
   const transport = tunnel === undefined ? target : { ...target, socket: tunnel };
-  // Loaded where it is needed: it costs a program that makes one plain call a tenth of its time.
+  // Load node:tls lazily. Loading it would take a tenth of the run time of a program that makes one plaintext call.
   const { connect, checkServerIdentity } = process.getBuiltinModule("node:tls");
   const secure = { ...transport, ALPNProtocols: ["h2"], ...tls };
   const name = tls.servername ?? serverNameOf(address);
   const servername = tlsServerName(name);
-  // What Go's clients accept, and what Node's do.
+  // Accept a certificate if either Go's or Node's host name rules match.
   const either: typeof checkServerIdentity = (host, certificate) =>
     matchesHost(alternativeNames(certificate.subjectaltname), host)
       ? undefined
       : checkServerIdentity(host, certificate);
   const check = tls.checkServerIdentity ?? either;
   if (servername !== "" || name === "") return connect({ ...secure, servername, checkServerIdentity: check });
-  // An address is not sent: RFC 6066 forbids it, and Node from version 26 on refuses to. The certificate is checked for
-  // it all the same.
+  // An IP address is not sent as SNI: RFC 6066 forbids it, and Node 26 and later reject it. The certificate is still
+  // checked against the address.
   return connect({ ...secure, servername, checkServerIdentity: (_host, certificate) => check(name, certificate) });
 }

@@ -1,19 +1,19 @@
 /**
- * What an endpoint says: where to connect and whether TLS is forbidden, needed or as configured. For all that dial a
- * member as its clients.
+ * Parses a client endpoint into the address to dial and a TLS mode (forbidden, required, or as configured). Used by all
+ * code that dials a member's client port.
  * Source of behaviour: client/v3/internal/endpoint, client/v3/client.go (credentialsForEndpoint).
  */
 
 export interface EndpointAddress {
-  /** undefined: nothing that could be dialled. */
+  /** The address to dial. Undefined if the endpoint is not a valid address. */
   readonly target: { readonly host: string; readonly port: number } | { readonly socketPath: string } | undefined;
   readonly authority: string;
   readonly tls: "never" | "always" | "when configured";
 }
 
 /**
- * Parses `host:port`, `http://host:port` (what a URL may have besides is left out), `https://host:port`, `unix:path`,
- * `unix://path` and `unixs:...`. Without `portDefault` a host must have a port.
+ * Parses `host:port`, `http://host:port`, `https://host:port`, `unix:path`, `unix://path` and `unixs:...`. Other parts
+ * of a URL are ignored. Without `portDefault`, a host must have a port.
  */
 export function endpointAddress(endpoint: string, portDefault?: number): EndpointAddress {
   const unix = /^(unixs?):(?:\/\/)?(.*)$/.exec(endpoint);

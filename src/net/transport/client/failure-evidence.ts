@@ -1,4 +1,7 @@
-/** Adds to a failed connection the facts that its error lacks, for `connectionAdvice()`. */
+/**
+ * Adds facts that the error message lacks to a connection failure, for `connectionAdvice()`: the proxy in use, and the
+ * result of probing the port.
+ */
 import { joinHostPort } from "../../../base/go/go-address.ts";
 import { type ConnectionFailure, needsObservation } from "./connection-advice.ts";
 import { endpointAddress } from "./endpoint-address.ts";
@@ -11,7 +14,7 @@ export function withProxy(failure: ConnectionFailure, proxyFor: ProxyChoice | un
   return proxy === undefined ? failure : { ...failure, proxy: joinHostPort(proxy.host, proxy.port) };
 }
 
-/** Connects once more if the error names no cause. Never rejects. */
+/** Probes the port with a second connection if the error names no cause. Never rejects. */
 export async function examined(failure: ConnectionFailure): Promise<ConnectionFailure> {
   const { target } = endpointAddress(failure.endpoint);
   if (target === undefined || !needsObservation(failure)) return failure;

@@ -1,7 +1,6 @@
 /**
- * A gRPC client on one connection: dialling, unary calls as promises or callbacks, streams. Reconnecting and choosing
- * among endpoints is the business of the layer above, which learns from `onClosed`, `onDraining` and
- * `CallStatus.unprocessed` what it needs.
+ * A gRPC client on one connection: dialing, unary calls with promises or callbacks, and streams. The layer above
+ * handles reconnecting and endpoint selection, using `onClosed`, `onDraining` and `CallStatus.unprocessed`.
  */
 
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -16,22 +15,22 @@ import type { CallListener, CallStatus, GrpcClientCall } from "./grpc-client-cal
 import { GrpcError } from "./grpc-error.ts";
 
 export interface ChannelOptions extends DialOptions {
-  /** The :authority of calls; the address otherwise. */
+  /** The `:authority` header of calls. Defaults to the dialed address. */
   readonly authority?: string | undefined;
   readonly userAgent?: string | undefined;
-  /** Sent with every call: keys in lowercase, values as text ("-bin": base64). */
+  /** Metadata sent with every call. Keys are lowercase, and values are text (base64 for "-bin" keys). */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
 }
 
 export interface CallOptions {
-  /** From now; the call ends with DeadlineExceeded afterwards. */
+  /** The call fails with DeadlineExceeded after this time. */
   readonly timeoutMs?: number | undefined;
-  /** In addition to the channel's. */
+  /** Metadata sent in addition to the channel's metadata. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
 }
 
 const HEADS_MAX = 256;
-/** Longer ones are not kept: a proxy's clients choose their metadata, up to a megabyte. */
+/** Longer header lists are not cached, because a proxy's clients control the metadata, which can reach a megabyte. */
 const HEAD_LENGTH_MAX = 4096;
 const NO_CALL_OPTIONS: CallOptions = {};
 
@@ -42,7 +41,7 @@ export class GrpcChannel {
   readonly #authority: string;
   readonly #userAgent: string;
   #metadata: Readonly<Record<string, string>>;
-  /** Prepared header lists by path and metadata. */
+  /** Cache of pre-encoded request headers, keyed by path and per-call metadata. */
   #heads: Map<string, PreparedBlock>;
 
   private constructor(connection: ClientConnection, options: ChannelOptions) {
@@ -60,7 +59,7 @@ export class GrpcChannel {
     return await GrpcChannel.startDialling(options).channel;
   }
 
-  /** As {@link dial}, for callers that may stop waiting: after `giveUp` it rejects. */
+  /** Like {@link dial}, but cancellable: after `giveUp()`, the `channel` promise rejects. */
   static startDialling(options: ChannelOptions): { readonly channel: Promise<GrpcChannel>; giveUp(): void } {
     const dialling = new Dialling(options);
     return {
@@ -69,12 +68,12 @@ export class GrpcChannel {
     };
   }
 
-  /** False once no new calls are taken. */
+  /** False once the channel accepts no new calls. */
   get usable(): boolean {
     return !this.#connection.draining && !this.#connection.ended;
   }
 
-  /** What to dial its server with the next time. */
+  /** The keepalive options to use for the next connection to this server. */
   get nextKeepalive(): ChannelOptions["keepalive"] {
     return this.#connection.nextKeepalive;
   }
@@ -87,13 +86,13 @@ export class GrpcChannel {
     return this.#connection.socket.bytesRead;
   }
 
-  /** Replaces the metadata sent with every call from now on (a fresh auth token). */
+  /** Replaces the metadata that is sent with every later call, for example with a new auth token. */
   setMetadata(metadata: Readonly<Record<string, string>>): void {
     this.#metadata = metadata;
     this.#heads = new Map();
   }
 
-  /** Opens a call; send with the returned object, hear through the listener. */
+  /** Opens a call. Send messages with the returned object; responses go to `listener`. */
   open(path: string, listener: CallListener, options: CallOptions = NO_CALL_OPTIONS): GrpcClientCall {
     const { timeoutMs } = options;
     const timeout = timeoutMs === undefined ? undefined : formatTimeout(timeoutMs);
@@ -120,14 +119,14 @@ export class GrpcChannel {
     return call;
   }
 
-  /** One request, one reply. Rejects with {@link GrpcError}. */
+  /** Makes a unary call and resolves to its response. Rejects with {@link GrpcError}. */
   unary(path: string, request: Uint8Array, options: CallOptions = NO_CALL_OPTIONS): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       this.open(path, new UnaryListener(resolve, reject), options).sendLast(request);
     });
   }
 
-  /** As {@link unary}, by callbacks. Returns the call, which can be cancelled. */
+  /** Like {@link unary}, but with callbacks. Returns the call, which can be cancelled. */
   unaryWith(
     path: string,
     request: Uint8Array,
@@ -170,18 +169,18 @@ export class GrpcChannel {
     return head;
   }
 
-  /** Lets open calls finish, then closes. */
+  /** Lets open calls finish, then closes the channel. */
   drain(): void {
     this.#connection.drain();
   }
 
-  /** Closes; open calls end with Unavailable and this reason. */
+  /** Closes the channel. Open calls fail with Unavailable and this reason. */
   close(reason = "the channel was closed"): void {
     this.#connection.close(reason);
   }
 }
 
-/** Gathers the one reply of a unary call. */
+/** Collects the single response of a unary call. */
 class UnaryListener implements CallListener {
   readonly #onReply: (reply: Uint8Array) => void;
   readonly #onError: (error: GrpcError) => void;

@@ -1,6 +1,6 @@
 /**
- * A gRPC call on the client's side. The core is callbacks; promises are a thin layer above (grpc-channel.ts).
- * Statuses that arise here rather than at the server are worded as grpc-go words them.
+ * The client side of a gRPC call. It uses callbacks; grpc-channel.ts adds promises on top. Statuses that originate in
+ * the client use grpc-go's messages.
  */
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { ENVELOPE_BYTES, isGathered, MessageReader, type MessageSink } from "../../../codec/grpc/envelope.ts";
@@ -15,39 +15,41 @@ import { WINDOW_BYTES_MAX } from "../socket/limits.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import type { ResponseHead } from "./response-head.ts";
 
-/** How a call ended. */
+/** The final status of a call. */
 export interface CallStatus {
   readonly code: GrpcCode;
   readonly message: string;
-  /** Names and values in turn of the trailers; empty when the call did not end by the server's word. */
+  /** The trailers, as alternating names and values. Empty if the status did not come from the server. */
   readonly trailers: readonly string[];
-  /** The server has certainly not seen the call: it may be sent again elsewhere. */
+  /** True if the server has certainly not processed the call, so that it is safe to retry. */
   readonly unprocessed: boolean;
 }
 
-/** The message of the status Internal, for a reply that its codec has refused with `error`. */
+/** The message for status Internal when decoding a response has failed with `error`. */
 export function malformedReply(error: unknown): string {
   return `malformed reply: ${String(error)}`;
 }
 
 export interface CallListener {
-  /** Names and values in turn of the reply's headers, before the first message. */
+  /** Receives the response headers, as alternating names and values, before the first message. */
   onHeaders?(fields: readonly string[]): void;
   /**
-   * One message: stays as it is while referenced, but a small one holds up to 64 KiB of others. A ProtoError from here
-   * ends the call as Internal.
+   * Receives one message. Its bytes are never overwritten, but a small message retains a shared slab of up to 64 KiB.
+   * Throwing a ProtoError fails the call with Internal.
    */
   onMessage(message: Uint8Array): void;
   /**
-   * If set, it takes the place of `onMessage`, and gets the body as it arrives, envelopes included: a view, valid in
-   * this call.
+   * If set, replaces `onMessage` and receives the raw body as it arrives, including gRPC length prefixes. The bytes are
+   * valid only during the callback.
    */
   onBody?(bytes: Uint8Array): void;
-  /** The reply is plain HTTP, for `onBody`: it may have any content type, and ends without trailers. */
+  /**
+   * True if the response is plain HTTP, to be read with `onBody`. It may have any content type, and has no trailers.
+   */
   readonly isPlain?: boolean;
-  /** After `send` has returned false: more can be sent. */
+  /** Called when more can be sent after `send` has returned false. */
   onDrain?(): void;
-  /** Exactly once, last. */
+  /** Called exactly once, as the last callback. */
   onEnd(status: CallStatus): void;
 }
 
@@ -56,7 +58,10 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
   deadlineSlot: number;
   deadlinePrevious: DeadlineEntry | undefined;
   deadlineNext: DeadlineEntry | undefined;
-  /** Of a reply: the connection's limit, unless another one is set before the first request. */
+  /**
+   * The size limit of a response message. It defaults to the connection's limit, and may be changed before the first
+   * request is sent.
+   */
   messageBytesMax: number;
   readonly #client: ClientConnection;
   readonly #listener: CallListener;
@@ -94,7 +99,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     return this.#finished;
   }
 
-  /** The connection has given the call a stream, whose number is in `id`: sends the head and what waited. */
+  /** Called once the connection has assigned the stream ID. Sends the request headers and any queued messages. */
   open(): void {
     const client = this.#client;
     this.#opened = true;
@@ -115,7 +120,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     return false;
   }
 
-  /** Sends the last message and ends the sending side. */
+  /** Sends the last message and half-closes the call. */
   sendLast(...parts: Uint8Array[]): void {
     this.#write(parts, true);
   }
@@ -133,7 +138,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     }
   }
 
-  /** Ends the sending side. */
+  /** Tells the server that no more messages follow. */
   halfClose(): void {
     if (this.#finished || this.#halfClosed) return;
     this.#halfClosed = true;
@@ -147,7 +152,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     }
   }
 
-  /** Gives the call up: the server is told, the listener hears Canceled. */
+  /** Cancels the call: resets the stream, and reports Canceled to the listener. */
   cancel(message = "context canceled"): void {
     this.#giveUp(GrpcCode.Canceled, message);
   }
@@ -171,7 +176,10 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     this.resumeCredit();
   }
 
-  /** Doubles with each round trip, as far as grpc-go's. A call that is soon paused keeps the small one. */
+  /**
+   * Doubles the receive window with each round trip, up to grpc-go's maximum. A call that is paused early keeps its
+   * small window.
+   */
   protected override growWindow(takenBytes: number): number {
     const bytes = Math.max(0, Math.min(takenBytes, WINDOW_BYTES_MAX - this.#windowBytes));
     this.#windowBytes += bytes;
@@ -189,9 +197,9 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     this.#listener.onDrain?.();
   }
 
-  // ---- reply --------------------------------------------------------------------------------------------------------
+  // ---- response -----------------------------------------------------------------------------------------------------
 
-  /** Headers, or trailers when `last`. */
+  /** Handles a received header block: the response headers, or the trailers if `last` is true. */
   onHead(head: ResponseHead, last: boolean): void {
     if (this.#finished) return;
     if (this.#replyHead === undefined && (head.httpStatus < 100 || head.httpStatus >= 200)) {
@@ -201,7 +209,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     } else if (this.#replyHead !== undefined || head.httpStatus === 101) {
       this.#refuse(GrpcCode.Internal, "received a second header frame without end of stream");
     }
-    // Other heads of the 100s announce a head to come.
+    // Any other 1xx response is informational and is ignored. The real headers follow.
   }
 
   #onFirstHead(head: ResponseHead, last: boolean): void {
@@ -230,7 +238,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     this.#finish(head.code!, head.message, head.fields, false);
   }
 
-  /** The reply breaks the protocol: the stream is reset. */
+  /** Resets the stream and fails the call because the response is invalid. */
   #refuse(code: GrpcCode, message: string): void {
     this.http2.abandonStream(this, Http2ErrorCode.Cancel);
     this.#finish(code, message, NO_FIELDS, false);
@@ -258,7 +266,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
       const gathering = reader ?? new MessageReader(this.messageBytesMax, REPLY_GROWTH);
       this.#reader = gathering;
       gathering.push(bytes, start, end, this);
-      // The next frame is likely to hold a whole message again.
+      // Drop the reader to return to the fast path, since the next frame probably holds one whole message.
       if (!gathering.incomplete) this.#reader = undefined;
     }
     this.credit(length);
@@ -284,7 +292,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
   }
 
   onRemoteEnd(): void {
-    // END_STREAM on DATA: there are no trailers to come.
+    // END_STREAM arrived without a gRPC status, which is an error unless the response is plain HTTP.
     if (this.#finished) return;
     if (this.#listener.isPlain === true) this.#finish(GrpcCode.OK, "", NO_FIELDS, false);
     else this.#finish(GrpcCode.Internal, WITHOUT_TRAILERS, NO_FIELDS, false);
@@ -296,7 +304,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
       this.#finish(GrpcCode.Unavailable, this.#client.failure, NO_FIELDS, false);
       return;
     }
-    // A server that knows the deadline cancels the stream then, and that can be heard before our own timer.
+    // The server cancels the stream at the call's deadline, and its reset may arrive before our own timer fires.
     if (errorCode === Http2ErrorCode.Cancel && this.#client.deadlines.isOver(this)) {
       this.#finish(GrpcCode.DeadlineExceeded, DEADLINE_EXCEEDED, NO_FIELDS, false);
       return;
@@ -310,7 +318,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     );
   }
 
-  /** The call never reached the server, or the server said so (GOAWAY). */
+  /** Fails a call that was never sent, or that the server's GOAWAY reports as not processed. */
   onUnprocessed(message: string): void {
     if (!this.#finished) this.#finish(GrpcCode.Unavailable, message, NO_FIELDS, true);
   }
@@ -319,7 +327,7 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
     this.#finished = true;
     if (this.deadlineSlot >= 0) this.#client.deadlines.remove(this);
     if (!this.closed && this.#opened && !this.localEnded) {
-      // The server has ended the call: the rest of our side is of no use to it.
+      // The call has finished, so the server does not need the rest of our request stream.
       this.http2.abandonStream(this, Http2ErrorCode.Cancel);
     }
     this.#listener.onEnd({ code, message, trailers, unprocessed });
@@ -327,8 +335,8 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
 }
 
 /**
- * A reply was asked for, so its size is believed sooner than a request's: after one full frame for 4 MiB, and one move
- * is enough for 1 GiB.
+ * The reassembly buffer may grow 256-fold per step, because a response's announced size is trusted more than a
+ * request's. One full frame then justifies 4 MiB, and one reallocation reaches 1 GiB.
  */
 const REPLY_GROWTH = { growth: 256 };
 const NO_FIELDS: readonly string[] = [];

@@ -1,11 +1,11 @@
-/** A call that ended with a status other than OK, or a dial that failed (Unavailable). */
+/** The error of a call that ended with a status other than OK, or of a failed dial (Unavailable). */
 import { GRPC_CODE_NAMES, type GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { CallStatus } from "./grpc-client-call.ts";
 
 export class GrpcError extends Error {
   override readonly name = "GrpcError";
   readonly code: GrpcCode;
-  /** The status message alone. */
+  /** The status message, without the "rpc error" prefix. */
   readonly details: string;
   readonly trailers: readonly string[];
   readonly unprocessed: boolean;

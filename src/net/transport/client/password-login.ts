@@ -1,7 +1,10 @@
-/** A login with a password from a file or a pipe, which may have been stored in several ways. */
+/**
+ * Logs in with a password that was read from a file or a pipe. Such input can be interpreted in several ways, so there
+ * may be several candidate passwords.
+ */
 import type { Passwords } from "../../../base/text/saved-password.ts";
 
-/** Logs in with each password until one is not refused as wrong. Rejects with the last attempt's error. */
+/** Tries each password until one is not rejected as wrong. Rejects with the last attempt's error. */
 export async function logInWithAny<T>(
   [password, next, ...rest]: Passwords,
   logIn: (password: string) => Promise<T>,

@@ -1,17 +1,18 @@
 /**
- * A second look at a port that closed a connection, or stayed silent, without a reason. A wrong scheme and a full
- * server look alike to the first connection. This one waits before it speaks, and then tries the other scheme. It sends
- * no request and no credentials.
+ * Probes a port that closed a connection, or stayed silent, without giving a reason. To the first connection, a wrong
+ * scheme (TLS or plaintext) and an overloaded server look alike. The probe connects, waits briefly without sending, and
+ * then tries the other scheme. It sends no request and no credentials.
  */
 import { connect, type Socket } from "node:net";
 import { withHostLookup } from "../socket/host-lookup.ts";
 import type { DialOptions } from "./dialling.ts";
 
 /**
- * - `unconnected`: no TCP connection came about in time.
- * - `drops`: it closed the connection before a byte was sent.
- * - `tls`, `plain`: it speaks this, which is not what the first connection tried.
- * - `accepts`: it kept the connection open, and does not speak the other scheme.
+ * The result of a probe:
+ * - `unconnected`: no TCP connection was established in time.
+ * - `drops`: the server closed the connection before a byte was sent.
+ * - `tls`, `plain`: the server speaks this scheme, which is not the one that the first connection tried.
+ * - `accepts`: the server kept the connection open, but does not speak the other scheme.
  */
 export type PortBehaviour = "unconnected" | "drops" | "tls" | "plain" | "accepts";
 
@@ -22,7 +23,10 @@ const RESPONSE_MS = 700;
 const HTTP2_GREETING = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
 const SETTINGS_FRAME = 4;
 
-/** Takes two seconds at most, and never rejects. Undefined if the dial fails. `usedTls`: on the first connection. */
+/**
+ * Probes the port for at most two seconds, and never rejects. Returns undefined if the dial fails. `usedTls` says
+ * whether the failed connection used TLS.
+ */
 export async function observePort(
   address: DialOptions["address"],
   usedTls: boolean,
@@ -41,7 +45,7 @@ export async function observePort(
   try {
     const connected = await next(socket, "connect", CONNECT_MS);
     if (connected === "timeout") return "unconnected";
-    // A reset can overtake the news of the connection.
+    // A TCP reset can arrive before the "connect" event is emitted.
     if (connected === "closed") return failure?.code === "ECONNRESET" ? "drops" : undefined;
     const unasked = await next(socket, "data", SILENCE_MS);
     if (unasked !== "timeout") return unasked === "closed" ? "drops" : "accepts";

@@ -1,5 +1,5 @@
 /**
- * Through which proxy an endpoint is reached: HTTPS_PROXY and NO_PROXY, whatever the scheme of the endpoint. Source of
+ * Chooses an endpoint's HTTP proxy from HTTPS_PROXY and NO_PROXY, regardless of the endpoint's scheme. Source of
  * behaviour: grpc-go's internal/resolver/delegatingresolver, golang.org/x/net/http/httpproxy.
  */
 import { BlockList, type IPVersion, isIP } from "node:net";
@@ -9,10 +9,10 @@ import type { HttpProxy } from "./proxy-tunnel.ts";
 type Environment = Readonly<Record<string, string | undefined>>;
 export type ProxyChoice = (host: string, port: number) => HttpProxy | undefined;
 
-/** Of a proxy whose address names none. */
+/** The port of a proxy whose address has none. */
 const DEFAULT_PORT = 443;
 
-/** Undefined when no proxy is named, or by something that is no address. */
+/** Returns undefined if HTTPS_PROXY is unset or is not a valid address. */
 export function proxyFromEnvironment(env: Environment): ProxyChoice | undefined {
   const proxy = parseProxy(env.HTTPS_PROXY || env.https_proxy || "");
   if (proxy === undefined) return undefined;
@@ -26,8 +26,8 @@ export function proxyOf(address: DialOptions["address"], choice: ProxyChoice | u
 }
 
 /**
- * `host:port` or `http://user:password@host:port`. The scheme does not count: the proxy is always spoken to in the
- * clear.
+ * Parses `host:port` or `http://user:password@host:port`. The scheme is ignored: the connection to the proxy is always
+ * plaintext.
  */
 function parseProxy(text: string): HttpProxy | undefined {
   if (text === "") return undefined;
@@ -45,14 +45,15 @@ function parseProxy(text: string): HttpProxy | undefined {
 }
 
 /**
- * Names with or without their subdomains, addresses, networks, each with a port or without; `*`: everything. This
- * machine is never reached through a proxy.
+ * Parses NO_PROXY into a predicate for hosts that bypass the proxy. Entries are domain names (with or without
+ * subdomains), IP addresses or CIDR networks; names and addresses may have a port. `*` matches everything. Localhost
+ * always bypasses the proxy.
  */
 export function exclusions(
   list: string,
   { loopbackBits = 8 }: { readonly loopbackBits?: number } = {},
 ): (host: string, port: number) => boolean {
-  // Apart, as in Go: for Node `::/0` holds the addresses of IPv4 too.
+  // Keep IPv4 and IPv6 separate, as Go does. In a single Node BlockList, `::/0` would match IPv4 addresses too.
   const networks = { ipv4: new BlockList(), ipv6: new BlockList() };
   networks.ipv4.addSubnet("127.0.0.1", loopbackBits, "ipv4");
   networks.ipv6.addAddress("::1", "ipv6");
@@ -87,7 +88,7 @@ function writtenAs(address: string): IPVersion {
   return isIP(address) === 4 ? "ipv4" : "ipv6";
 }
 
-/** `::ffff:10.0.0.1` is an address of IPv4. */
+/** The address family, where an IPv4-mapped address such as `::ffff:10.0.0.1` counts as IPv4. */
 function meantAs(address: string): IPVersion {
   const ipv4 = new BlockList();
   ipv4.addSubnet("0.0.0.0", 0, "ipv4");

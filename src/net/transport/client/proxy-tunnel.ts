@@ -1,11 +1,11 @@
-/** A way through an HTTP proxy to a server behind it: the CONNECT method (RFC 9110, section 9.3.6). */
+/** Opens a tunnel to a server through an HTTP proxy with the CONNECT method (RFC 9110, section 9.3.6). */
 import type { Socket } from "node:net";
 import { joinHostPort } from "../../../base/go/go-address.ts";
 
 export interface HttpProxy {
   readonly host: string;
   readonly port: number;
-  /** The value of Proxy-Authorization, where the proxy wants to know who asks. */
+  /** The value of the Proxy-Authorization header, if the proxy requires credentials. */
   readonly authorization?: string | undefined;
 }
 
@@ -13,8 +13,8 @@ const HEAD_BYTES_MAX = 65536;
 const HEAD_END = "\r\n\r\n";
 
 /**
- * Asks on a fresh connection to the proxy. `done` hears why there is no way, or undefined: from then on the socket is
- * one to the server.
+ * Sends CONNECT on a new connection to the proxy. `done` receives the reason for a failure, or undefined once the
+ * socket is a tunnel to the server.
  */
 export function askForTunnel(
   socket: Socket,
@@ -44,7 +44,7 @@ export function askForTunnel(
       return;
     }
     socket.pause();
-    // The server may have begun to speak.
+    // Bytes after the proxy's response already come from the server, so push them back.
     if (received.length > end + HEAD_END.length) socket.unshift(received.subarray(end + HEAD_END.length));
     finish(undefined);
   };

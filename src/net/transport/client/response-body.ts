@@ -8,7 +8,7 @@ import type { CallOptions } from "./grpc-channel.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "./grpc-client-call.ts";
 import { GrpcError } from "./grpc-error.ts";
 
-/** A stream has reached its deadline, or was given up. The connection may be in order. */
+/** The stream reached its deadline or was cancelled by this side. The connection may still be healthy. */
 export class StreamEnded extends Error {
   override readonly name = "StreamEnded";
 }
@@ -17,21 +17,21 @@ type LinkCall = Pick<GrpcClientCall, "send" | "sendLast" | "cancel" | "pauseRece
 
 export interface BodyLink {
   open(path: string, listener: CallListener, options: CallOptions): LinkCall;
-  /** To the JSON gateway. The simulator has none. */
+  /** Posts to the JSON gateway. Absent in the simulator, which has no gateway. */
   post?(path: string, listener: CallListener & { readonly isPlain: true }, options: CallOptions): LinkCall;
 }
 
 export interface BodyRequest extends CallOptions {
   readonly path: string;
-  /** Undefined for a route of the JSON gateway. */
+  /** The gRPC request message. Undefined if `path` is a route of the JSON gateway. */
   readonly request: Uint8Array | undefined;
-  /** The source enforces it, so the stream ends even if this process is frozen. */
+  /** The call's timeout. The server enforces it, so the stream ends even if this process is frozen. */
   readonly timeoutMs: number;
-  /** The client may send further messages. */
+  /** If true, the call is not half-closed after the request, so the client may send further messages. */
   readonly isBidirectional: boolean;
-  /** Asked every second while the stream is open. A reason ends it. */
+  /** Polled every second while the stream is open. Returning a reason cancels the stream. */
   reasonToEnd?(): string | undefined;
-  /** How long the caller may keep one chunk. */
+  /** How long the caller may spend on one chunk before the stream is cancelled. */
   readonly stallMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -41,15 +41,15 @@ const QUEUED_BYTES_MAX = 4 << 20;
 const CHUNK_BYTES = 1 << 20;
 
 /**
- * The body of a streamed response, as fast as it is consumed. Chunks belong to the caller. The stream is given up if
- * the caller stalls. Throws StreamEnded or GrpcError, after all that has arrived.
+ * Yields the body of a streamed response, with back-pressure. The caller owns the chunks. The stream is cancelled if
+ * the caller stalls. Throws StreamEnded or GrpcError, after yielding everything that has arrived.
  */
 export async function* responseBody(link: BodyLink, clock: Clock, body: BodyRequest): AsyncGenerator<Uint8Array> {
   const queue: Uint8Array[] = [];
   let queuedBytes = 0;
   let end: CallStatus | undefined;
   let givenUp: string | undefined;
-  /** When the caller took the chunk that it is busy with. */
+  /** When the caller received the chunk that it is still processing. */
   let takenMs: number | undefined;
   let arrival: Settlement<void> | undefined;
   const listener: CallListener = {

@@ -1,16 +1,16 @@
-/** Headers or trailers of a gRPC reply, taken apart. Shared by all replies with the same header block. */
+/** The parsed headers or trailers of a gRPC response. Responses with the same header block share one instance. */
 import type { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { GrpcCode as Code } from "../../../base/errors/grpc-code.ts";
 import { isGrpcContentType } from "../../../codec/grpc/content-type.ts";
 import { decodeStatusMessage } from "../../../codec/grpc/status.ts";
 
 export class ResponseHead {
-  /** Names and values in turn, as sent. */
+  /** Alternating names and values, as received. */
   readonly fields: readonly string[];
-  /** From :status; 0 in trailers, -1 when malformed. */
+  /** The value of `:status`. It is 0 in trailers, and -1 if malformed. */
   readonly httpStatus: number;
   readonly isGrpc: boolean;
-  /** From grpc-status; undefined without one. Codes unknown to us become Unknown. */
+  /** The value of grpc-status, or undefined if it is absent. Unrecognized codes become Unknown. */
   readonly code: GrpcCode | undefined;
   readonly message: string;
 

@@ -1,54 +1,57 @@
 /**
- * Time limits for a Snapshot call. An open one pins the member's database: etcd's defragmentation waits for it, and
- * every write waits for that. So each call carries a deadline, which the member enforces even if this process is
- * frozen.
+ * Timeouts for the Snapshot RPC. An open call pins the member's database: etcd's defragmentation waits for the call,
+ * and every write waits for the defragmentation. So each call has a deadline, which the member enforces even if this
+ * process is frozen.
  *
- * A deadline cannot be extended, and a snapshot cannot be resumed. A receiver that can begin again therefore starts
- * with a short one ({@link SnapshotAttempts}). Any other needs one that suffices for a very slow link.
+ * A deadline cannot be extended, and a snapshot cannot be resumed. A receiver that can restart the download therefore
+ * starts with a short deadline ({@link SnapshotAttempts}). Any other receiver needs one that suffices for a very slow
+ * link.
  */
 import { LateAttempts, projectedMs } from "../../../base/transfer-speed.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 import { TransferMeter } from "../../../io/transfer-meter.ts";
 
-/** For a receiver that cannot begin again: how long it may take no data. */
+/** How long a receiver that cannot restart the download may go without consuming data. */
 export const RECEIVER_STALL_MS = 60_000;
-/** Between two attempts, so that a defragmentation that has waited goes first. */
+/** The pause between attempts, which lets a waiting defragmentation run first. */
 export const ATTEMPT_PAUSE_MS = 5000;
 
 const BASE_MS = 30_000;
 const USUAL_BYTES_PER_MS = 10_000;
 const SLOWEST_BYTES_PER_MS = 20;
 const ONLY_ATTEMPT_BASE_MS = 600_000;
-/** The largest that etcd recommends. */
+/** The database size to assume if it is unknown: the largest that etcd recommends. */
 const UNKNOWN_SIZE_BYTES = 8 * 2 ** 30;
-/** The speed is judged after this time at the earliest. */
+/** The minimum time to measure the transfer speed before acting on it. */
 const SAMPLE_MS = 5000;
 /** Timers may fire early by a fraction of a millisecond. */
 const TIMER_SLACK_MS = 10;
-/** A longer timer would fire at once. */
+/** The longest delay that Node's timers support. A longer one would fire immediately. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
-/** The deadline for a receiver that cannot begin again. */
+/** The timeout for a receiver that cannot restart the download. */
 export function onlyAttemptTimeoutMs(sizeBytes: number = UNKNOWN_SIZE_BYTES): number {
   return Math.min(TIMEOUT_MS_MAX, Math.ceil(ONLY_ATTEMPT_BASE_MS + sizeBytes / SLOWEST_BYTES_PER_MS));
 }
 
-/** What a download tells of each call that it makes. */
+/** The timeout policy of a snapshot download, which reports the progress of each Snapshot call to it. */
 export interface SnapshotLimits {
-  /** Returns the call's timeout. `giveUp` must cancel the call. */
+  /** Starts an attempt and returns the call's timeout. `giveUp` must cancel the call. */
   begin(giveUp: () => void): number;
   received(bytes: number): void;
-  /** While the receiver is busy, it takes no data. */
+  /** Reports whether the receiver is busy, and so is not consuming data. */
   setBusy?(isBusy: boolean): void;
   /**
-   * Returns whether these limits have ended the call. If it has failed, it is then to be repeated on a new connection:
-   * on a slow link, the bytes that are still on their way would hold it up for minutes.
+   * Ends the attempt. Returns true if these limits cancelled the call or its deadline expired. A call that failed this
+   * way must be retried on a new connection, because on a slow link the bytes still in flight would delay it for
+   * minutes.
    */
   end(): boolean;
 }
 
 /**
- * Gives a call up when it stalls, or when its speed shows that it will miss its deadline. The next may get more time.
+ * Cancels a Snapshot call that stalls, or whose speed shows that it will miss its deadline. The next attempt may get a
+ * longer timeout.
  */
 export class SnapshotAttempts implements SnapshotLimits {
   readonly #clock: Clock;
@@ -96,7 +99,7 @@ export class SnapshotAttempts implements SnapshotLimits {
     const hasStalled = silentMs >= this.#stallMs;
     const hasSample = transfer.elapsedMs - transfer.pauseMsMax >= Math.max(SAMPLE_MS, this.#timeoutMs / 10);
     if (!hasStalled && !(hasSample && projectedMs(transfer) > this.#timeoutMs)) return;
-    // A disk may need that long for each sync.
+    // Double the stall limit, because a slow disk may need that long for each fsync.
     if (hasStalled) this.#stallMs *= 2;
     this.#timer?.cancel();
     this.#isGivenUp = true;

@@ -1,8 +1,9 @@
 /**
- * Chooses the route on which a member enforces a snapshot's deadline, for the standby and `backup run`.
+ * Chooses between gRPC and the JSON gateway for downloading a snapshot, so that the member enforces the call's
+ * deadline. Used by standbys and `backup run`.
  *
  * On a TLS port that also serves HTTP, as kubeadm's does, stock etcd does not end a gRPC stream at its deadline while
- * the client reads nothing. Its JSON gateway does, because it is a gRPC client of that port itself.
+ * the client reads nothing. Its JSON gateway does, because the gateway is itself a gRPC client of that port.
  */
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -10,7 +11,10 @@ import { GrpcError } from "./grpc-error.ts";
 import { type BodyRequest, StreamEnded } from "./response-body.ts";
 
 const GATEWAY_CALL = { path: "/v3/maintenance/snapshot", request: undefined, isBidirectional: false };
-/** How Go's gRPC server refuses JSON, depending on its version. Such a port serves no HTTP, and enforces deadlines. */
+/**
+ * The errors with which the various versions of Go's gRPC server reject a JSON request. Such a port serves only gRPC,
+ * and does enforce deadlines.
+ */
 const ONLY_GRPC = /invalid gRPC request content-type|from server: 415$|RST_STREAM/;
 const WARNING =
   "etcd may ignore a snapshot's deadline on this TLS port, and its JSON gateway cannot be used: if this process " +
@@ -20,7 +24,7 @@ const WARNING =
 export interface SnapshotCalls {
   readonly endpoint: string;
   readonly isStockEtcdOverTls: boolean;
-  /** The body of the response, as `responseBody` yields it. */
+  /** Calls the JSON gateway and returns the response body, as `responseBody` yields it. */
   gateway(call: Pick<BodyRequest, keyof typeof GATEWAY_CALL>): AsyncIterable<Uint8Array>;
   grpc(): AsyncIterable<Uint8Array[]>;
 }
@@ -37,12 +41,15 @@ export class SnapshotRoute {
     this.#warn = warn;
   }
 
-  /** The last snapshot has failed in the gateway's response, so the next one does without the gateway. */
+  /** True if the last snapshot failed partway through the gateway's response. The next one then uses gRPC. */
   get hasGatewayFailed(): boolean {
     return this.#gatewayFailure !== undefined;
   }
 
-  /** The snapshot with its checksum. Yields for each chunk of the response, also if that completes no blob. */
+  /**
+   * Yields the snapshot's blobs, including the checksum. It yields once per response chunk, even if the chunk completes
+   * no blob.
+   */
   async *blobs(calls: SnapshotCalls): AsyncGenerator<Uint8Array[]> {
     const { endpoint, isStockEtcdOverTls } = calls;
     let reason = isStockEtcdOverTls ? this.#gatewayFailure : undefined;
@@ -65,7 +72,7 @@ export class SnapshotRoute {
         if (!ONLY_GRPC.test(text)) reason = text;
       }
     for await (const blobs of calls.grpc()) {
-      // Not earlier: a wrong login fails on both routes.
+      // Warn only once gRPC works. With wrong credentials both routes fail, and the warning would mislead.
       if (reason !== undefined && !this.#hasWarned) {
         this.#hasWarned = true;
         this.#warn(WARNING, { endpoint, reason });
@@ -84,7 +91,10 @@ async function* gatewayBlobs(body: AsyncIterable<Uint8Array>): AsyncGenerator<Ui
   }
 }
 
-/** A line is `{"result":{"blob":BASE64}}`, or an error. etcd 3.5 calls its code `grpc_code`. */
+/**
+ * Decodes one line of the gateway's response: `{"result":{"blob":BASE64}}`, or an error. etcd 3.5 names the error's
+ * code `grpc_code`.
+ */
 function blobOf(line: string): Uint8Array {
   const { result, error } = parsed(line) ?? {};
   if (typeof result?.blob === "string") return Buffer.from(result.blob, "base64");

@@ -1,6 +1,7 @@
 /**
- * Deadlines of calls on one timer: a wheel of doubly linked lists. Setting and clearing one costs a few writes,
- * whatever the number of calls. Deadlines beyond one turn of the wheel are met again each turn until they are due.
+ * A timing wheel that tracks the deadlines of all calls with one timer. Each slot is a doubly linked list, so adding or
+ * removing a deadline takes constant time. A deadline more than one revolution away is skipped on each revolution until
+ * it is due.
  */
 import { filledArray } from "../../../base/collections/filled-array.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
@@ -8,7 +9,7 @@ import type { Clock, Timer } from "../../../io/clock.ts";
 const SLOT_MS = 4;
 const SLOTS = 2048;
 
-/** A call with a deadline: the links belong to the wheel. */
+/** A call with a deadline. Only the timing wheel may change the slot and link fields. */
 export interface DeadlineEntry {
   deadlineMs: number | undefined;
   deadlineSlot: number;
@@ -25,7 +26,7 @@ export class Deadlines {
   #timer: Timer | undefined;
   /** Tick (time / SLOT_MS) for which the timer is set. */
   #timerTick: number;
-  /** Ticks before this have been looked at. */
+  /** All ticks before this one have been processed. */
   #doneTick: number;
 
   constructor(clock: Clock) {
@@ -69,14 +70,14 @@ export class Deadlines {
   }
 
   /**
-   * Whether the entry's deadline is over, though `onDeadline` may still be to come: the wheel is a few milliseconds
-   * late, a busy process more.
+   * Whether the entry's deadline has passed. `onDeadline` may not have run yet: the wheel fires a few milliseconds
+   * late, and later still in a busy process.
    */
   isOver(entry: DeadlineEntry): boolean {
     return entry.deadlineMs !== undefined && entry.deadlineMs <= this.#clock.now();
   }
 
-  /** Stops the timer for good. */
+  /** Stops the timer permanently. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -101,7 +102,7 @@ export class Deadlines {
     }
     this.#doneTick = nowTick;
     for (const entry of due) this.remove(entry);
-    // The next slot that holds anything; what is there may still turn out to be due a turn later.
+    // Set the timer for the next non-empty slot. Its entries may turn out to be due in a later revolution.
     if (this.#count > 0) {
       let tick = nowTick + 1;
       while (this.#slots[tick % SLOTS] === undefined && tick < nowTick + SLOTS) tick++;

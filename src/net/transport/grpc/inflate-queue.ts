@@ -1,6 +1,6 @@
 /**
- * Request messages of one call that are compressed or wait for a turn, and those behind them: they come out in order,
- * whether inflated at once or off the main thread.
+ * Keeps one call's request messages in order while some of them are being decompressed (inline or in the thread pool)
+ * or wait to be scheduled (request-turns.ts).
  */
 import { Fifo } from "../../../base/collections/fifo.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -9,21 +9,27 @@ import type { InflateResult, Inflater } from "./inflater.ts";
 /** The call that the messages belong to. */
 export interface InflateOwner {
   readonly finished: boolean;
-  /** Until {@link InflateQueue.resume}. What its window still lets in could inflate to a gigabyte. */
+  /**
+   * While true, nothing is decompressed until {@link InflateQueue.resume}. The data that the stream's window still
+   * admits could inflate to a gigabyte.
+   */
   readonly receivingPaused: boolean;
-  /** Calls `handOver` for a message of so many bytes: at once, or later unless the call ends before. */
+  /** Schedules `handOver` for a message of this size. It runs immediately, or later unless the call finishes first. */
   inTurn(bytes: number, handOver: () => void): void;
   takeInflated(message: Uint8Array): void;
   refuse(code: GrpcCode, message: string): void;
-  /** So many bytes more are held for the call, or fewer. */
+  /** Adjusts the count of bytes buffered for the call. `bytes` may be negative. */
   gather(bytes: number): void;
-  /** An inflation or a wait begins: nothing more should come until everything has been handed over. */
+  /**
+   * Called when a message starts to be decompressed or to wait. The owner should withhold flow-control credit until
+   * `onInflatedAll`.
+   */
   onInflating(): void;
-  /** Everything has been handed over. */
+  /** Called when all queued messages have been delivered. */
   onInflatedAll(): void;
 }
 
-/** What a message that waits takes besides its bytes: a window holds 200,000 empty ones. */
+/** The memory overhead of a queued message. It matters because one flow-control window holds 200,000 empty messages. */
 const WAITING_BYTES = 200;
 
 interface WaitingMessage {
@@ -38,7 +44,7 @@ export class InflateQueue {
   readonly #waiting: Fifo<WaitingMessage>;
   #working: boolean;
   #awaitsTurn: boolean;
-  /** Gets the message that is with the inflater. */
+  /** The completion callback of the message that is being decompressed, if any. */
   #inflating: ((result: InflateResult) => void) | undefined;
 
   constructor(owner: InflateOwner, encoding: string, inflater: Inflater) {
@@ -51,7 +57,7 @@ export class InflateQueue {
     this.#inflating = undefined;
   }
 
-  /** False while messages are on their way out. */
+  /** True if no message is queued, being decompressed, or being delivered. */
   get idle(): boolean {
     return this.#waiting.length === 0 && !this.#working && !this.#isHeldUp;
   }
@@ -60,7 +66,7 @@ export class InflateQueue {
     return this.#inflating !== undefined || this.#awaitsTurn;
   }
 
-  /** The message may wait or be inflated on another thread: it is copied. */
+  /** Queues a copy of the message, because it may be processed later or on another thread. */
   push(format: number, message: Uint8Array): void {
     this.#waiting.push({ format, message: message.slice() });
     this.#owner.gather(message.length + WAITING_BYTES);
@@ -71,7 +77,7 @@ export class InflateQueue {
     if (this.#waiting.length > 0) this.#work();
   }
 
-  /** The call has ended. */
+  /** Cancels a pending decompression. Called when the call has finished. */
   close(): void {
     if (this.#inflating !== undefined) this.#inflater.cancel(this.#inflating);
   }
@@ -133,7 +139,7 @@ export class InflateQueue {
       this.#awaitsTurn = false;
       this.#work();
     });
-    // By now it may be the next message that awaits its turn.
+    // Check the local flag, because by now `#awaitsTurn` may refer to the next message.
     if (isTaken) return;
     heldBytes = message.length;
     owner.onInflating();

@@ -1,25 +1,25 @@
 /**
- * gzip-compressed request messages: small ones at once, larger ones off the main thread, a few at a time. The output of
- * each is bounded.
+ * Decompresses gzip request messages: small ones synchronously, and larger ones in the thread pool, a few at a time.
+ * The output size is always limited.
  */
 
 import { gunzip, gunzipSync } from "node:zlib";
 import { TransientMap } from "../../../base/collections/transient-map.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 
-/** Compressed size up to which the loop is held: about 100 us. */
+/** The largest compressed size that is decompressed synchronously. That blocks the event loop for about 100 us. */
 const SYNC_BYTES_MAX = 8192;
-/** A small message may still inflate a thousandfold: beyond this it is done off the main thread. */
+/** A small message may still inflate a thousandfold. If its output exceeds this size, it goes to the thread pool. */
 const SYNC_OUTPUT_BYTES_MAX = 65536;
 /**
- * Nor beyond this many times its size, or the least: one read holds hundreds of messages, and to decode 64 KiB may take
- * milliseconds.
+ * Synchronous output is also limited to this multiple of the input, or to `SYNC_OUTPUT_BYTES_MIN` if that is more. One
+ * read holds hundreds of messages, and decoding 64 KiB may take milliseconds.
  */
 const SYNC_GROWTH_MAX = 16;
 const SYNC_OUTPUT_BYTES_MIN = 1024;
 /**
- * Each may take a whole message of memory. An inflation goes to the thread pool and back for every 16 KiB, so several
- * keep the pool busy.
+ * The limit on concurrent decompressions, each of which may allocate a maximum-size message. zlib returns from the
+ * thread pool after every 16 KiB, so it takes several to keep the pool busy.
  */
 const RUNNING_MAX = 8;
 
@@ -29,10 +29,10 @@ export type InflateResult =
 
 type Done = (result: InflateResult) => void;
 
-/** For all calls of a transport. */
+/** Shared by all calls of a transport. */
 export class Inflater {
   readonly #messageBytesMax: number;
-  /** In order. */
+  /** The messages waiting for the thread pool, oldest first. */
   readonly #waiting: TransientMap<Done, Uint8Array>;
   #running: number;
 
@@ -42,7 +42,10 @@ export class Inflater {
     this.#running = 0;
   }
 
-  /** `done`, a function of this message alone, is called before this returns for small ones, and later for others. */
+  /**
+   * Calls `done` synchronously for a small message, and later otherwise. `done` identifies the message, so it must be a
+   * distinct function each time.
+   */
   inflate(bytes: Uint8Array, done: Done): void {
     const result = bytes.length <= SYNC_BYTES_MAX ? this.#inflateSmall(bytes) : undefined;
     if (result !== undefined) {
@@ -53,12 +56,12 @@ export class Inflater {
     this.#runNext();
   }
 
-  /** Forgets the message, unless its inflation has begun. */
+  /** Drops the queued message, unless its decompression has started. */
   cancel(done: Done): void {
     this.#waiting.take(done);
   }
 
-  /** Undefined when it inflates to too much for the loop. */
+  /** Returns undefined if the output is too large for synchronous decompression. */
   #inflateSmall(bytes: Uint8Array): InflateResult | undefined {
     const inProportion = Math.max(SYNC_GROWTH_MAX * bytes.length, SYNC_OUTPUT_BYTES_MIN);
     const maxOutputLength = Math.min(inProportion, SYNC_OUTPUT_BYTES_MAX, this.#messageBytesMax);
@@ -83,12 +86,15 @@ export class Inflater {
   }
 }
 
-/** A short one is copied: it is a view of zlib's 16 KiB, and counts as its own bytes while it waits. */
+/**
+ * Copies a short output. It is a view that would retain zlib's 16 KiB buffer, while only its own length is accounted
+ * for.
+ */
 function inflated(message: Uint8Array): InflateResult {
   return { ok: true, message: message.length < message.buffer.byteLength ? new Uint8Array(message) : message };
 }
 
-/** zlib's words and those of Go, which clients of etcd know. */
+/** Maps zlib's error messages to Go's, which etcd's clients expect. */
 const GO_TEXTS: Readonly<Record<string, string>> = {
   "incorrect header check": "gzip: invalid header",
   "incorrect data check": "gzip: invalid checksum",

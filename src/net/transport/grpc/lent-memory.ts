@@ -1,34 +1,40 @@
 /**
- * Memory for the parts of big replies, used again by any call once the kernel has the bytes. V8 lets some 60 MB of
- * fresh memory pile up before it collects them, and `malloc` seldom gives them back to the system.
+ * Lends pooled buffers to one stream for the parts of a large response, and returns each to the pool once the kernel
+ * has its bytes. Without pooling, V8 lets about 60 MB of buffers pile up before it collects them, and `malloc` seldom
+ * returns that memory to the system.
  *
  *     lent      | part 4 | part 5 | part 6 |        spare | part 3 |
  *               in the socket   in the stream's queue
  *
- * A part has left the stream when what is queued there is no more than what was lent after it; the socket held it at
- * the latest when everything gathered then was handed over, and is done with it when it has written that far.
+ * A part can be reused after three steps:
+ * 1. It has left the stream's queue: the queue holds no more bytes than were lent after the part.
+ * 2. The connection's output buffer is empty, so the socket has the part. The socket's byte total is recorded.
+ * 3. The socket has written everything up to that total.
  */
 import { unfilledBuffer } from "../../../base/platform.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import type { ReplyMemory } from "./reply-memory.ts";
 
-/** Such parts are mostly tags and lengths, and not worth keeping track of. */
+/**
+ * Parts up to this size are allocated instead of pooled. They are mostly protobuf tags and lengths, and not worth
+ * tracking.
+ */
 const FRESH_BYTES_MAX = 2048;
 
 interface LentPart {
   readonly memory: Uint8Array;
-  /** Bytes lent up to its end. */
+  /** The total of bytes lent up to and including this part. */
   readonly lentEnd: number;
-  /** Bytes handed to the socket when the part surely was among them; -1 while it may not be. */
+  /** The total of bytes passed to the socket at a time when this part was known to be among them. -1 until then. */
   handedEnd: number;
 }
 
 export class LentMemory {
   readonly #stream: Http2Stream;
-  /** Oldest first. */
+  /** The parts not yet returned to the pool, oldest first. */
   readonly #lent: LentPart[];
   readonly #spare: ReplyMemory;
-  /** Bytes of parts that were passed to the stream. */
+  /** The total size of the parts that were passed to the stream. */
   #passedBytes: number;
   #lastBytes: number;
 
@@ -40,7 +46,10 @@ export class LentMemory {
     this.#lastBytes = 0;
   }
 
-  /** Memory of that many bytes, contents undefined. What was taken before it has been sent, whole, or never will be. */
+  /**
+   * Returns an uninitialized buffer of this size. The previous buffer must have been passed to the stream in full, or
+   * never be sent.
+   */
   take(bytes: number): Uint8Array {
     this.#passedBytes += this.#lastBytes;
     this.#lastBytes = bytes;
@@ -51,7 +60,10 @@ export class LentMemory {
     return memory.subarray(0, bytes);
   }
 
-  /** All parts have left the stream's queue, and nobody writes into them any more. */
+  /**
+   * Returns all parts to the pool once the socket has written them. They must have left the stream's queue, and must no
+   * longer be modified.
+   */
   finish(): void {
     this.#stream.http2.output.whenWritten(() => {
       for (const { memory } of this.#lent.splice(0)) this.#spare.giveBack(memory);

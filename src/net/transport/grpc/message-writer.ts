@@ -1,6 +1,6 @@
 /**
- * Puts gRPC messages on a stream: straight into the connection's output when the windows allow, else into the stream's
- * queue.
+ * Writes gRPC messages to a stream: directly into the connection's output buffer if flow control allows, and otherwise
+ * into the stream's send queue.
  */
 import { SHARED_BYTES_MAX } from "../../../base/memory/byte-slab.ts";
 import { ENVELOPE_BYTES, writeEnvelope } from "../../../codec/grpc/envelope.ts";
@@ -9,8 +9,8 @@ import type { Http2Stream } from "../http2/http2-stream.ts";
 import { BY_REFERENCE_BYTES, copyInto } from "../socket/socket-output.ts";
 
 /**
- * Writes or queues the message made of these parts, `bytes` in all. With `last` the stream's sending side ends with it;
- * returns true when END_STREAM has been written.
+ * Writes or queues one message that consists of `parts`, with a total size of `bytes`. With `last`, the message ends
+ * the stream's sending side. Returns true if END_STREAM was written immediately.
  */
 export function writeMessage(stream: Http2Stream, parts: readonly Uint8Array[], bytes: number, last: boolean): boolean {
   const http2 = stream.http2;
@@ -42,8 +42,9 @@ export function writeMessage(stream: Http2Stream, parts: readonly Uint8Array[], 
 }
 
 /**
- * Queues the message with its envelope. A server copies a first part that may be cut from a slab: it would keep 64 KiB
- * for as long as its client likes, and count as its own bytes. Further parts may wait for many clients.
+ * Queues a message with its length prefix. A server copies a small first part, which may be a view of a shared slab: a
+ * slow client would make it retain 64 KiB, while only its own length is accounted for. Later parts are not copied,
+ * because they may be queued for many clients.
  */
 export function queueMessage(stream: Http2Stream, parts: readonly Uint8Array[], bytes: number): void {
   const first = parts[0];
@@ -55,10 +56,7 @@ export function queueMessage(stream: Http2Stream, parts: readonly Uint8Array[], 
   for (let i = isCopied ? 1 : 0; i < parts.length; i++) stream.enqueue(parts[i]!);
 }
 
-/**
- * Writes or queues messages that lie in `run` one behind the other with their envelopes: one DATA frame for all. The
- * bytes are copied.
- */
+/** Writes or queues `run`, a batch of consecutive length-prefixed messages, as one DATA frame. The bytes are copied. */
 export function writeRun(stream: Http2Stream, run: Uint8Array, messages: number): void {
   const http2 = stream.http2;
   const bytes = run.length;

@@ -1,28 +1,28 @@
 /**
- * Spare memory for the parts of replies, of all calls of a transport. A part counts as its own bytes while it waits for
- * its client (ADR 0053), so short ones do not get the memory of long ones. All parts of a list are short when it has
- * only keys, or its values are not cached.
+ * A buffer pool for the parts of responses, shared by all calls of a transport. Only a part's own length is accounted
+ * for while it waits for its client (ADR 0053), so the pool has size classes, and a short part never gets a large
+ * buffer. All parts of a range response are short if it has only keys, or if its values are not cached.
  */
 import { SpareMemory } from "../../../base/memory/spare-memory.ts";
 
 /**
- * Lengths are rounded up to a multiple of this, and shorter ones to a power of two, so that parts of about one length
- * fit each other's memory.
+ * Larger sizes are rounded up to a multiple of this, and smaller sizes to a power of two, so that parts of similar size
+ * can reuse each other's buffers.
  */
 const GRAIN_BYTES = 65_536;
 
 export class ReplyMemory {
-  /** By length; all from a grain on share one. */
+  /** One pool per size class. All sizes from `GRAIN_BYTES` up share one pool. */
   readonly #spare: Map<number, SpareMemory> = new Map();
 
-  /** At least so many bytes, and less than twice as many for up to 32 KiB. Contents undefined. */
+  /** Returns an uninitialized buffer of at least this size. For sizes up to 32 KiB, it is less than twice as large. */
   take(bytes: number): Uint8Array {
     const length =
       bytes > GRAIN_BYTES ? Math.ceil(bytes / GRAIN_BYTES) * GRAIN_BYTES : 2 ** Math.ceil(Math.log2(bytes));
     return this.#spareOf(length).take(length);
   }
 
-  /** What {@link take} returned, when nobody looks at it any more. */
+  /** Returns a buffer from {@link take} to the pool. The buffer must no longer be in use. */
   giveBack(memory: Uint8Array): void {
     this.#spareOf(memory.length).giveBack(memory);
   }

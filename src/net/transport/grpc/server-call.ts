@@ -1,6 +1,6 @@
 /**
- * The seam between the transport and the services: what a gRPC method handler sees of one call.
- * Callbacks instead of promises and streams: a unary call must cost single microseconds.
+ * The interface between the transport and the services: a gRPC method handler's view of one call. It uses callbacks
+ * instead of promises and streams, because a unary call must cost only a few microseconds.
  */
 import type { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Span } from "../../tracing/span.ts";
@@ -12,7 +12,10 @@ export type GrpcRouter = ReadonlyMap<string, GrpcMethod>;
 
 export type GrpcMethod = UnaryMethod | StreamMethod;
 
-/** One request message, one reply. Called with the whole message once the client half-closed. */
+/**
+ * A method with one request and one response. `handle` is called with the whole message once the client has
+ * half-closed.
+ */
 export interface UnaryMethod {
   readonly kind: "unary";
   /**
@@ -26,20 +29,20 @@ export interface UnaryMethod {
 export interface StreamMethod {
   readonly kind: "stream";
   /**
-   * The client sends as many messages as it likes, and their end counts as one received, as in go-grpc-middleware.
-   * Without it the transport refuses calls that do not have exactly one.
+   * True if the client may send any number of messages. The end of the stream then counts as one received message, as
+   * in go-grpc-middleware. Otherwise the transport rejects calls that do not have exactly one message.
    */
   readonly clientStreams?: boolean;
   open(call: ServerCall): void;
 }
 
-/** Largest run of {@link ServerCall.sendRun}: one DATA frame that every peer takes. */
+/** The largest batch for {@link ServerCall.sendRun}: the DATA frame size that every peer accepts. */
 export const RUN_BYTES_MAX = 16_384;
 
-/** A request up to this size is part of what each open call counts for (ADR 0053). */
+/** A request up to this size is covered by the fixed memory charge of each open call (ADR 0053). */
 export const SMALL_REQUEST_BYTES_MAX = 512;
 
-/** What only handlers know about a call, and tell its observer (`api/observer`). */
+/** Facts about a call that only its handler knows, and reports to the call's observer (`api/observer`). */
 export interface CallObservation {
   user: string;
   watchRequested(
@@ -51,49 +54,60 @@ export interface CallObservation {
 export interface ServerCall {
   readonly method: string;
   readonly connection: ConnectionInfo;
-  /** The HTTP client of a call through the gateway, with its certificate. Never used for authentication. */
+  /**
+   * For a call through the JSON gateway: the HTTP client's connection, with its certificate. Never used for
+   * authentication.
+   */
   readonly gatewayConnection?: ConnectionInfo;
-  /** Present only if the member has an observer. */
+  /** Present only if the member has an observer of calls (`api/observer`). */
   readonly observation?: CallObservation;
   /** The trace of this call; undefined when it is not sampled, which is nearly always. */
   readonly span: Span | undefined;
   /** First value of a request metadata key (lowercase), decoded to text ("-bin" keys: base64 as sent). */
   metadata(key: string): string | undefined;
-  /** Milliseconds on Clock.now() when the client's grpc-timeout ends; undefined without one. */
+  /** The time, in terms of `Clock.now()`, at which the client's grpc-timeout expires. Undefined without a timeout. */
   readonly deadlineMs: number | undefined;
   /**
    * True after the client reset the stream, its connection ended or its deadline passed. Replies are then dropped
    * silently.
    */
   readonly cancelled: boolean;
-  /** True once the call ended in any way. */
+  /** True once the call has finished, for any reason. */
   readonly finished: boolean;
 
-  /** Stream calls only: one received message, a view valid until the callback returns. */
+  /** Streaming calls only: receives one message, as a view that is valid until the callback returns. */
   onMessage: ((message: Uint8Array) => void) | undefined;
-  /** Stream calls only: the client sent END_STREAM after the messages before. */
+  /** Streaming calls only: called when the client has sent END_STREAM, after all its messages were delivered. */
   onHalfClose: (() => void) | undefined;
   /**
-   * Once, when `cancelled` becomes true; also when the transport fails the call (bad message, a callback that threw).
-   * Never after `end` or `fail`.
+   * Called once, when `cancelled` becomes true. That includes calls that the transport fails (a bad message, a callback
+   * that threw). Never called after `end` or `fail`.
    */
   onCancel: (() => void) | undefined;
-  /** Once, when `finished` becomes true. It belongs to the admission of streams, not to the handler. */
+  /**
+   * Called once, when `finished` becomes true. Reserved for the admission control of streams; handlers must not set it.
+   */
   onFinish?: (() => void) | undefined;
-  /** `bufferedBytes` fell below the low-water mark after `send` had returned false. */
+  /** Called when `bufferedBytes` falls below the low-water mark after `send` has returned false. */
   onDrain: (() => void) | undefined;
-  /** Bytes queued for this call that flow control or the socket has not taken yet. */
+  /** The bytes queued for this call because of flow control or the socket's back-pressure. */
   readonly bufferedBytes: number;
-  /** Bytes that may be sent, about, before `send` asks to wait. */
+  /** Roughly how many more bytes can be sent before `send` returns false. */
   readonly roomBytes: number;
   /**
-   * For what the handler keeps that grows with what the client asks. The transport counts the call itself, a single
-   * request, and what is sent.
+   * Accounts for memory that the handler holds in proportion to the client's requests. The transport already accounts
+   * for the call itself, a single request, and sent messages.
    */
   readonly charge: Charge;
-  /** Its connection has megabytes of unary replies yet to send: a large one should be made {@link afterCongestion}. */
+  /**
+   * True if the connection has megabytes of unsent unary responses, or memory is tight. Build a large response only in
+   * {@link afterCongestion} then.
+   */
   readonly isCongested: boolean;
-  /** Calls back once, in a later turn: when this call's reply may be made, or the call was cancelled. */
+  /**
+   * Calls `goOn` once, in a later event-loop iteration, when this call's response may be built or the call was
+   * cancelled.
+   */
   afterCongestion(goOn: () => void): void;
 
   /**
@@ -103,31 +117,34 @@ export interface ServerCall {
    */
   send(...parts: Uint8Array[]): boolean;
   /**
-   * Sends several small messages at once: `run`, at most {@link RUN_BYTES_MAX}, has them one behind the other, each
-   * with its gRPC envelope. The bytes are copied: they are the caller's again after the call. Returns as `send` does.
-   * `repeatedEvents`: those of its watch events that the call has already sent to another watcher (ADR 0039).
+   * Sends a batch of small messages. `run` holds them consecutively, each with its gRPC length prefix, and has at most
+   * {@link RUN_BYTES_MAX} bytes. The bytes are copied, so the caller may reuse the buffer. The result is as for `send`.
+   * `repeatedEvents` is the number of watch events in the batch that this call has already sent to another watcher (ADR
+   * 0039).
    */
   sendRun(run: Uint8Array, messages: number, repeatedEvents?: number): boolean;
   /**
-   * Starts one message of exactly `messageBytes` that follows in pieces through `continueMessage` (lists of hundreds of
-   * megabytes). Both return false when the caller should wait for onDrain.
+   * Starts a message of exactly `messageBytes`, whose content follows in chunks through `continueMessage` (for range
+   * responses of hundreds of megabytes). Both methods return false when the caller should wait for onDrain.
    */
   beginMessage(messageBytes: number): boolean;
   continueMessage(...parts: Uint8Array[]): boolean;
   /**
-   * Memory for a part of a big reply, contents undefined, which is used again once it was sent, by any call. Only for a
-   * part of this call, passed on whole before the next one is asked for or the call is ended; whoever does not send it
-   * must not ask again.
+   * Returns an uninitialized pooled buffer for one part of this call's large response. Any call may reuse the buffer
+   * once it was sent. Send the whole buffer before asking for the next one or ending the call. A caller that does not
+   * send it must not call `lend` again.
    */
   lend(bytes: number): Uint8Array;
-  /** send + end(OK) in one go: the fast path of unary calls (headers, data and trailers in one write). */
+  /**
+   * Combines `send` and `end`. This is the fast path of unary calls: headers, data and trailers go out in one write.
+   */
   reply(...parts: Uint8Array[]): void;
-  /** Ends the call with OK and these trailers. */
+  /** Ends the call with status OK. */
   end(): void;
   /** Ends the call with an error; sends trailers-only when nothing was sent yet. */
   fail(error: { readonly code: GrpcCode; readonly message: string }): void;
 
-  /** Stops and restarts the giving of flow-control credit for received messages (stream calls). */
+  /** Streaming calls only: pauses and resumes granting flow-control credit for received messages. */
   pauseReceiving(): void;
   resumeReceiving(): void;
 }

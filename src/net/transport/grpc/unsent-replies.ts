@@ -1,9 +1,10 @@
 /**
- * The replies to unary calls that wait for one client to take them, and the calls that wait meanwhile: a request of
- * forty bytes may ask for a megabyte.
+ * Back-pressure for unary calls on one connection. It tracks the responses that the client has not read yet, and makes
+ * further large reads wait, because a request of forty bytes may ask for a megabyte.
  *
- * What a client leaves unread for good must not stop its other calls. So streams do not count, and a reply ceases to
- * when its own window stays closed: behind a proxy of HTTP/2, the other calls are those of other clients.
+ * A response that is never read must not block the connection's other calls: behind an HTTP/2 proxy, they belong to
+ * other clients. So streaming calls are not counted, and a response stops counting when its stream's window stays
+ * closed.
  */
 import { TransientMap } from "../../../base/collections/transient-map.ts";
 import { DEFAULT_WINDOW_BYTES } from "../../../codec/http2/frame.ts";
@@ -12,15 +13,16 @@ import type { TurnBudget } from "../../../io/turn-budget.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import type { SharedMemory } from "../socket/memory-account.ts";
 
-/** Between two looks for replies that stand still. */
+/** The interval between checks for stalled responses. */
 const STALL_MS = 1000;
 
-/** The least share of its bytes for which a reply counts. */
+/** The smallest fraction of its size with which a response is counted. */
 const WEIGHT_MIN = 1 / 16;
 
 /**
- * Behind small stream windows and a large connection window, as HAProxy's, each reply moves by one window per round
- * trip. Only many at once fill the path, so each counts for less. Go's two windows are equal.
+ * The fraction of its size with which a response is counted. With small stream windows and a large connection window,
+ * as in HAProxy, each response advances by one window per round trip. It takes many concurrent responses to fill the
+ * link, so each counts for less. Go's two windows are equal.
  */
 export function replyWeight({ queuedBytes, http2 }: Pick<Http2Stream, "queuedBytes" | "http2">): number {
   const streamWindow = Math.max(http2.peer.initialWindowBytes, DEFAULT_WINDOW_BYTES);
@@ -31,9 +33,9 @@ export function replyWeight({ queuedBytes, http2 }: Pick<Http2Stream, "queuedByt
 export type RepliedCall = Readonly<Pick<Http2Stream, "queuedBytes" | "sendWindow">>;
 
 interface UnsentReply {
-  /** All that had to wait: it is held until the last of it has left. */
+  /** The weighted size that was queued. All of it stays in memory until the last byte is sent. */
   readonly bytes: number;
-  /** What was left of it at the last look. */
+  /** The response's queued bytes at the last stall check. */
   seenBytes: number | undefined;
 }
 
@@ -43,14 +45,17 @@ export class UnsentReplies {
   readonly #turns: TurnBudget;
   readonly #memory: SharedMemory | undefined;
   readonly #replies: TransientMap<RepliedCall, UnsentReply>;
-  /** In order. */
+  /** The waiting calls with their callbacks, oldest first. */
   readonly #waiting: TransientMap<RepliedCall, () => void>;
   #bytes: number;
   #isScheduled: boolean;
-  /** Runs while calls wait. */
+  /** The timer for stall checks. It runs only while calls are waiting. */
   #looks: Timer | undefined;
 
-  /** `turns`: in which waiting calls go on. `memory`: of all clients; calls also wait while that is tight. */
+  /**
+   * `turns` is the time budget for resuming waiting calls. Calls also wait while `memory`, the budget of all clients,
+   * is tight.
+   */
   constructor(bytesMax: number, clock: Clock, turns: TurnBudget, memory?: SharedMemory) {
     this.#bytesMax = bytesMax;
     this.#clock = clock;
@@ -63,26 +68,29 @@ export class UnsentReplies {
     this.#looks = undefined;
   }
 
-  /** Another large reply should {@link wait}. */
+  /** True if the next call with a large response should {@link wait}. */
   get isFull(): boolean {
     return this.#bytes >= this.#bytesMax || this.#waiting.size > 0;
   }
 
-  /** The reply of this call is made, and some of it is queued. */
+  /** Tracks a call whose response is complete but still partly queued. */
   add(call: RepliedCall, weight: number = 1): void {
     const bytes = Math.ceil(call.queuedBytes * weight);
     this.#replies.set(call, { bytes, seenBytes: undefined });
     this.#bytes += bytes;
   }
 
-  /** Calls back in a later turn: when there is room and earlier calls have had theirs, or when this one has ended. */
+  /**
+   * Calls `goOn` in a later event-loop iteration: when the unsent bytes are below the limit and earlier calls have
+   * resumed, or when this call has closed.
+   */
   wait(call: RepliedCall, goOn: () => void): void {
     this.#waiting.set(call, goOn);
     this.#looks ??= this.#clock.setRepeating(STALL_MS, () => this.#forgetStalled());
     this.#schedule();
   }
 
-  /** Its reply has left, or never will. */
+  /** Stops tracking a call whose response was sent or discarded. */
   ended(call: RepliedCall): void {
     this.#forget(call);
     const goOn = this.#waiting.take(call);
@@ -116,7 +124,7 @@ export class UnsentReplies {
     }
   }
 
-  /** One at a time: its reply may take all the room. */
+  /** Resumes only one call, because its response may reach the limit again. */
   #letNextGo(): void {
     const begunMs = this.#clock.now();
     if (this.#bytes < this.#bytesMax) this.#waiting.shift()?.[1]();

@@ -1,18 +1,18 @@
 /**
- * A request of node:http that counts the pieces of its body which have arrived and were not read. A piece may be a
- * single byte.
+ * A node:http request that charges its received but unread body chunks to a memory account. A chunk may be as small as
+ * one byte, so each has an overhead.
  */
 import { IncomingMessage } from "node:http";
 import type { MemoryAccount } from "../socket/memory-account.ts";
 
-/** A Buffer with memory of its own, and its place in the stream's list. */
+/** The overhead of one chunk: a Buffer with its own allocation, and its entry in the stream's list. */
 const PIECE_OVERHEAD_BYTES = 256;
 
 export class CountedRequest extends IncomingMessage {
   #account: MemoryAccount | undefined = undefined;
   #bytes = 0;
 
-  /** From now on; undefined: not any more. */
+  /** Charges chunks to `account` from now on. Undefined stops the accounting. */
   countIn(account: MemoryAccount | undefined): void {
     this.#count(0);
     this.#account = account;

@@ -1,6 +1,6 @@
 /**
- * Waiting for a client to read on. All who wait for one stream share the wait: of small pieces thousands may, and with
- * listeners of their own they would take quadratic time to wake, and Node would warn of a leak.
+ * Waits for a writable stream's "drain" event. All writers of a stream share one promise, because with small chunks
+ * thousands may be waiting. With a listener each, waking them would take quadratic time, and Node would warn of a leak.
  */
 import type { Writable } from "node:stream";
 import { ClientGoneError } from "./http-exchange.ts";
@@ -14,7 +14,7 @@ export class Drained {
     this.#wait = undefined;
   }
 
-  /** After a write that found no room. Rejects with ClientGoneError when the stream closes before there is some. */
+  /** Call this after a write has returned false. Rejects with ClientGoneError if the stream closes before it drains. */
   wait(): Promise<void> {
     this.#wait ??= new Promise((resolve, reject) => {
       const settle = (): void => {

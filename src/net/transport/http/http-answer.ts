@@ -1,7 +1,7 @@
-/** Answers in the form that Go's net/http gives them, which etcd's peers compare in part. */
+/** HTTP error responses in the format of Go's net/http. etcd's peers match some of their texts. */
 import type { HttpExchange } from "./http-exchange.ts";
 
-/** Go's http.Error: one line of text. */
+/** Responds with one line of plain text, like Go's http.Error. */
 export function httpError(
   exchange: HttpExchange,
   status: number,
@@ -15,7 +15,7 @@ export function httpError(
   );
 }
 
-/** False, and answered, when the method is another. */
+/** Returns true if the request uses `method`. Otherwise responds with 405 and returns false. */
 export function isMethod(exchange: HttpExchange, method: string): boolean {
   if (exchange.method === method) return true;
   httpError(exchange, 405, "Method Not Allowed", { allow: method });

@@ -1,6 +1,6 @@
 /**
- * One plain HTTP request and its response, whatever carried it (HTTP/1.1 or HTTP/2 without gRPC content type).
- * The HTTP router sees only this.
+ * One plain HTTP request and its response, over HTTP/1.1 or over HTTP/2 without a gRPC content type. The HTTP router
+ * sees only this interface.
  */
 import type { IncomingMessage } from "node:http";
 import { concatBytes } from "../../../base/bytes.ts";
@@ -12,49 +12,54 @@ import type { ConnectionInfo } from "../socket/connection-info.ts";
 export interface HttpExchange {
   readonly method: string;
   /**
-   * Path without the query, decoded: whoever compares it sees what a handler sees. May be rewritten before a handler
-   * gets it.
+   * The percent-decoded path without the query, so that access checks and handlers see the same string. It may be
+   * rewritten before it reaches a handler.
    */
   path: string;
-  /** Without the question mark; empty when there is none. */
+  /** The query string without the question mark. Empty if there is none. */
   readonly query: string;
   readonly httpVersion: "1.0" | "1.1" | "2";
   readonly connection: ConnectionInfo;
-  /** Value of a header (lowercase name); several are joined with ", ". */
+  /** The value of a header, by lowercase name. Multiple values are joined with ", ". */
   header(name: string): string | undefined;
-  /** Headers that every response has besides its own. */
+  /** Headers that are added to whichever response is sent. */
   commonHeaders: Readonly<Record<string, string>>;
-  /** Body as it arrives. On the path for uploads a piece is good until the next one is asked for. */
+  /**
+   * The request body as it arrives. On the transport's `uploadPath`, a chunk is valid only until the next is requested.
+   */
   bodyStream(): AsyncIterable<Uint8Array>;
-  /** For what the handler keeps of the body, and of its answer. */
+  /** Accounts for the memory that the handler holds for the request body and the response. */
   readonly charge: Charge;
-  /** True after the client went away. */
+  /** True once the client has disconnected or cancelled the request. */
   readonly cancelled: boolean;
   onCancel: (() => void) | undefined;
 
-  /** Complete response in one go. HEAD requests send the headers only. */
+  /** Sends a complete response. For a HEAD request, only the headers are sent. */
   respond(status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | string): void;
   /**
-   * Streamed response: head, then pieces, each flushed. `write` resolves when the client can take more; rejects when it
-   * went away.
+   * Starts a streamed response by sending its headers. Each later `write` is flushed; it resolves when the client can
+   * accept more, and rejects if the client has disconnected.
    */
   start(status: number, headers: Readonly<Record<string, string>>): void;
-  /** The caller may overwrite the bytes once `onReleased` is called, which an exchange need never do. */
+  /**
+   * Sends a chunk of the body. The caller may overwrite the bytes once `onReleased` is called, but an implementation
+   * may never call it.
+   */
   write(piece: Uint8Array, onReleased?: () => void): Promise<void>;
   /**
-   * Where a response has chunks, each piece is one. After this call, the next pieces make one chunk of exactly `bytes`
-   * (more than 0).
+   * With chunked encoding, each `write` is normally one HTTP chunk. After this call, the following writes together form
+   * one HTTP chunk of exactly `bytes` (more than 0).
    */
   beginChunk?(bytes: number): void;
   end(): void;
   /**
-   * Ends the exchange at once, whatever is still under way: HTTP/1.1 loses its connection. Calls onCancel unless the
-   * exchange was over.
+   * Aborts the exchange immediately. On HTTP/1.1 this closes the connection. Calls onCancel unless the exchange was
+   * already complete.
    */
   abort(): void;
 }
 
-/** The pieces of a body in one; rejects with BodyTooLargeError beyond the limit. */
+/** Reads a whole body into one array. Rejects with BodyTooLargeError if it exceeds `bytesMax`. */
 export async function wholeBody(stream: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Uint8Array> {
   const pieces: Uint8Array[] = [];
   let bytes = 0;
@@ -66,13 +71,16 @@ export async function wholeBody(stream: AsyncIterable<Uint8Array>, bytesMax: num
   return concatBytes(pieces);
 }
 
-/** Value of a header in a message of node:http; several are joined with ", ". */
+/** The value of a header in a node:http message. Multiple values are joined with ", ". */
 export function headerOf(message: IncomingMessage, name: string): string | undefined {
   const value = message.headers[name];
   return Array.isArray(value) ? value.join(", ") : value;
 }
 
-/** Path and query of a request line's target, which may name the server too (`http://host/path`), as to a proxy. */
+/**
+ * Splits a request target into path and query. The target may be in absolute form (`http://host/path`), as sent to a
+ * proxy.
+ */
 export function splitTarget(target: string): { readonly path: string; readonly query: string } {
   const local = target.startsWith("/") ? target : target.replace(/^[a-z][-+.a-z0-9]*:\/\/[^/?]*/i, "");
   const mark = local.indexOf("?");
@@ -82,7 +90,7 @@ export function splitTarget(target: string): { readonly path: string; readonly q
 
 export type HttpHandler = (exchange: HttpExchange) => void;
 
-/** Hands the exchange to its handler; when that throws, the client is told that something broke, and the log what. */
+/** Runs the handler. If it throws, logs the error and responds with 500. */
 export function serveExchange(exchange: HttpExchange, handler: HttpHandler, logger: Logger): void {
   try {
     handler(exchange);

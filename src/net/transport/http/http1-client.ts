@@ -1,6 +1,6 @@
 /**
- * One connection of HTTP/1.1: its latest request, and the memory that node:http holds for it, as a part of the budget
- * of all clients (ADR 0053).
+ * The server's state for one HTTP/1.1 connection: its latest request, and the memory that node:http holds for it, which
+ * is charged to the clients' memory budget (ADR 0053).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -13,30 +13,30 @@ import { CountedRequest } from "./counted-request.ts";
 import { Http1Exchange } from "./http1-exchange.ts";
 import { LongHeads } from "./long-heads.ts";
 
-/** Requests that wait for their answers, from which on no more are read: Go's server reads one at a time. */
+/** Reading stops once this many pipelined requests await a response. Go's server reads one request at a time. */
 const UNANSWERED_MAX = 100;
-/** What node:http makes of a request. One read may bring thousands. */
+/** The memory that node:http allocates for each pipelined request. One read may contain thousands of requests. */
 const PIPELINED_BYTES = 4096;
 
-/** What node:http and a request that stays open, such as a watch, take beside the socket. */
+/** The memory of node:http's parser and of one long-lived request, such as a watch, in addition to the socket. */
 const PARSER_BYTES = 12 << 10;
 
 export class Http1Client {
   readonly connection: ConnectionInfo;
   readonly account: MemoryAccount;
   readonly heads: LongHeads;
-  /** To the last request that has arrived. */
+  /** The response to the most recently received request. */
   lastResponse: ServerResponse | undefined;
-  /** Another protocol has taken the connection over. */
+  /** True once another protocol, such as WebSocket, has taken the connection over. */
   isUpgraded: boolean;
-  /** Tells that protocol of a drain. */
+  /** Notifies the upgraded protocol that the server is shutting down. */
   onDraining: (() => void) | undefined;
   readonly #socket: Socket;
-  /** The last one that was begun. */
+  /** The most recently started exchange. */
   #exchange: Http1Exchange | undefined;
   #unanswered: number;
 
-  /** The socket is open. */
+  /** The socket must still be open. */
   constructor(socket: Socket, memory: ClientMemory) {
     this.connection = socketInfo(socket);
     this.account = memory.open({
@@ -58,14 +58,14 @@ export class Http1Client {
     this.#unanswered = 0;
   }
 
-  /** The only request that waits, if its answer has not begun. */
+  /** The current exchange, if it is the only pending request and its response has not started. */
   get onlyUnanswered(): Http1Exchange | undefined {
     return this.#unanswered === 1 && this.#exchange?.hasResponded === false ? this.#exchange : undefined;
   }
 
   /**
-   * The head of a request has arrived. Until its answer has left, the head counts, its unread body, and its place in
-   * the queue.
+   * Called when a request's headers have arrived. Until its response is sent, its headers, its unread body and its
+   * queue entry are charged to the connection.
    */
   arrived(request: IncomingMessage, response: ServerResponse): void {
     this.lastResponse = response;
@@ -74,20 +74,23 @@ export class Http1Client {
       request.countIn(this.account);
       response.once("close", () => request.countIn(undefined));
     }
-    // Those behind the one that is being served.
+    // Charge only the requests that are queued after the one being served.
     if (this.#unanswered++ > 0) this.account.add(PIPELINED_BYTES);
-    // Past node:http, which knows nothing of it: its own pause ends with the next answer.
+    // Stop reading on the native handle, bypassing node:http, which would undo its own pause after the next response.
     if (this.#unanswered >= UNANSWERED_MAX) readControlOf(this.#socket)?.readStop();
     response.on("finish", () => this.#answered());
   }
 
-  /** It is the turn of a request that has arrived. */
+  /** Creates the exchange for a request that is next to be served. */
   begin(request: IncomingMessage, response: ServerResponse, uploaded?: AsyncIterable<Uint8Array>): Http1Exchange {
     this.#exchange = new Http1Exchange(request, response, this, uploaded);
     return this.#exchange;
   }
 
-  /** The server drains: closes the connection if all its requests have come, and the kernel has all their answers. */
+  /**
+   * Called during shutdown. Closes the connection if all its requests are complete and all responses were written to
+   * the kernel.
+   */
   drain(): void {
     if (this.isUpgraded) this.onDraining?.();
     else if (this.#unanswered === 0 && this.lastResponse?.req.complete !== false) this.#socket.destroy();
@@ -105,7 +108,7 @@ export class Http1Client {
   #answered(): void {
     if (--this.#unanswered > 0) this.account.add(-PIPELINED_BYTES);
     const handle = readControlOf(this.#socket);
-    // The last one may wait for the rest of its body.
+    // Resume reading when one request is left, because it may be waiting for the rest of its body.
     if (this.#unanswered === 1 && handle?.reading === true) handle.readStart();
   }
 }

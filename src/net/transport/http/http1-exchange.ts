@@ -1,4 +1,4 @@
-/** A request over HTTP/1.1 and its answer, on node:http; small pieces of an answer go around it. */
+/** An HTTP/1.1 request and its response, on top of node:http. Small chunks of a streamed response bypass node:http. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { assert } from "../../../base/assert.ts";
 import { ReusedBuffer } from "../../../base/memory/reused-buffer.ts";
@@ -9,19 +9,22 @@ import type { MemoryAccount } from "../socket/memory-account.ts";
 import { Drained } from "./drained.ts";
 import { ClientGoneError, type HttpExchange, headerOf, splitTarget } from "./http-exchange.ts";
 
-/** Pieces of a streamed response up to this size are copied into one chunk. */
+/** Writes up to this size are copied into one buffer with their chunk framing, and written directly to the socket. */
 const DIRECT_BYTES_MAX = 65536;
-/** Shorter chunks come from Node's pool, which needs no callback. */
+/** Shorter chunks are allocated from Node's Buffer pool, which needs no release callback. */
 const POOLED_BYTES_MAX = 1024;
 const CRLF: Uint8Array = Uint8Array.of(0x0d, 0x0a);
 const DONE: Promise<void> = Promise.resolve();
 
-/** The name that Go writes over HTTP/1.1 (`Content-Type`): scripts search answers for it. */
+/**
+ * Capitalizes a header name as Go does on HTTP/1.1 (`Content-Type`), because scripts search responses for that
+ * spelling.
+ */
 function writtenName(name: string): string {
   return name.toLowerCase().replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase());
 }
 
-/** Those of each answer of the gateway. */
+/** Precomputed spellings for the headers that every JSON gateway response has. */
 const WRITTEN_NAMES: ReadonlyMap<string, string> = new Map(
   [
     "access-control-allow-headers",
@@ -33,7 +36,7 @@ const WRITTEN_NAMES: ReadonlyMap<string, string> = new Map(
   ].map((name) => [name, writtenName(name)]),
 );
 
-/** Of a name in several groups, the last value counts. */
+/** Merges groups of headers and capitalizes their names. If a name occurs in several groups, the last value wins. */
 function writtenHeaders(...groups: readonly Readonly<Record<string, string>>[]): Record<string, string> {
   const written: Record<string, string> = {};
   for (const headers of groups)
@@ -53,13 +56,16 @@ export class Http1Exchange implements HttpExchange {
   onCancel: (() => void) | undefined;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
-  /** The body, when it does not come by way of the request. */
+  /** The body of an upload that bypasses node:http (upload.ts). */
   readonly #uploaded: AsyncIterable<Uint8Array> | undefined;
   readonly #drained: Drained;
-  /** Only for a caller that reuses its own memory, as a peer stream does. Clients are too many for a buffer each. */
+  /**
+   * A reusable buffer, created only for a caller that passes `onReleased`, as a peer stream does. There are too many
+   * clients to give each a buffer.
+   */
   #chunkMemory: ReusedBuffer | undefined = undefined;
   #direct: DirectWriter | undefined;
-  /** Of a chunk that was begun. */
+  /** The remaining bytes of the HTTP chunk that `beginChunk` started. */
   #missingBytes: number;
 
   constructor(
@@ -88,17 +94,20 @@ export class Http1Exchange implements HttpExchange {
     response.on("close", () => {
       this.charge.end();
       if (!response.writableFinished) this.cancel();
-      // An idle connection keeps its last exchange, and through this it would keep the call and its answer.
+      // An idle connection retains its last exchange, and this callback would retain the call and its response too.
       this.onCancel = undefined;
     });
   }
 
-  /** The head of the response is out. */
+  /** True once the response headers were sent. */
   get hasResponded(): boolean {
     return this.#response.headersSent;
   }
 
-  /** The client went away. Should it still read, {@link respond} reaches it. */
+  /**
+   * Marks the request as cancelled because the client has closed its side. If the client is still reading,
+   * {@link respond} still reaches it.
+   */
   cancel(): void {
     if (this.cancelled) return;
     this.cancelled = true;
@@ -121,7 +130,8 @@ export class Http1Exchange implements HttpExchange {
     } catch (cause) {
       throw new ClientGoneError("the client went away", { cause });
     } finally {
-      // Who reads no further leaves a rest that is not worth reading: the connection ends with the response.
+      // If the handler stopped reading early, close the connection after the response instead of reading the rest of
+      // the body.
       if (!this.#request.complete) this.#response.shouldKeepAlive = false;
     }
   }
@@ -156,7 +166,7 @@ export class Http1Exchange implements HttpExchange {
     return hasRoom ? DONE : this.#drained.wait();
   }
 
-  /** Until the chunk's end, node:http is told to pass on what it gets without framing it. */
+  /** Turns off node:http's chunk framing until the announced bytes were written. */
   beginChunk(bytes: number): void {
     const response = this.#response;
     if (!response.chunkedEncoding || response.destroyed) return;
@@ -174,9 +184,9 @@ export class Http1Exchange implements HttpExchange {
   }
 
   /**
-   * Writes a small piece as one chunk (RFC 9112 section 7.1) in one packet, without node:http, which would send head,
-   * piece and end of the chunk through three writes in a later tick: peers exchange thousands of such pieces a second.
-   * False when it has to go the usual way.
+   * Writes a small buffer as one HTTP chunk (RFC 9112 section 7.1) in a single write. node:http would use three writes
+   * in a later tick (size line, data, CRLF), and peers exchange thousands of such chunks per second. Returns false if
+   * the buffer must go through node:http.
    */
   #writeChunk(piece: Uint8Array): boolean {
     const response = this.#response;
@@ -193,7 +203,7 @@ export class Http1Exchange implements HttpExchange {
     chunk.set(piece, head.length);
     chunk.set(CRLF, length - CRLF.length);
     const written = this.#direct.write(chunk, 0, chunk.length);
-    // The rest is short: it waits in the socket, where the next piece sees it.
+    // The short unwritten rest is queued in the socket. The next write sees that backlog, so the order is kept.
     if (written < chunk.length) socket.write(chunk.subarray(written), memory && (() => memory.release(chunk)));
     else memory?.release(chunk);
     return true;

@@ -1,7 +1,7 @@
 /**
- * HTTP/1.1 on a port that also speaks HTTP/2: sockets whose first bytes are not the HTTP/2 preface are handed to a
- * node:http server that never listens itself. Its timeouts end half-sent requests (slow loris); requests become
- * HttpExchange.
+ * Serves HTTP/1.1 on a port that also serves HTTP/2. Sockets that do not start with the HTTP/2 preface are passed to a
+ * node:http server that never listens itself. Its timeouts close incomplete requests (Slowloris). Each request becomes
+ * an `HttpExchange`.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
@@ -20,9 +20,9 @@ import type { Http1Exchange } from "./http1-exchange.ts";
 import type { UpgradeHandler } from "./upgrade.ts";
 import { takeUpload } from "./upload.ts";
 
-/** How often half-sent requests are looked for. */
+/** How often node:http checks for incomplete requests that have timed out. */
 const CHECK_INTERVAL_MS = 1000;
-/** How long a connection waits for a response after the client has closed its half. */
+/** How long a connection stays open for its response after the client has half-closed it. */
 const HALF_CLOSED_MS_MAX = 1000;
 
 export interface Http1ServerOptions {
@@ -31,9 +31,9 @@ export interface Http1ServerOptions {
   readonly limits: TransportLimits;
   readonly logger: Logger;
   readonly clientMemory: ClientMemory;
-  /** Without one, requests for another protocol are served as plain ones. */
+  /** Without this handler, upgrade requests are served as plain requests. */
   readonly upgrade?: UpgradeHandler | undefined;
-  /** Where large bodies are sent to. */
+  /** The path that receives large request bodies (upload.ts). */
   readonly uploadPath?: string | undefined;
 }
 
@@ -41,7 +41,7 @@ export class Http1Server {
   readonly #server: Server<typeof CountedRequest>;
   readonly #options: Http1ServerOptions;
   readonly #clients: WeakMap<Duplex, Http1Client>;
-  /** Those whose sockets are open. */
+  /** The clients whose sockets are open. */
   readonly #open: TransientSet<Http1Client>;
   #draining: boolean;
 
@@ -62,7 +62,8 @@ export class Http1Server {
       },
       (request, response) => this.#onRequest(request, response),
     );
-    // Leaves it to each socket's `allowHalfOpen`. The switch is old, though not documented.
+    // Lets each socket's own `allowHalfOpen` decide what a half-close does. This option is undocumented but
+    // long-standing.
     Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#server.on("connection", leaveUpgradeBodies);
     this.#server.on("connection", (socket: Socket) => this.#clientOf(socket).heads.follow(socket));
@@ -71,7 +72,7 @@ export class Http1Server {
       this.#server.on("upgrade", (request: IncomingMessage, socket: Socket, first: Uint8Array) =>
         this.#onUpgrade(upgrade, request, socket, first),
       );
-    // node:http starts its timeout checks when it listens; this server only ever gets sockets handed over.
+    // node:http starts its timeout checks on "listening", but this server never listens: sockets are passed to it.
     this.#server.emit("listening");
   }
 
@@ -85,7 +86,7 @@ export class Http1Server {
     }
     socket.prependListener("end", () => this.#onClientEnd(socket));
     this.#server.emit("connection", socket);
-    // As if it had been read just now.
+    // Replay the bytes that were already read.
     socket.emit("data", withCarriageReturns(first));
   }
 
@@ -98,22 +99,22 @@ export class Http1Server {
       if (status === undefined) this.#serve(client, client.begin(request, response, uploaded), response);
       else refuse(request.socket, status);
     };
-    // One at a time and a turn for each, as they come: others are served in between.
-    // Only the response that has the socket hears of its end. Behind a refusal that node:http makes itself, none gets
-    // it.
+    // Serve pipelined requests in order, one per event-loop iteration, so that other clients are served in between.
+    // Wait until the response owns the socket, because only then is it notified of a disconnect. After node:http has
+    // rejected a request itself, no later response gets the socket.
     if (response.socket !== null) serve();
     else response.once("socket", () => this.#options.clock.nextTurn(serve));
   }
 
   #serve(client: Http1Client, exchange: Http1Exchange, response: ServerResponse): void {
     response.on("finish", () => {
-      // The end of the request may be read a little later.
+      // Drain in the next event-loop iteration, because the end of the request may not have been read yet.
       if (this.#draining) this.#options.clock.nextTurn(() => client.drain());
     });
     serveExchange(exchange, this.#options.http, this.#options.logger);
   }
 
-  /** The first time, the socket is open. */
+  /** Returns the socket's client state, and creates it on first use. The socket must be open at that time. */
   #clientOf(socket: Socket): Http1Client {
     return this.#clients.get(socket) ?? this.#newClient(socket);
   }
@@ -130,8 +131,8 @@ export class Http1Server {
   }
 
   /**
-   * The client is gone, or has closed only its half, as `nc -N` does: nobody can tell. As in Go's server, its request
-   * is cancelled and may still be answered. In all other states the socket ends now.
+   * Handles the client's FIN. The client may be gone, or may only have half-closed, as `nc -N` does. As in Go's server,
+   * a single pending request is cancelled but may still get a response. In any other state the socket closes now.
    */
   #onClientEnd(socket: Socket): void {
     const exchange = this.#clients.get(socket)?.onlyUnanswered;
@@ -146,7 +147,7 @@ export class Http1Server {
     const code = error.code ?? "";
     const response = this.#clients.get(socket)?.lastResponse;
     if (code.startsWith("HPE_") && response?.req.complete === true && !response.writableFinished) {
-      // What is wrong came behind a whole request, which is answered first.
+      // The malformed bytes follow a complete request. Send that request's response first, and then close.
       response.shouldKeepAlive = false;
       return;
     }
@@ -158,7 +159,8 @@ export class Http1Server {
   #onUpgrade(upgrade: UpgradeHandler, request: IncomingMessage, socket: Socket, first: Uint8Array): void {
     const before = this.#clients.get(socket)?.lastResponse;
     if (before !== undefined && !before.writableFinished) {
-      // node:http has let go of the socket, and no longer tells the answers before that there is room again.
+      // node:http has detached from the socket, so forward "drain" to the earlier responses that are still being
+      // written.
       const onDrain = (): void => void currentResponseOf(socket)?.emit("drain");
       socket.on("drain", onDrain);
       before.on("finish", () => {
@@ -189,12 +191,12 @@ export class Http1Server {
       },
     });
     if (client.isUpgraded) return;
-    // Read again once node:http is done with what it has just read.
+    // The upgrade was declined. Push the request back, so that node:http parses it again as a plain request.
     socket.unshift(plainHead(request));
     this.#server.emit("connection", socket);
   }
 
-  /** Closes idle connections; those in use close after their response. */
+  /** Closes idle connections. Busy connections close after their response. */
   drain(): void {
     this.#draining = true;
     for (const client of this.#open) client.drain();
@@ -202,7 +204,8 @@ export class Http1Server {
   }
 
   /**
-   * Not earlier: node:http would close the connection of a response that has ended, whatever still waits in its socket.
+   * Closes the node:http server only after all connections have closed. `close()` would destroy a connection whose
+   * response has ended, even with unsent bytes in its socket.
    */
   #closeIfDrained(): void {
     if (this.#draining && this.#open.size === 0) this.#server.close();
@@ -215,15 +218,15 @@ export class Http1Server {
 }
 
 /**
- * Whether the next bytes to the client would begin the answer to the request that is being read. `last` belongs to the
- * last head that came.
+ * Whether bytes written now would be taken as the response to the request that is being read. `last` is the response to
+ * the last request whose headers arrived.
  */
 function isAnswerDue(last: ServerResponse | undefined): boolean {
   if (last === undefined) return true;
   return last.req.complete ? last.writableFinished : last.socket !== null && !last.headersSent;
 }
 
-/** Answers past node:http, and closes: where the next request would begin is not known. */
+/** Writes an error response directly to the socket and closes it, because the start of the next request is unknown. */
 function refuse(socket: Duplex, status: number): void {
   const text = `${status} ${STATUS_CODES[status]}`;
   const head = `HTTP/1.1 ${text}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n`;
@@ -231,12 +234,16 @@ function refuse(socket: Duplex, status: number): void {
   socket.destroy();
 }
 
-/** Tells llhttp that a message ends with its head, and that what follows is another protocol's. */
+/**
+ * The return value that tells llhttp that a message has no body, and that the following bytes belong to another
+ * protocol.
+ */
 const ENDS_WITH_HEAD = 2;
 
 /**
- * Leaves the body of an upgrade in the socket, from where it is read again if the upgrade is declined. Node 26 takes it
- * out. Its `shouldUpgradeCallback` is no way around that: it loses the requests behind one that it declines.
+ * Keeps the body of an upgrade request in the socket, so that it can be parsed again if the upgrade is declined. Node
+ * 26 would consume it. Node's `shouldUpgradeCallback` is no alternative, because it loses the requests that follow a
+ * declined upgrade.
  */
 function leaveUpgradeBodies(socket: Socket): void {
   const parser = httpParserOf(socket);
@@ -248,7 +255,7 @@ function leaveUpgradeBodies(socket: Socket): void {
   };
 }
 
-/** The head of a request without its wish for another protocol, to be read again. */
+/** Serializes a request's headers without the upgrade headers, to be parsed again as a plain request. */
 function plainHead(request: IncomingMessage): Uint8Array {
   let head = `${request.method} ${request.url} HTTP/${request.httpVersion}\r\n`;
   const { rawHeaders } = request;
@@ -260,8 +267,9 @@ function plainHead(request: IncomingMessage): Uint8Array {
 }
 
 /**
- * Scripts may end the lines of a head without a carriage return, and Go's server takes that (RFC 9112 section 2.2);
- * node:http does not. Only for the first bytes of a connection, which hold what a script says.
+ * Converts bare LF line endings in request headers to CRLF. Scripts may send them, and Go's server accepts them (RFC
+ * 9112 section 2.2), but node:http does not. Only a connection's first bytes are converted, which is enough for a
+ * script's request.
  */
 function withCarriageReturns(first: Uint8Array): Uint8Array {
   const lineEnd = first.indexOf(0x0a);
@@ -271,7 +279,7 @@ function withCarriageReturns(first: Uint8Array): Uint8Array {
   return Buffer.from(head.replace(/\r?\n/g, "\r\n") + text.slice(head.length), "latin1");
 }
 
-/** What node:http says of bytes that it cannot read. */
+/** The error of node:http's "clientError" event, such as a parse error. */
 interface ClientError extends NodeJS.ErrnoException {
   readonly rawPacket?: Uint8Array;
 }
@@ -282,28 +290,31 @@ const REFUSALS: Readonly<Record<string, number>> = {
   HPE_CHUNK_EXTENSIONS_OVERFLOW: 413,
   ERR_HTTP_REQUEST_TIMEOUT: 408,
 };
-/** The first line may be no HTTP request: then the connection is closed without a word, as etcd's multiplexer does. */
+/**
+ * Parse errors that may mean that the first line is not HTTP at all. The connection is then closed without a response,
+ * as etcd's connection multiplexer does.
+ */
 const NOT_HTTP: ReadonlySet<string> = new Set(["HPE_INVALID_METHOD", "HPE_INVALID_CONSTANT", "HPE_INVALID_VERSION"]);
 const REQUEST_LINE = /^\S+ \S+ HTTP\/1\.\d\r?\n/;
 
 /**
- * From here on Node drops fields without a word, also a `Content-Length` that it obeys (CVE-2026-58044). Its newer
- * releases refuse them.
+ * From this many header fields on, Node silently drops fields, even a `Content-Length` that it still obeys
+ * (CVE-2026-58044). Newer releases of Node reject such requests.
  */
 const FIELDS_MAX = 1000;
 
 /**
- * Heads that node:http lets through although a proxy before it may have read them differently. Their connections end
- * with the refusal.
- * The status that the head deserves; undefined for one that can be served.
+ * Guards against request smuggling: detects headers that node:http accepts although a proxy in front of it may have
+ * parsed them differently. Returns the error status, after which the connection must close, or undefined if the request
+ * can be served.
  */
 function headRefusal({ rawHeaders, headers, httpVersion }: IncomingMessage): number | undefined {
   if (rawHeaders.length >= 2 * FIELDS_MAX) return 431;
-  // RFC 9112 section 3.2.
+  // At most one Host header is allowed (RFC 9112 section 3.2).
   let hosts = 0;
   for (let i = 0; i < rawHeaders.length; i += 2) if (rawHeaders[i]!.toLowerCase() === "host") hosts++;
   if (hosts > 1) return 400;
-  // Section 6.1.
+  // Only chunked transfer coding is supported, and not on HTTP/1.0 (RFC 9112 section 6.1).
   const coding = headers["transfer-encoding"];
   if (coding === undefined) return undefined;
   if (httpVersion === "1.0") return 400;

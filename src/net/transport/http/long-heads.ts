@@ -1,18 +1,19 @@
 /**
- * Counts what node:http holds of the heads of a connection's requests: the one that is arriving, those whose answers
- * have not left, and the last one. Heads of a usual size do not count, nor does the first read of one.
+ * Accounts for the large request headers that node:http holds for one connection: those that are still arriving, those
+ * of requests whose response was not sent yet, and those of the last request. Headers of ordinary size are not counted,
+ * nor is the first read of a request's headers.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { MemoryAccount } from "../socket/memory-account.ts";
 
 const USUAL_BYTES_MAX = 4096;
-/** Two strings, and their places in the list. */
+/** The overhead of one header field: two strings and their array slots. */
 const FIELD_OVERHEAD_BYTES = 64;
 
 /**
- * llhttp reads from the socket by itself. The callback for each read is the only sign of a head that does not end; it
- * is old, though not documented.
+ * Node's llhttp parser, which reads from the socket directly. Its per-read callback is the only way to notice headers
+ * that never end. The callback is undocumented but long-standing.
  */
 interface ReadParser {
   readonly constructor: { readonly kOnExecute?: number };
@@ -22,9 +23,12 @@ interface ReadParser {
 export class LongHeads {
   readonly #account: MemoryAccount;
   #last: IncomingMessage | undefined;
-  /** The read that is being parsed began in a head, and has not ended it. */
+  /** True if the read being parsed started inside request headers and has not completed them. */
   #isInHead: boolean;
-  /** What the next head takes the place of: its own beginning, and the last one once that is answered. */
+  /**
+   * Bytes that are released when the next request's headers are complete: their partial reads, and the previous
+   * request's headers once its response was sent.
+   */
   #passingBytes: number;
 
   constructor(account: MemoryAccount) {
@@ -34,7 +38,7 @@ export class LongHeads {
     this.#passingBytes = 0;
   }
 
-  /** node:http has given the socket a new parser. */
+  /** Hooks the per-read callback. Call this whenever node:http gives the socket a new parser. */
   follow(socket: Socket): void {
     const { parser } = socket as Socket & { readonly parser?: ReadParser | null };
     const slot = parser?.constructor.kOnExecute;
@@ -55,7 +59,7 @@ export class LongHeads {
     this.#isInHead = this.#last?.complete ?? true;
   }
 
-  /** A head has arrived. No response: it asks for another protocol. */
+  /** Called when a request's headers are complete. `response` is absent for an upgrade request. */
   ended(request: IncomingMessage, response?: ServerResponse): void {
     this.#last = request;
     this.#isInHead = false;

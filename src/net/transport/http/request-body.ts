@@ -1,23 +1,26 @@
-/** The body of a plain HTTP/2 request between the frames that bring it and the handler that reads it. */
+/** Buffers the body of a plain HTTP/2 request between its DATA frames and the handler that reads it. */
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
 import { ClientGoneError } from "./http-exchange.ts";
 
 /**
- * Of small frames there may be as many as the window has bytes: those that wait are gathered in blocks of up to this
- * size.
+ * Small frames are merged into blocks of up to this size while they wait, because a client could send one frame for
+ * every byte of the window.
  */
 const BLOCK_BYTES_MAX = 16_384;
 
 export class RequestBody {
   readonly #onTaken: (bytes: number) => void;
   #pieces: Uint8Array[];
-  /** What the last piece lies in, when that has room for more. */
+  /** The block that holds the last chunk, if more bytes may be appended to it. */
   #block: Uint8Array;
   #ended: boolean;
   #failed: Error | undefined;
   #wake: (() => void) | undefined;
 
-  /** `onTaken` hears of bytes that the handler has taken: they can be given back as window. */
+  /**
+   * `onTaken` is called with the bytes that the handler has consumed, so that they can be returned as flow-control
+   * credit.
+   */
   constructor(onTaken: (bytes: number) => void) {
     this.#onTaken = onTaken;
     this.#pieces = [];
@@ -27,7 +30,7 @@ export class RequestBody {
     this.#wake = undefined;
   }
 
-  /** Takes a copy. */
+  /** Appends a copy of the bytes. */
   push(bytes: Uint8Array): void {
     const last = this.#pieces.at(-1);
     if (last === undefined || bytes.length >= BLOCK_BYTES_MAX) {
@@ -44,7 +47,7 @@ export class RequestBody {
       this.#pieces[this.#pieces.length - 1] = this.#block.subarray(0, end);
       return;
     }
-    // Twice as large as the one before: a few bytes take no more than a few.
+    // Double the block size each time, so that a small body needs only a small allocation.
     this.#block = new Uint8Array(Math.max(bytes.length, Math.min(BLOCK_BYTES_MAX, 2 * last.length + 64)));
     this.#block.set(bytes);
     this.#pieces.push(this.#block.subarray(0, bytes.length));

@@ -1,26 +1,27 @@
-/** A request that asks for another protocol on its HTTP/1.1 connection (RFC 9110 section 7.8). */
+/** An HTTP/1.1 request to upgrade its connection to another protocol (RFC 9110 section 7.8). */
 import type { Duplex } from "node:stream";
 import type { Charge } from "../socket/charge.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 
 export interface UpgradeRequest {
   readonly method: string;
-  /** Path without the query. */
+  /** The path without the query. */
   readonly path: string;
-  /** Without the question mark. */
+  /** The query string without the question mark. */
   readonly query: string;
   readonly connection: ConnectionInfo;
-  /** Ends with the socket. */
+  /** Accounts for the handler's memory. It is released when the socket closes. */
   readonly charge: Charge;
   header(name: string): string | undefined;
-  /** Yours once the request was taken; bytes that follow the request are readable from it. */
+  /**
+   * The handler owns this socket once it has accepted the upgrade. Bytes that follow the request can be read from it.
+   */
   readonly socket: Duplex;
-  /** Calls back, perhaps more than once, when the server begins to wait for its connections to end. */
+  /** Registers a callback for the start of the server's graceful shutdown. It may be called more than once. */
   whenDraining(callback: () => void): void;
 }
 
 /**
- * Takes the connection over and returns true, or returns false: the request is then served as if it had asked for
- * nothing.
+ * Returns true after taking the connection over. If it returns false, the request is served as a plain HTTP request.
  */
 export type UpgradeHandler = (request: UpgradeRequest) => boolean;

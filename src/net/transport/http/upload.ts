@@ -1,9 +1,9 @@
 /**
- * A large body past node:http, which puts each read into fresh memory: received so, a database of 150 MB costs a third
- * of the CPU time.
+ * Receives a large request body without node:http, which allocates a new buffer for each read. This way a database of
+ * 150 MB costs a third of the CPU time.
  *
- * Only the first request of a connection, with its whole head in the first bytes and a body in chunks: that is how
- * members send their database. All others are node:http's. The connection ends with the response.
+ * It applies only to a connection's first request, with all headers in the first read and a chunked body. That is how
+ * members send their database. All other requests go to node:http. The connection closes after the response.
  */
 import { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -17,18 +17,24 @@ import { ClientGoneError } from "./http-exchange.ts";
 export interface Upload {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** The body; a piece is good until the next one is asked for. */
+  /** The request body. Each chunk is valid only until the next is requested. */
   readonly pieces: AsyncIterable<Uint8Array>;
 }
 
-/** Time for the client to take the response and close, milliseconds. */
+/** How long the client has to read the response and close the connection. */
 const CLOSE_TIMEOUT_MS = 5000;
-/** What is gathered while the piece before is in use: the client waits when half of it is full. */
+/** The size of each of the two body buffers. Reading pauses when the buffer being filled is half full. */
 const MEMORY_BYTES = 1 << 20;
-/** Behind the first line a request reads as a response does. */
+/**
+ * After its first line, a request has the same syntax as a response. This line replaces the request line, so that
+ * `ResponseReader` can parse it.
+ */
 const STATUS_LINE = latin1Bytes("HTTP/1.1 200 OK");
 
-/** Undefined when these first bytes of a connection are no upload to that path: then nothing has happened to it. */
+/**
+ * Takes over a connection whose first bytes start an upload to `path`. Otherwise returns undefined and leaves the
+ * socket untouched.
+ */
 export function takeUpload(socket: Socket, first: Uint8Array, path: string, clock: Clock): Upload | undefined {
   const requestLine = `POST ${path} HTTP/1.1`;
   const bytes = Buffer.from(first.buffer, first.byteOffset, first.length);
@@ -53,7 +59,7 @@ export function takeUpload(socket: Socket, first: Uint8Array, path: string, cloc
   return { request, response, pieces: body };
 }
 
-/** What arrives is gathered in one piece of memory while the other one is in use. */
+/** A double-buffered body: incoming bytes fill one buffer while the consumer uses the other. */
 class UploadBody implements AsyncIterable<Uint8Array> {
   readonly #socket: Socket;
   readonly #reader: ResponseReader;
@@ -86,7 +92,7 @@ class UploadBody implements AsyncIterable<Uint8Array> {
   #gather(bytes: Uint8Array): void {
     const end = this.#gatheredBytes + bytes.length;
     if (end > this.#gathered.length) {
-      // A pause takes effect a little later.
+      // Grow the buffer, because more bytes may arrive after `pause()`.
       const larger = new Uint8Array(end * 2);
       larger.set(this.#gathered);
       this.#gathered = larger;
@@ -96,7 +102,7 @@ class UploadBody implements AsyncIterable<Uint8Array> {
     if (end >= MEMORY_BYTES / 2) this.#socket.pause();
   }
 
-  /** Whatever else comes is read and forgotten. */
+  /** Reads and discards the rest of the body. */
   discard(): void {
     this.#isDiscarded = true;
     this.#socket.resume();

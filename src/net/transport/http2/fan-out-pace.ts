@@ -1,21 +1,23 @@
 /**
- * Holds back repeated watch events while a client is overloaded. An event is repeated if its stream has already carried
- * it for another watcher. That is cheap to send and costly to receive, and flow control does not help: a Go client
- * takes every message off its stream at once, and queues gigabytes. Its overload shows only in late PING responses.
+ * Holds back repeated watch events while a client is overloaded. An event is *repeated* if its stream has already
+ * carried it for another watcher. Such events are cheap to send and costly to receive, and flow control does not help:
+ * a Go client reads every message off its stream immediately, and queues gigabytes. The only sign of its overload is
+ * that PING acknowledgements arrive late.
  *
- * A PING is late after twice the shortest round trip. The pace counts no bytes, and never holds:
- * - a stream without repeated events;
- * - a client whose last two PINGs were not late, however distant it is, also if it always responds slowly or never;
- * - before {@link REPEATS_PER_PING} have followed the open PING, or once that is {@link HOLD_MS_MAX} late.
+ * A PING is late after twice the shortest round-trip time. The pacer does not count bytes, and never holds events back:
+ * - on a stream without repeated events;
+ * - for a client whose last two PINGs were not late, even if it is distant, always responds slowly, or never responds;
+ * - until {@link REPEATS_PER_PING} repeated events have followed the outstanding PING;
+ * - once the outstanding PING is {@link HOLD_MS_MAX} late.
  *
- * DIVERGES: etcd sends as much as the windows take (ADR 0039).
+ * DIVERGES: etcd sends as much as the flow-control windows allow (ADR 0039).
  */
 import type { Clock, Timer } from "../../../io/clock.ts";
 
-/** A few milliseconds of a Go client's work. */
+/** A Go client needs a few milliseconds to process this many events. */
 export const REPEATS_PER_PING = 4096;
 export const HOLD_MS_MAX = 1000;
-/** For a short round trip, which varies by more than its own length. */
+/** Added to the lateness threshold, because a short round-trip time varies by more than its own length. */
 const SLACK_MS = 2;
 
 interface OpenPing {
@@ -24,19 +26,19 @@ interface OpenPing {
   timer: Timer | undefined;
 }
 
-/** For all streams of one connection. One PING is open at a time. */
+/** Shared by all streams of one connection. At most one PING is outstanding. */
 export class FanOutPace {
   readonly #clock: Clock;
   readonly #sendPing: () => void;
-  /** Infinite until a PING was acknowledged. */
+  /** The shortest round-trip time seen. Infinite until a PING was acknowledged. */
   #shortestMs: number;
   #ping: OpenPing | undefined;
   #isOverloaded: boolean;
-  /** Since the last PING was sent. */
+  /** Repeated events sent since the last PING. */
   #repeats: number;
   #held: (() => void)[];
 
-  /** Sends the first PING, which measures the path before events make the client busy. */
+  /** Sends the first PING, which measures the round-trip time before events make the client busy. */
   constructor(clock: Clock, sendPing: () => void) {
     this.#clock = clock;
     this.#sendPing = sendPing;
@@ -48,7 +50,10 @@ export class FanOutPace {
     this.#startPing();
   }
 
-  /** A stream sends so many repeated events, at least one. False: it is to wait until `resume` is called. */
+  /**
+   * Counts `repeats` (at least one) repeated events that a stream sends. Returns false if the stream must wait until
+   * `resume` is called.
+   */
   count(repeats: number, resume: () => void): boolean {
     this.#repeats += repeats;
     if (this.#repeats < REPEATS_PER_PING) return true;
@@ -69,7 +74,7 @@ export class FanOutPace {
     this.#resumeAll();
   }
 
-  /** Forgets the open PING. */
+  /** Forgets the outstanding PING and cancels its timer. */
   stop(): void {
     this.#ping?.timer?.cancel();
     this.#ping = undefined;
@@ -82,7 +87,8 @@ export class FanOutPace {
     this.#repeats = 0;
     this.#sendPing();
     if (this.#shortestMs === Number.POSITIVE_INFINITY) return;
-    // The server may be the busy side: the turn after the timer reads an acknowledgement that has arrived.
+    // The server itself may be the busy side. Wait one more event-loop iteration, which reads an acknowledgement that
+    // has already arrived.
     ping.timer = clock.setTimer(2 * this.#shortestMs + SLACK_MS, () => clock.nextTurn(() => this.#markLate(ping)));
   }
 

@@ -1,7 +1,6 @@
 /**
- * A token bucket for events that cost us work and bring the peer nothing: control frames, empty DATA, resets.
- * Productive frames earn tokens back. The clock is read only when the bucket runs dry, so that ordinary traffic pays
- * one subtraction.
+ * A token bucket for frames that cost us work but carry no payload: control frames, empty DATA, resets. Useful frames
+ * earn tokens back. The clock is read only when the bucket is empty, so ordinary traffic costs one subtraction.
  */
 import type { Clock } from "../../../io/clock.ts";
 
@@ -20,7 +19,7 @@ export class FloodBudget {
     this.#refilledMs = clock.now();
   }
 
-  /** Takes tokens; false when there are not enough even after the refill that time has earned. */
+  /** Takes tokens. Returns false if there are too few, even after the refill for the elapsed time. */
   spend(tokens: number): boolean {
     if (this.#tokens < tokens) {
       const now = this.#clock.now();

@@ -1,11 +1,11 @@
 /**
- * Connections that have something to send at the end of this turn: one commit answers hundreds of them, and one
- * microtask is enough for all.
+ * Connections with output to flush at the end of the current event-loop callback. One commit may respond on hundreds of
+ * connections, and a single microtask flushes them all.
  */
 import { queueMicrotask } from "../../../io/clock.ts";
 
 export interface Flushable {
-  /** Sends what is gathered. */
+  /** Writes the buffered output to the socket. */
   flush(): void;
 }
 

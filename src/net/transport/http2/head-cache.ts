@@ -1,13 +1,13 @@
 /**
- * Remembers what header blocks decoded to. A client repeats the same few bytes for every call of one method; while the
- * dynamic table stays as it is, equal bytes mean an equal list. Blocks that change the table are never kept. Clients of
- * one kind repeat the same on all their connections.
+ * Caches decoded request headers by their HPACK bytes. A client sends the same few bytes for every call of a method,
+ * and equal bytes decode to equal headers while the dynamic table is unchanged. Blocks that change the table are never
+ * cached. Entries are shared between connections, because clients of the same kind send the same bytes.
  */
 import type { Interned } from "../../../base/collections/interned.ts";
 import { type HpackDecoder, HpackResult } from "../../../codec/http2/hpack-decoder.ts";
 
 const ENTRIES = 8;
-/** Longer blocks hold literals that hardly recur. */
+/** Longer blocks are not cached, because they contain literals that rarely recur. */
 const BLOCK_BYTES_MAX = 512;
 
 export interface KeptHead<Head> {
@@ -18,7 +18,7 @@ export interface KeptHead<Head> {
   readonly isShared: boolean;
 }
 
-/** Why a block has no head. */
+/** The reasons why a header block cannot be decoded. */
 type Refusal = typeof HpackResult.Malformed | typeof HpackResult.ListTooLarge;
 
 export class HeadCache<Head> {
@@ -34,7 +34,7 @@ export class HeadCache<Head> {
     this.#next = 0;
   }
 
-  /** The head of the block from `start` to `end`, which is decoded unless it is known. */
+  /** Returns the parsed headers of the block from `start` to `end`. Decodes the block only on a cache miss. */
   read(decoder: HpackDecoder, bytes: Uint8Array, start: number, end: number, listBytesMax: number): Head | Refusal {
     const generation = decoder.generation;
     const known = this.find(generation, bytes, start, end);
@@ -61,7 +61,10 @@ export class HeadCache<Head> {
     return undefined;
   }
 
-  /** The head of a block that decoded to `fields` and left the table at `generation` as it was before. */
+  /**
+   * Parses and caches a block that decoded to `fields` without changing the dynamic table, whose version is
+   * `generation`.
+   */
   keep(generation: number, block: Uint8Array, fields: readonly string[]): Head {
     const head = this.#make(fields);
     if (block.length > BLOCK_BYTES_MAX) return head;
@@ -73,7 +76,8 @@ export class HeadCache<Head> {
   }
 
   /**
-   * Not before it recurs: where each call names another time limit, the key alone would be a sixth of what a put costs.
+   * Shares an entry with other connections. This happens only on the first cache hit: if each call has a different
+   * grpc-timeout, building the key for every block would add a sixth to the cost of a put.
    */
   #share(at: number): KeptHead<Head> {
     const entry = this.#entries[at]!;

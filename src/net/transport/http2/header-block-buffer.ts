@@ -1,10 +1,13 @@
 /**
- * Gathers a header block that comes as HEADERS and CONTINUATION frames, within limits of bytes and frames
- * (CVE-2024-27316 and kin).
+ * Buffers a header block that arrives as HEADERS and CONTINUATION frames, with limits on bytes and frames (CONTINUATION
+ * flood: CVE-2024-27316 and similar).
  */
 import { concatBytes } from "../../../base/bytes.ts";
 
-/** A block may have so many frames, and one more for each of these bytes: large ones come in frames of 16 kB. */
+/**
+ * A block may have `FRAMES_MAX` frames, plus one for every `FRAME_BYTES_MIN` bytes. Legitimate large blocks use frames
+ * of 16 kB.
+ */
 const FRAMES_MAX = 64;
 const FRAME_BYTES_MIN = 4096;
 
@@ -27,14 +30,14 @@ export class HeaderBlockBuffer {
     return this.#bytes;
   }
 
-  /** False when a limit is exceeded. */
+  /** Appends a fragment. Returns false if a limit is exceeded. */
   add(bytes: Uint8Array, start: number, end: number): boolean {
     this.#parts.push(bytes.slice(start, end));
     this.#bytes += end - start;
     return this.#bytes <= this.#bytesMax && this.#parts.length <= FRAMES_MAX + this.#bytes / FRAME_BYTES_MIN;
   }
 
-  /** The whole block. */
+  /** Returns the concatenated header block. */
   all(): Uint8Array {
     return concatBytes(this.#parts);
   }

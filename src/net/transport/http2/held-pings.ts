@@ -1,29 +1,29 @@
 /**
- * PINGs whose acknowledgement can wait. Clients of Go and Java measure the path to learn how large their windows should
- * be: they send a PING when DATA arrives and none is under way. Acknowledged at once, that is one for nearly every
- * small reply, and it costs both sides more than the reply's own DATA. As long as it is held they send no other, and
- * small replies need no larger windows. Nothing in them waits for it.
+ * Delays the acknowledgement of bandwidth-delay (BDP) probes. Go and Java clients size their flow-control windows by
+ * sending a PING whenever DATA arrives and no PING is outstanding. With immediate acknowledgements, nearly every small
+ * response causes a PING, which costs both sides more than the response's DATA. While the acknowledgement is delayed,
+ * the client sends no further probe. Nothing in the client waits for it, and small responses need no larger windows.
  *
- * After one to two periods the acknowledgement may leave with the next reply, and after as long again it leaves alone.
- * The measurements are in docs/adr/0007.
+ * After one to two timer periods, the acknowledgement may be sent with the next response. After as long again, it is
+ * sent alone. ADR 0007 has the measurements.
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import type { Clock } from "../../../io/clock.ts";
 
 const PERIOD_MS = 250;
-/** What grpc-go and grpc-java send to measure. Their keepalive has other bytes. */
+/** The payloads of grpc-go's and grpc-java's BDP probes. Their keepalive PINGs have different payloads. */
 const MEASURING: readonly Uint8Array[] = [
   Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7),
   Uint8Array.of(0, 0, 0, 0, 0, 0, 4, 210),
 ];
 
-/** Whether a PING with these eight bytes asks for the path, and not whether we live. */
+/** Whether a PING with this eight-byte payload is a BDP probe rather than a keepalive. */
 export function measuresPath(opaque: Uint8Array): boolean {
   return MEASURING.some((bytes) => equalBytes(bytes, opaque));
 }
 
 export interface PingHolder {
-  /** One to two periods have passed. */
+  /** Called one to two timer periods after the holder was added. */
   release(): void;
 }
 
@@ -60,13 +60,13 @@ export class HeldPings {
   }
 }
 
-/** The PING of one connection. */
+/** The delayed PING acknowledgement of one connection. */
 export class HeldPing implements PingHolder {
   readonly #pings: HeldPings;
   readonly #acknowledge: (opaque: Uint8Array) => void;
   #opaque: Uint8Array | undefined;
   #awaitsRelease: boolean;
-  /** It was held for long enough: what leaves next should take it along. */
+  /** True once the acknowledgement has waited long enough to be sent with the next write. */
   mayGo: boolean;
 
   constructor(pings: HeldPings, acknowledge: (opaque: Uint8Array) => void) {
@@ -86,7 +86,7 @@ export class HeldPing implements PingHolder {
     this.#awaitRelease();
   }
 
-  /** Acknowledges what is held, if anything. */
+  /** Sends the delayed acknowledgement, if there is one. */
   send(): void {
     const opaque = this.#opaque;
     if (opaque === undefined) return;
@@ -104,7 +104,9 @@ export class HeldPing implements PingHolder {
     }
   }
 
-  /** Once at a time: a release that an earlier PING left behind serves the next. */
+  /**
+   * Registers with the shared timer at most once. A registration left over from an earlier PING serves the next PING.
+   */
   #awaitRelease(): void {
     if (this.#awaitsRelease) return;
     this.#awaitsRelease = true;

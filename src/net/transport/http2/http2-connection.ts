@@ -1,6 +1,6 @@
 /**
- * What both ends of an HTTP/2 connection share beyond the exchange of frames (http2-receiver.ts, http2-sender.ts): the
- * socket's events, resets, the end of the connection, and peers that get no further.
+ * The lifecycle of an HTTP/2 connection, shared by client and server: socket events, stream resets, closing, and
+ * detection of stalled peers. Frames are handled in http2-receiver.ts and http2-sender.ts.
  */
 import { utf8 } from "../../../base/bytes.ts";
 import { Fifo } from "../../../base/collections/fifo.ts";
@@ -14,17 +14,20 @@ import type { Http2ConnectionOptions } from "./http2-sender.ts";
 import type { Http2Stream, StreamCarrier } from "./http2-stream.ts";
 import { UnfinishedWatch } from "./unfinished.ts";
 
-/** How long a connection that ends by our GOAWAY may take to close. */
+/** How long the peer has to close the connection after we have ended our side. Then the socket is destroyed. */
 const CLOSE_GRACE_MS = 1000;
 const LONG_READ_MS = 2;
 /**
- * What TLS gives at once, and less than a full buffer of a plain socket. After a smaller read there is mostly nothing
- * left.
+ * A read of this size counts as full: it is the most that TLS delivers at once, and less than a plain socket's buffer.
+ * After a smaller read, the socket usually has no more data.
  */
 const FULL_READ_BYTES = 16384;
-/** Of a read that makes much work. */
+/** An expensive read is processed in chunks of this size. */
 const PIECE_BYTES = 4096;
-/** So long the pieces of one connection follow each other: enough for a whole read that is part of one large value. */
+/**
+ * The time slice in which one connection processes its chunks. It suffices for a whole read that is part of one large
+ * value.
+ */
 const SHARE_MS = 0.25;
 
 export abstract class Http2Connection extends Http2Receiver implements StreamCarrier {
@@ -33,11 +36,11 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   readonly #socketStall: SocketStall;
   readonly #unfinishedWatch: UnfinishedWatch;
   readonly #reads: TurnBudget;
-  /** The last full read made much work. */
+  /** True if processing the last full read took at least `LONG_READ_MS`. */
   #isLaborious: boolean;
-  /** Pieces that wait for their turn. Later bytes must not overtake them. */
+  /** Received chunks that wait for a time slice. Later bytes must not overtake them. */
   #unread: Fifo<Uint8Array> | undefined;
-  /** Both as of the last sweep. */
+  /** The totals of received and sent bytes at the last sweep. */
   #sweptReceivedBytes: number;
   #sweptSentBytes: number;
 
@@ -53,16 +56,16 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     this.#sweptSentBytes = 0;
   }
 
-  /** The socket is closed; the streams have not been told yet. */
+  /** Called when the socket has closed, before the streams are notified. */
   protected onLost(_error: Error | undefined): void {}
-  /** The socket has passed on all that it held. */
+  /** Called when the socket has flushed its write buffer. */
   protected onDrained(): void {}
-  /** Once, when the socket is closed and all streams have been told. */
+  /** Called once, after the socket has closed and all streams were notified. */
   protected abstract onClosed(): void;
-  /** The last stream that the peer opened and we took up, for GOAWAY. */
+  /** ID of the last stream that the peer opened and we accepted, for GOAWAY. */
   protected abstract get lastPeerStreamId(): number;
 
-  /** Attaches to the socket's events. Its errors show up in `onLost`. */
+  /** Subscribes to the socket's events. A socket error is passed to `onLost`. */
   protected attach(input: InputBuffer): void {
     let failure: Error | undefined;
     const socket = this.socket;
@@ -80,7 +83,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
       failure = error;
     });
     socket.on("end", () => {
-      // The peer has stopped sending: nothing in flight can be completed in a useful way.
+      // The peer has closed its sending side, so no call in flight can be completed.
       if (!socket.destroyed) socket.destroy();
     });
     socket.on("close", () => {
@@ -95,10 +98,12 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   }
 
   /**
-   * Node reads up to 32 times from one socket that has more before it looks at the others: after a read that made much
-   * work they are looked at first. Small reads, of one call say, are not worth the 0.3 us for the time. When many
-   * sockets made much work, the others' larger reads wait for the next turn, and so do those of one whose last full
-   * read did: 64 KiB may ask for two thousand watches.
+   * Processes a read without starving other sockets. Node reads a busy socket up to 32 times before it polls the
+   * others, so after an expensive read this socket pauses for one event-loop iteration. Small reads, such as a single
+   * call, are not timed, because the clock costs 0.3 us.
+   *
+   * A larger read is deferred if all sockets together have used up this iteration's time budget, or if this socket's
+   * last full read was expensive: 64 KiB of requests may create two thousand watches.
    */
   #receiveInTurn(buffer: Uint8Array, length: number): void {
     if (
@@ -122,7 +127,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     });
   }
 
-  /** In pieces. The socket is paused meanwhile. */
+  /** Queues received bytes in chunks for later event-loop iterations. The socket is paused until all are processed. */
   #receiveLater(chunk: Uint8Array): void {
     this.socket.pause();
     if (this.#unread === undefined) {
@@ -132,7 +137,10 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     for (let at = 0; at < chunk.length; at += PIECE_BYTES) this.#unread.push(chunk.subarray(at, at + PIECE_BYTES));
   }
 
-  /** Connections take turns, of about the same time each. `earlierMs` is what the pieces before took. */
+  /**
+   * Waits for a time slice; connections get equal slices, round-robin. `earlierMs` is the time spent on the earlier
+   * chunks.
+   */
   #queueForShare(unread: Fifo<Uint8Array>, earlierMs: number): void {
     this.#reads.wait(() => {
       if (this.socket.destroyed) return;
@@ -165,14 +173,14 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     }
   }
 
-  /** Resets a stream because of the peer's misbehaviour; its owner hears of it by `onAborted`. */
+  /** Resets a stream because the peer violated the protocol, and notifies the stream through `onAborted`. */
   resetStream(stream: Http2Stream, code: Http2ErrorCode): void {
     if (stream.closed) return;
     this.abandonStream(stream, code);
     stream.onAborted(code);
   }
 
-  /** Resets a stream on behalf of its owner, who is not told. */
+  /** Resets a stream at the stream's own request, without calling `onAborted`. */
   abandonStream(stream: Http2Stream, code: Http2ErrorCode): void {
     if (stream.closed) return;
     stream.close();
@@ -182,7 +190,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     this.onStreamRemoved();
   }
 
-  /** The owner has sent END_STREAM. The stream is forgotten once the peer has too. */
+  /** Records that END_STREAM was sent. The stream is removed once the peer has sent END_STREAM too. */
   streamLocallyEnded(stream: Http2Stream): void {
     stream.localEnded = true;
     this.removeIfDone(stream);
@@ -203,8 +211,8 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   protected abstract onConnectionError(code: Http2ErrorCode, reason: string): void;
 
   /**
-   * Sends what is gathered, then closes; the peer has a moment to take it. `isOwed`: it gets all that the socket holds,
-   * however slowly it reads; one that takes nothing is found by `sweep`.
+   * Flushes buffered output and closes the connection, after a short grace period for the peer to read it. With
+   * `isOwed`, waits until the peer has read everything, however slowly. `sweep` detects a peer that reads nothing.
    */
   end(isOwed = false): void {
     if (this.ended) return;
@@ -233,8 +241,8 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   }
 
   /**
-   * Called every few seconds: closes a connection whose peer takes nothing from its socket or does not finish what it
-   * began.
+   * Called every few seconds. Closes the connection if the peer has stopped reading, or does not complete its
+   * handshake, a header block or a frame.
    */
   sweep(nowMs: number): void {
     if (this.#unfinishedWatch.isLate(nowMs, this.receiving)) {
@@ -250,9 +258,9 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   }
 
   /**
-   * A peer that sends much over a slow way and hears nothing takes us for dead: its keepalive PING waits behind its own
-   * DATA. grpc-go's windows are small, so it answers with updates all the time. Ours are large, so one is sent for its
-   * own sake.
+   * Sends a WINDOW_UPDATE as a sign of life. A peer that uploads over a slow link and receives nothing considers us
+   * dead, because its keepalive PING is queued after its own DATA. A grpc-go server has small windows, so it sends
+   * updates constantly. Our windows are large, so an extra update is needed.
    */
   #showLife(): void {
     const isOneWay = this.receivedBytes > this.#sweptReceivedBytes && this.output.sentBytes === this.#sweptSentBytes;
@@ -265,7 +273,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   }
 }
 
-/** Sees a peer that takes nothing from its socket although bytes wait for it. */
+/** Detects a peer that has stopped reading from its socket while there are unsent bytes. */
 class SocketStall {
   #unsentBytes: number;
   #takenBytes: number;
@@ -278,8 +286,8 @@ class SocketStall {
   }
 
   /**
-   * To be asked every few seconds: has the peer taken nothing for so long? `sentBytes` were handed to the socket since
-   * the start.
+   * Call this every few seconds. Returns true if the peer has read nothing for `timeoutMs`. `sentBytes` is the total
+   * passed to the socket so far.
    */
   isLate(nowMs: number, unsentBytes: number, sentBytes: number, timeoutMs: number): boolean {
     const taken = sentBytes - unsentBytes;

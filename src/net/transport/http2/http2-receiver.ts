@@ -1,7 +1,7 @@
 /**
- * The receiving half of an HTTP/2 connection (RFC 9113): dispatch of frames, settings, flow control, header blocks in
- * several frames. Subclasses decide what a header block means. Sending is in http2-sender.ts, the connection's
- * beginning and end in http2-connection.ts.
+ * The receiving half of an HTTP/2 connection (RFC 9113): frame dispatch, settings, flow control, and header blocks that
+ * span several frames. Subclasses interpret header blocks. Sending is in http2-sender.ts, and the connection's
+ * lifecycle in http2-connection.ts.
  */
 import { IdTable } from "../../../base/collections/id-table.ts";
 import {
@@ -21,18 +21,18 @@ import type { Http2Stream } from "./http2-stream.ts";
 import { ResetStreams } from "./reset-streams.ts";
 import type { UnfinishedState } from "./unfinished.ts";
 
-/** What a PING or its acknowledgement takes from the flood budget when we have sent nothing before it. */
+/** The flood-budget cost of a received PING or PING acknowledgement if we sent no HEADERS or DATA before it. */
 export const PING_TOKENS_MAX = 10;
 
 export abstract class Http2Receiver extends Http2Sender implements FrameSink {
   readonly decoder: HpackDecoder;
   readonly streams: IdTable<Http2Stream>;
   receivedBytes: number;
-  /** Bytes arrived since the keepalive last looked. */
+  /** True if bytes have arrived since the last keepalive check. */
   sawBytes: boolean;
   protected readonly resetStreams: ResetStreams;
   readonly #reader: FrameReader;
-  /** Of a header block that came in part. */
+  /** The header block that is waiting for CONTINUATION frames, if any. */
   #block: HeaderBlockBuffer | undefined;
   #receiveWindow: number;
   #uncreditedBytes: number;
@@ -41,7 +41,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
   constructor(options: Http2ConnectionOptions) {
     super(options);
     this.decoder = new HpackDecoder(HEADER_TABLE_BYTES);
-    // Nobody else sees it, and it is no key: a quick one will do.
+    // The hash seed is never exposed and is not a cryptographic key, so the fast Math.random() is enough.
     this.streams = new IdTable((Math.random() * 2 ** 31) | 1);
     this.receivedBytes = 0;
     this.sawBytes = false;
@@ -53,7 +53,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     this.#sawSettings = false;
   }
 
-  /** A complete header block of a HEADERS frame. Returns false when the connection has ended. */
+  /** Handles a complete header block. Returns false if the connection was closed. */
   protected abstract onHeaderBlock(
     streamId: number,
     endStream: boolean,
@@ -61,21 +61,21 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     start: number,
     end: number,
   ): boolean;
-  /** Sees to the acknowledgement. */
+  /** Handles a PING. The implementation must acknowledge it. */
   protected abstract onPing(opaque: Uint8Array): boolean;
   protected abstract onPingAck(opaque: Uint8Array): void;
   protected abstract onGoAway(lastStreamId: number, code: number, debug: Uint8Array): void;
-  /** True for the numbers of streams that were never opened by either side. */
+  /** True if neither side has ever opened a stream with this ID. */
   protected abstract isIdle(streamId: number): boolean;
-  /** The peer reset a stream that was still open. False ends the connection. */
+  /** Called when the peer resets an open stream. Returns false if the connection was closed. */
   protected abstract onPeerReset(stream: Http2Stream, code: number): boolean;
   protected abstract onStreamRemoved(): void;
   /** Sends GOAWAY with the error and closes. Always returns false, so that frame handlers can return it. */
   protected abstract connectionError(code: Http2ErrorCode, reason: string): false;
-  /** Resets a stream because of the peer's misbehaviour; its owner hears of it by `onAborted`. */
+  /** Resets a stream because the peer violated the protocol, and notifies the stream through `onAborted`. */
   abstract resetStream(stream: Http2Stream, code: Http2ErrorCode): void;
 
-  /** What the peer has begun and how far it is. */
+  /** The progress of the peer's incomplete handshake, header block or frame, for the timeout checks. */
   protected get receiving(): UnfinishedState {
     return {
       sawSettings: this.#sawSettings,
@@ -86,13 +86,14 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     };
   }
 
-  /** Of a header block that came in part. */
+  /** The buffered size of an incomplete header block. */
   protected get blockBytes(): number {
     return this.#block?.bytes ?? 0;
   }
 
   /**
-   * The first `length` bytes of a buffer came from the socket. Streams get views of it, which last until they return.
+   * Processes the first `length` bytes of `buffer`, read from the socket. Streams get views of the buffer, which are
+   * valid only during their callbacks.
    */
   receive(buffer: Uint8Array, length: number): void {
     this.receivedBytes += length;
@@ -105,7 +106,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
   }
 
   onFrame(type: number, flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
-    // The reset of a stream may have been one too many.
+    // The previous frame may have closed the connection by exceeding the reset budget.
     if (this.ended) return false;
     if (this.#block !== undefined && (type !== FrameType.Continuation || streamId !== this.#block.streamId)) {
       return this.connectionError(Http2ErrorCode.ProtocolError, "header block interrupted");
@@ -184,7 +185,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     return !this.ended;
   }
 
-  /** Gives the DATA that has arrived, if any, back as window of the connection. */
+  /** Sends a connection-level WINDOW_UPDATE for the DATA received since the last one, if any. */
   protected creditConnection(): void {
     if (this.#uncreditedBytes === 0) return;
     this.#receiveWindow += this.#uncreditedBytes;
@@ -194,8 +195,8 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
 
   #onDataWithoutStream(stream: Http2Stream | undefined, streamId: number, frameBytes: number): boolean {
     if (this.isIdle(streamId)) return this.connectionError(Http2ErrorCode.ProtocolError, "DATA on idle stream");
-    // What was on its way when we reset the stream may be many small messages. They cost less than those of an open
-    // one.
+    // Many small messages may have been in flight when we reset the stream. They are not charged to the flood budget,
+    // because they cost less than messages on an open stream.
     if (frameBytes > 0 && this.wasGivenUp(streamId)) return true;
     if (!this.spend(1)) return false;
     if (stream !== undefined) this.resetStream(stream, Http2ErrorCode.StreamClosed);
@@ -203,7 +204,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     return true;
   }
 
-  /** The stream is closed, and its peer may not have known that yet when it sent this. */
+  /** True if we closed the stream recently, so that the peer may still have frames in flight for it. */
   protected wasGivenUp(streamId: number): boolean {
     return this.resetStreams.has(streamId);
   }
@@ -313,13 +314,13 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     return true;
   }
 
-  /** The peer's settings have been applied. */
+  /** Called after the peer's settings were applied. */
   protected onPeerSettings(): void {}
 
   #onPing(flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (streamId !== 0) return this.connectionError(Http2ErrorCode.ProtocolError, "PING on a stream");
     if (end - start !== 8) return this.connectionError(Http2ErrorCode.FrameSizeError, "PING size");
-    // Go clients ping for every burst of DATA that they get, to measure the path.
+    // Go clients send a bandwidth-delay probe for every burst of DATA, so a PING that follows our DATA is cheap.
     if (!this.spend(this.wroteFrames ? 1 : PING_TOKENS_MAX)) return false;
     const opaque = bytes.subarray(start, end);
     if ((flags & FrameFlag.Ack) !== 0) {
@@ -358,13 +359,15 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     return true;
   }
 
-  /** Takes tokens for an unproductive frame; false, after a GOAWAY, when the peer overdid it. */
+  /**
+   * Charges the flood budget for a frame without payload. If the budget is exhausted, sends GOAWAY and returns false.
+   */
   protected spend(tokens: number): boolean {
     if (this.budget.spend(tokens)) return true;
     return this.connectionError(Http2ErrorCode.EnhanceYourCalm, "flood");
   }
 
-  /** The peer sends no more on this stream. */
+  /** Handles END_STREAM from the peer. */
   protected endRemote(stream: Http2Stream): void {
     if (stream.closed) return;
     stream.remoteEnded = true;
@@ -372,7 +375,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     this.removeIfDone(stream);
   }
 
-  /** Forgets a stream that both sides have ended. */
+  /** Removes a stream once both sides have sent END_STREAM. */
   protected removeIfDone(stream: Http2Stream): void {
     if (!stream.remoteEnded || !stream.localEnded || stream.closed) return;
     stream.close();

@@ -1,6 +1,7 @@
 /**
- * The sending half of an HTTP/2 connection: frames are gathered during a turn of the loop and leave in one write at its
- * end; DATA obeys the peer's windows and the socket's pace, stream by stream in turn.
+ * The sending half of an HTTP/2 connection. Frames are buffered during an event-loop callback and sent in one write at
+ * its end. DATA is sent round-robin across streams, subject to the peer's flow-control windows and the socket's
+ * back-pressure.
  */
 import type { Socket } from "node:net";
 import {
@@ -27,13 +28,13 @@ import type { FlushQueue } from "./flush-queue.ts";
 import type { Http2Stream } from "./http2-stream.ts";
 import { SendRound } from "./send-round.ts";
 
-/** The dynamic table that we keep at most, either way. */
+/** The maximum size of the HPACK dynamic table, for both encoding and decoding. */
 export const HEADER_TABLE_BYTES = 4096;
-/** DATA bytes that one flush may produce before other work of the loop gets its turn. */
+/** The DATA bytes that one flush may write before it yields to the event loop. */
 const FLUSH_BYTES_MAX = 1024 * 1024;
-/** DATA bytes handed to the socket at once. */
+/** The most DATA bytes that are passed to the socket in one write. */
 const WRITE_BYTES_MAX = 262144;
-/** Unsent bytes at which nothing more is read from a peer that does not read what we send. */
+/** Reading from the peer pauses while more than this many bytes are unsent. */
 const UNSENT_PAUSE_BYTES = 4 * 1024 * 1024;
 const CONTROL_FRAME_BURST = 20_000;
 const CONTROL_FRAMES_PER_SECOND = 2000;
@@ -45,7 +46,7 @@ export interface Http2ConnectionOptions {
   readonly outputBuffers: OutputBufferPool;
   readonly input: InputBuffer;
   readonly flushes: FlushQueue;
-  /** What all connections may make of their bytes in one turn. */
+  /** The time that all connections together may spend on received bytes in one event-loop iteration. */
   readonly reads: TurnBudget;
 }
 
@@ -59,19 +60,25 @@ export abstract class Http2Sender {
   /** Largest payload that we send in one DATA frame. */
   sendFrameBytes: number;
   sendWindow: number;
-  /** HEADERS or DATA were written since this was last cleared (keepalive policing). */
+  /** True if HEADERS or DATA were written since this flag was last cleared. Used to enforce the keepalive policy. */
   wroteFrames: boolean;
-  /** The connection ends: nothing more is dispatched. */
+  /** True once the connection is closing. No more frames are dispatched. */
   ended: boolean;
-  /** A chunk is being read: what is written leaves at its end. */
+  /** True while received bytes are being processed. Output is flushed when that is done. */
   protected reading: boolean;
   protected readPaused: boolean;
   protected readonly round: SendRound;
-  /** For frames of the peer that are of no use to it; each message of ours may well bring some. */
+  /**
+   * Limits the peer's control frames and empty frames. Each message that we send earns tokens, because it may provoke
+   * such frames.
+   */
   protected readonly budget: FloodBudget;
-  /** Of a server's connection with TLS. */
+  /** Set only on a server's TLS connections. */
   protected tlsBuffer: TlsWriteBuffer | undefined;
-  /** A piece of DATA is being written, and the next must not join it. */
+  /**
+   * True while a size-limited chunk of DATA is being written to TLS. The next chunk must wait, or both would be merged
+   * into one write.
+   */
   #awaitsPiece: boolean;
   #flushQueued: boolean;
   readonly #flushes: FlushQueue;
@@ -97,21 +104,22 @@ export abstract class Http2Sender {
     this.#flushes = options.flushes;
   }
 
-  /** Streams have DATA for the next flush, as far as their own windows tell. */
+  /** True if streams have DATA for the next flush, ignoring the connection-level window. */
   get hasQueuedData(): boolean {
     return !this.round.empty;
   }
 
-  /** Sees to it that what was written leaves at the end of this turn. */
+  /** Schedules a flush of the buffered output for the end of the current event-loop callback. */
   queueFlush(): void {
     if (this.reading || this.#flushQueued) return;
     this.#flushQueued = true;
-    // Measured (bench/transport.ts): the next turn instead costs 1-2 us more per call with one caller and saves little
-    // with many, since replies that belong together are written in one callback anyway.
+    // Flushing in the next event-loop iteration instead costs 1-2 us more per call with one caller
+    // (bench/transport.ts). It saves little with many callers, since related responses are written in one callback
+    // anyway.
     this.#flushes.add(this);
   }
 
-  /** Sends what is gathered, and DATA as far as windows and socket allow. */
+  /** Sends the buffered frames, and as much queued DATA as flow control and the socket allow. */
   flush(): void {
     this.#flushQueued = false;
     if (this.socket.destroyed) {
@@ -132,14 +140,15 @@ export abstract class Http2Sender {
       }
     }
     if (!this.readPaused && this.output.unsentBytes > UNSENT_PAUSE_BYTES && !this.ended) {
-      // A peer that does not read its replies gets no more of its requests read.
+      // Back-pressure: stop reading requests from a peer that does not read its responses.
       this.readPaused = true;
       this.socket.pause();
     }
   }
 
   /**
-   * One round of frames, at most WRITE_BYTES_MAX. Returns the payload bytes written; 0 when nothing can be sent now.
+   * Writes DATA frames round-robin, up to about `WRITE_BYTES_MAX`. Returns the payload bytes written, or 0 if nothing
+   * can be sent now.
    */
   #pumpRound(): number {
     if (this.#awaitsPiece) return 0;
@@ -149,10 +158,10 @@ export abstract class Http2Sender {
     const bytesMax = Math.min(pieceBytesMax, WRITE_BYTES_MAX);
     this.output.isSparing = isPiece;
     let produced = 0;
-    // Without window on the connection the streams keep their places in the round.
+    // While the connection's window is exhausted, the streams keep their positions in the queue.
     while (!round.empty && this.sendWindow > 0 && produced < bytesMax && !this.output.blocked) {
       const stream = round.take();
-      // A stream whose own window is used up comes back with its WINDOW_UPDATE.
+      // A stream whose own window is exhausted is scheduled again when its WINDOW_UPDATE arrives.
       if (stream.closed || stream.sendWindow <= 0) continue;
       const frameBytes = isPiece ? Math.min(this.sendFrameBytes, bytesMax - produced) : this.sendFrameBytes;
       const bytes = stream.pump(Math.min(frameBytes, this.sendWindow, stream.sendWindow));
@@ -172,15 +181,15 @@ export abstract class Http2Sender {
     });
   }
 
-  /** Puts a stream with something queued into the round and has it flushed. */
+  /** Adds a stream with queued data to the round-robin queue, and schedules a flush. */
   schedule(stream: Http2Stream): void {
-    // An end without bytes before it needs no window.
+    // Ending a stream that has no queued bytes needs no flow-control window.
     if (stream.queuedBytes === 0) stream.pump(0);
     else this.round.add(stream);
     this.queueFlush();
   }
 
-  /** True when DATA of this many bytes may go out now, ahead of nothing. */
+  /** True if a DATA frame of this size can be written immediately, without queueing. */
   canSend(stream: Http2Stream, bytes: number): boolean {
     return (
       bytes <= this.sendFrameBytes && bytes <= stream.sendWindow && bytes <= this.sendWindow && !this.output.blocked
@@ -188,8 +197,8 @@ export abstract class Http2Sender {
   }
 
   /**
-   * Writes the head of a DATA frame, with so many messages in it, whose payload the caller appends; the windows are the
-   * caller's to count.
+   * Writes the header of a DATA frame that carries `messages` messages. The caller appends the payload and deducts it
+   * from the flow-control windows.
    */
   beginData(streamId: number, payloadBytes: number, flags: number, messages = 1): void {
     const output = this.output;
@@ -199,7 +208,7 @@ export abstract class Http2Sender {
     this.budget.earn(4 * messages);
   }
 
-  /** An empty DATA frame with END_STREAM. */
+  /** Writes an empty DATA frame with END_STREAM. */
   writeDataEnd(streamId: number): void {
     const output = this.output;
     output.reserve(FRAME_HEADER_BYTES);
@@ -207,14 +216,14 @@ export abstract class Http2Sender {
     this.queueFlush();
   }
 
-  /** False when the peer has announced that it takes no header list as large as this. */
+  /** False if the header list exceeds the peer's SETTINGS_MAX_HEADER_LIST_SIZE. */
   fitsPeer(fields: readonly string[]): boolean {
     let bytes = 0;
     for (const text of fields) bytes += text.length + FIELD_OVERHEAD_BYTES / 2;
     return bytes <= this.peer.maxHeaderListBytes;
   }
 
-  /** A header block as HEADERS, with CONTINUATION frames where it is larger than the peer takes at once. */
+  /** Writes a header block as a HEADERS frame, followed by CONTINUATION frames if it exceeds the frame size. */
   writeHeaderBlock(streamId: number, block: Uint8Array, endStream: boolean): void {
     this.wroteFrames = true;
     const output = this.output;

@@ -1,9 +1,9 @@
 /**
- * One HTTP/2 stream: its two flow-control windows and the bytes that wait to be sent. What the bytes mean is up to the
- * subclasses (gRPC call, plain HTTP exchange, client call).
+ * One HTTP/2 stream: its two flow-control windows and its send queue. The subclasses (server call, plain HTTP exchange,
+ * client call) interpret the bytes.
  *
- * Life: open -> (`remoteEnded`, `localEnded` in any order) -> closed. `closed` also after RST_STREAM either way or the
- * end of the connection; from then on the connection does not know the stream and nothing is sent for it.
+ * Lifecycle: open -> (`remoteEnded`, `localEnded` in any order) -> closed. RST_STREAM in either direction, or the loss
+ * of the connection, also sets `closed`. The connection then forgets the stream and sends nothing more for it.
  */
 import { FrameFlag, type Http2ErrorCode } from "../../../codec/http2/frame.ts";
 import type { TransportLimits } from "../socket/limits.ts";
@@ -15,47 +15,47 @@ export interface StreamCarrier {
   readonly peer: { readonly initialWindowBytes: number };
   readonly limits: TransportLimits;
   readonly output: SocketOutput;
-  /** Where queued bytes count; a client has none. */
+  /** The memory account that queued bytes are charged to. Undefined on the client side. */
   readonly account: MemoryAccount | undefined;
-  /** What the peer lets all streams together send. */
+  /** The connection-level send window. */
   sendWindow: number;
-  /** True when DATA of this many bytes may go out now. */
+  /** True if a DATA frame of this size can be written immediately. */
   canSend(stream: Http2Stream, bytes: number): boolean;
   /**
-   * Writes the head of a DATA frame with so many messages in it; the payload is appended to `output`, the windows are
-   * the caller's to count.
+   * Writes the header of a DATA frame that carries `messages` messages. The caller appends the payload to `output` and
+   * deducts it from the flow-control windows.
    */
   beginData(streamId: number, bytes: number, flags: number, messages?: number): void;
-  /** What was written leaves at the end of this turn. */
+  /** Schedules a flush of the buffered output for the end of the current event-loop callback. */
   queueFlush(): void;
   writeWindowUpdate(streamId: number, bytes: number): void;
-  /** The stream has something to send. */
+  /** Schedules the sending of the stream's queued data. */
   schedule(stream: Http2Stream): void;
-  /** Resets the stream because of its peer; it hears of that. */
+  /** Resets the stream because the peer violated the protocol, and notifies the stream through `onAborted`. */
   resetStream(stream: Http2Stream, code: Http2ErrorCode): void;
-  /** Resets the stream on behalf of its owner, who is not told. */
+  /** Resets the stream at its own request, without calling `onAborted`. */
   abandonStream(stream: Http2Stream, code: Http2ErrorCode): void;
 }
 
 export abstract class Http2Stream {
-  /** 0 until a client's stream is opened. */
+  /** The stream ID. On the client side it is 0 until the stream is opened. */
   id: number;
   readonly http2: StreamCarrier;
-  /** What the peer lets us send; may be negative after it lowered its initial window. */
+  /** The bytes that we may still send. It can be negative after the peer has lowered its initial window size. */
   sendWindow: number;
-  /** What the peer may still send. */
+  /** The bytes that the peer may still send. */
   receiveWindow: number;
-  /** Received and taken in, but not yet given back as window. */
+  /** Bytes that were consumed but not yet returned to the peer in a WINDOW_UPDATE. */
   uncreditedBytes: number;
   creditPaused: boolean;
-  /** The peer sent END_STREAM. */
+  /** True once the peer has sent END_STREAM. */
   remoteEnded: boolean;
-  /** We sent END_STREAM. */
+  /** True once we have sent END_STREAM. */
   localEnded: boolean;
   closed: boolean;
-  /** Bytes in `queue`. */
+  /** The bytes in the send queue. */
   queuedBytes: number;
-  /** In the connection's round of streams with something to send. */
+  /** True while the stream is in the connection's round-robin send queue. */
   scheduled: boolean;
   #queue: Uint8Array[];
   #head: number;
@@ -80,35 +80,38 @@ export abstract class Http2Stream {
     this.#endQueued = false;
   }
 
-  /** Payload of a DATA frame without padding. `end` tells that END_STREAM came with it; `onRemoteEnd` follows then. */
+  /**
+   * Receives the payload of a DATA frame, without padding. `last` is true if the frame has END_STREAM, in which case
+   * `onRemoteEnd` follows.
+   */
   abstract onData(bytes: Uint8Array, start: number, end: number, last: boolean): void;
-  /** The peer sent END_STREAM (after its DATA). */
+  /** Called when the peer has sent END_STREAM, after its last DATA was delivered. */
   abstract onRemoteEnd(): void;
   /**
-   * The stream ended early: reset by the peer or by us because of its misbehaviour, or the connection went away.
-   * `closed` is set already.
+   * Called when the stream is aborted: the peer reset it, we reset it for a protocol violation, or the connection was
+   * lost. `closed` is already set.
    */
   abstract onAborted(errorCode: number): void;
   /**
-   * Called when everything queued has left and `queueEnd` was called: send what ends the stream, unless `ended` says
-   * that the last DATA did.
+   * Called after `queueEnd`, once the queue is empty. Must send END_STREAM, unless `ended` says that the last DATA
+   * frame carried it.
    */
   protected abstract writeEnd(ended?: boolean): void;
-  /** Whether the last DATA may end the stream: not where trailers follow. */
+  /** Whether the last DATA frame may carry END_STREAM. False if trailers follow. */
   protected get endsWithData(): boolean {
     return false;
   }
-  /** Some queued bytes have left. */
+  /** Called after some queued bytes were sent. */
   protected abstract onQueueShrunk(): void;
-  /** Once, however the stream has ended, and before `onAborted`. */
+  /** Called once when the stream closes for any reason, before `onAborted`. */
   protected onClosed(): void {}
 
-  /** True when bytes or the end wait in the queue. */
+  /** True if data or the end of the stream is waiting to be sent. */
   get hasQueue(): boolean {
     return this.queuedBytes > 0 || this.#endQueued;
   }
 
-  /** In how many arrays `queuedBytes` are. */
+  /** The number of buffers in the send queue. */
   get queuedParts(): number {
     return this.#queue.length - this.#head;
   }
@@ -122,12 +125,12 @@ export abstract class Http2Stream {
     this.http2.account?.retain(bytes, this.queuedBytes);
   }
 
-  /** After the queued bytes, `writeEnd` is called. */
+  /** Arranges for `writeEnd` to be called after the queued bytes were sent. */
   queueEnd(): void {
     this.#endQueued = true;
   }
 
-  /** For the connection, which forgets the stream. Drops what has not been sent. */
+  /** Called by the connection when it removes the stream. Drops unsent data. */
   close(): void {
     this.closed = true;
     if (this.hasQueue) this.#dropQueue();
@@ -144,8 +147,8 @@ export abstract class Http2Stream {
   }
 
   /**
-   * Writes at most one frame of at most `bytesMax` payload (within both windows), and the end when the queue is empty.
-   * Returns the payload bytes.
+   * Writes at most one DATA frame of up to `bytesMax` bytes, which must fit both flow-control windows. Also writes a
+   * queued end of stream if the queue is then empty. Returns the payload bytes written.
    */
   pump(bytesMax: number): number {
     const bytes = Math.min(bytesMax, this.queuedBytes);
@@ -193,8 +196,8 @@ export abstract class Http2Stream {
   }
 
   /**
-   * Takes note that `bytes` of DATA have been dealt with, and gives them back as window once they are half of its
-   * initial size.
+   * Records that `bytes` of DATA were consumed. Sends a WINDOW_UPDATE once the total reaches half of the initial
+   * window.
    */
   credit(bytes: number): void {
     this.uncreditedBytes += bytes;
@@ -206,7 +209,10 @@ export abstract class Http2Stream {
     this.uncreditedBytes = 0;
   }
 
-  /** So many bytes were taken as they came. Returns by how much the receive window grows. */
+  /**
+   * Called before a WINDOW_UPDATE for bytes that were consumed without back-pressure. Returns the amount by which to
+   * grow the receive window.
+   */
   protected growWindow(_takenBytes: number): number {
     return 0;
   }

@@ -1,17 +1,17 @@
 /**
- * Keepalive of HTTP/2 connections as grpc-go has it (internal/transport http2_server and http2_client): pings to a
- * silent peer, and on the server the policing of pings from clients.
+ * HTTP/2 keepalive as in grpc-go (internal/transport, http2_server and http2_client): pinging a silent peer and, on the
+ * server, enforcing the policy for clients' pings.
  */
 import type { Clock, Timer } from "../../../io/clock.ts";
 
 export interface KeepaliveOptions {
   /** A peer that was silent for this long is pinged; 0 turns pings off. */
   readonly intervalMs: number;
-  /** After a ping: without any byte for this long the connection is dead. 0 stands for the default, as in grpc-go. */
+  /** The connection is dead if no byte arrives for this long after a ping. 0 selects the default, as in grpc-go. */
   readonly timeoutMs: number;
-  /** Clients that ping more often get strikes. */
+  /** The minimum time between a client's pings. Each ping that comes sooner counts as a strike. */
   readonly minTimeMs: number;
-  /** Accept pings at that rate without active calls too. */
+  /** Whether clients may also ping every `minTimeMs` while they have no active calls. */
   readonly permitWithoutStream: boolean;
 }
 
@@ -27,32 +27,32 @@ export const DEFAULT_KEEPALIVE: KeepaliveOptions = {
 };
 
 /**
- * What an interval given to a client comes to: grpc-go raises short ones to ten seconds, and etcd allows a ping every
- * five.
+ * A client's effective keepalive interval. grpc-go raises shorter intervals to ten seconds, and etcd allows a ping
+ * every five.
  */
 export function clientIntervalMs(givenMs: number): number {
   return givenMs > 0 ? Math.max(10_000, givenMs) : 0;
 }
 
-/** Likewise for a server, whose pings are a second apart at least. */
+/** A server's effective keepalive interval, which is at least one second. */
 export function serverIntervalMs(givenMs: number): number {
   return givenMs > 0 ? Math.max(1000, givenMs) : 0;
 }
 
-/** What the pinger needs of its connection. */
+/** The connection that a `Pinger` monitors. */
 export interface KeepaliveTarget {
-  /** Set whenever bytes arrived; the pinger clears it. */
+  /** The connection sets this flag whenever bytes arrive, and the pinger clears it. */
   sawBytes: boolean;
   sendKeepalivePing(): void;
   onKeepaliveTimeout(): void;
-  /** False to put pings off: a client without calls, a connection that is ending. */
+  /** Returns false to postpone pings, as for a client without calls or a closing connection. */
   wantsKeepalive(): boolean;
 }
 
 /**
- * Looks per interval: whether bytes came is a flag, which costs the reader nothing, so silence is known to a quarter of
- * the interval only (grpc-go takes the time of each read). Never less than the interval: servers end connections that
- * ping too often.
+ * Checks per keepalive interval. Reads only set a flag, which costs nothing, so the start of a silence is known only to
+ * a quarter of the interval (grpc-go timestamps each read). A ping is never sent early, because servers close
+ * connections that ping too often.
  */
 const LOOKS = 4;
 
@@ -63,9 +63,9 @@ export class Pinger {
   readonly #intervalMs: number;
   readonly #timeoutMs: number;
   readonly #tick: () => void;
-  /** In a row, without a byte; from number {@link LOOKS} on a ping is due. */
+  /** Consecutive checks that saw no received bytes. A ping is due once this reaches {@link LOOKS}. */
   #silentLooks: number;
-  /** Of the time to answer a ping; undefined while none is under way. */
+  /** The time left for the peer to respond to a ping. Undefined while no ping is outstanding. */
   #leftMs: number | undefined;
   #timer: Timer | undefined;
 
@@ -86,7 +86,7 @@ export class Pinger {
     this.#timer = undefined;
   }
 
-  /** A call has begun: a ping that was put off goes with it. The call may well be given up before the next look. */
+  /** Called when a call starts. Sends a postponed ping now, because the call may be cancelled before the next check. */
   onCall(): void {
     if (this.#silentLooks < LOOKS || this.#leftMs !== undefined || this.#target.sawBytes) return;
     this.stop();
@@ -120,22 +120,22 @@ export class Pinger {
       this.#target.onKeepaliveTimeout();
       return;
     }
-    // An answer comes soon, and silence may begin behind it. Twice at least: after a loop that was held up, timers run
-    // before sockets are read.
+    // Check in short steps, because the response usually comes soon and a new silence may start right after it. Check
+    // at least twice, because after a blocked event loop, timers run before sockets are read.
     const delayMs = Math.min(this.#intervalMs / LOOKS, this.#timeoutMs / 2, leftMs);
     this.#leftMs = leftMs - delayMs;
     this.#arm(delayMs);
   }
 }
 
-/** Strikes allowed: the ping after the second one ends the connection. */
+/** The strikes (pings that came too soon) that are tolerated. One more closes the connection. */
 const STRIKES_MAX = 2;
-/** Least distance of pings on a connection without calls. */
+/** The minimum time between pings on a connection without calls, unless `permitWithoutStream` is set. */
 const IDLE_PING_DISTANCE_MS = 7_200_000;
-/** Pings that are sent exactly as far apart as required do not arrive so. */
+/** Tolerance for jitter: pings sent exactly at the minimum interval can arrive closer together. */
 const JITTER_SHARE = 0.1;
 
-/** Judges the pings of one client. */
+/** Enforces the keepalive policy on one client's pings. */
 export class PingPolice {
   readonly #options: KeepaliveOptions;
   #lastPingMs: number;
@@ -147,7 +147,10 @@ export class PingPolice {
     this.#strikes = 0;
   }
 
-  /** `wroteFrames`: HEADERS or DATA went to the client since its last ping, which excuses this one. False: too many. */
+  /**
+   * Records a ping, and returns false if the client has sent too many. `wroteFrames` means that HEADERS or DATA were
+   * sent to the client since its last ping, which makes this ping legitimate.
+   */
   allows(nowMs: number, activeStreams: number, wroteFrames: boolean): boolean {
     const sinceMs = nowMs - this.#lastPingMs;
     this.#lastPingMs = nowMs;
@@ -157,7 +160,8 @@ export class PingPolice {
     }
     const idle = activeStreams === 0 && !this.#options.permitWithoutStream;
     const requiredMs = idle ? IDLE_PING_DISTANCE_MS : this.#options.minTimeMs * (1 - JITTER_SHARE);
-    // DIVERGES: grpc-go keeps the strikes of a quiet connection for ever, so that three delayed pings end it.
+    // DIVERGES: a well-spaced ping clears the strikes. grpc-go keeps a quiet connection's strikes forever, so that
+    // three delayed pings close it.
     this.#strikes = sinceMs < requiredMs ? this.#strikes + 1 : 0;
     return this.#strikes <= STRIKES_MAX;
   }

@@ -1,11 +1,11 @@
 /**
- * The last streams that we reset or refused. Frames for them may still be on their way and are ignored (RFC 9113
- * section 5.1).
+ * The IDs of the streams that we most recently reset or refused. Frames for them may still be in flight, and are
+ * ignored (RFC 9113 section 5.1).
  */
 const REMEMBERED = 256;
 
 export class ResetStreams {
-  /** Most connections reset none, so the list grows up to its size. */
+  /** A ring buffer that grows on demand, because most connections reset no stream. */
   readonly #ids: number[];
   #next: number;
 

@@ -1,6 +1,6 @@
 /**
- * The streams of one connection that have something to send, served in turn, one frame each: a big reply does not
- * starve small ones.
+ * A round-robin queue of a connection's streams that have data to send. Each sends one frame at a time, so that a large
+ * response does not starve small ones.
  */
 import { filledArray } from "../../../base/collections/filled-array.ts";
 import type { Http2Stream } from "./http2-stream.ts";
@@ -20,7 +20,7 @@ export class SendRound {
     return this.#count === 0;
   }
 
-  /** Adds a stream at the end unless it is in the round already. */
+  /** Appends a stream, unless it is already queued. */
   add(stream: Http2Stream): void {
     if (stream.scheduled) return;
     stream.scheduled = true;
@@ -29,7 +29,7 @@ export class SendRound {
     this.#count++;
   }
 
-  /** Takes the stream whose turn it is; the round must not be empty. */
+  /** Removes and returns the next stream. The queue must not be empty. */
   take(): Http2Stream {
     const stream = this.#ring[this.#head]!;
     this.#ring[this.#head] = undefined;
@@ -44,8 +44,8 @@ export class SendRound {
   }
 
   /**
-   * Closed streams leave first. While the peer gives no window nobody's turn comes, and each call that was given up
-   * would stay here with its request.
+   * Removes closed streams before growing the ring. While the connection's window is exhausted no stream is dequeued,
+   * so every cancelled call would otherwise stay here and retain its request.
    */
   #makeRoom(): void {
     const open: Http2Stream[] = [];

@@ -1,15 +1,15 @@
 /**
- * What a peer has begun and not finished: its handshake, a header block, a frame. The first two must be whole in time,
- * as the head of an HTTP/1.1 request; a frame must go on arriving.
+ * Timeouts for a peer's incomplete handshake, header block or frame. A handshake or header block must be complete
+ * within its timeout, like the headers of an HTTP/1.1 request. A frame only has to keep making progress.
  */
 export interface UnfinishedState {
-  /** The peer's first SETTINGS are here. */
+  /** True once the peer's first SETTINGS frame has arrived. */
   readonly sawSettings: boolean;
-  /** Stream of the header block that has begun; 0: none has. */
+  /** The stream ID of the incomplete header block, or 0 if there is none. */
   readonly blockStreamId: number;
   readonly isWithinFrame: boolean;
   readonly receivedBytes: number;
-  /** We do not read: the peer is not to blame. */
+  /** True while we have paused reading. That time does not count against the peer. */
   readonly isPaused: boolean;
 }
 
@@ -23,7 +23,7 @@ export class UnfinishedWatch {
   #receivedBytes: number;
   #sinceMs: number;
 
-  /** Milliseconds for the handshake, and for the rest. */
+  /** `handshakeTimeoutMs` applies to the handshake, and `http1HeaderTimeoutMs` to header blocks and frames. */
   constructor(limits: { readonly handshakeTimeoutMs: number; readonly http1HeaderTimeoutMs: number }) {
     this.#handshakeTimeoutMs = limits.handshakeTimeoutMs;
     this.#timeoutMs = limits.http1HeaderTimeoutMs;
@@ -33,7 +33,7 @@ export class UnfinishedWatch {
     this.#sinceMs = 0;
   }
 
-  /** To be asked every few seconds: has the peer taken too long? */
+  /** Call this every few seconds. Returns true if the peer has exceeded a timeout. */
   isLate(nowMs: number, state: UnfinishedState): boolean {
     const { blockStreamId, receivedBytes } = state;
     const what = whatOf(state);

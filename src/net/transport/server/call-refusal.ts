@@ -1,6 +1,6 @@
 /**
- * Which calls are refused by their head alone, before any method sees them: the wording is grpc-go's, since clients and
- * tests look at it.
+ * Rejects gRPC calls because of their request headers, before any handler runs. The messages are grpc-go's, because
+ * clients and tests match them.
  */
 
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -13,10 +13,10 @@ export interface CallRefusal {
   readonly message: string;
 }
 
-/** Ten microseconds have passed before any call is answered. */
+/** A shorter timeout counts as expired, because no call is served within ten microseconds. */
 const DEADLINE_MIN_MS = 0.01;
 
-/** Undefined for a call that can be served. `services` are the names of those that have methods here. */
+/** Returns undefined if the call can be served. `services` holds the names of the registered gRPC services. */
 export function callRefusal(head: RequestHead, services: ReadonlySet<string>): CallRefusal | undefined {
   if (head.method !== "POST") {
     const message = `Received a HEADERS frame with :method ${goQuote(head.method)} which should be POST`;

@@ -1,4 +1,4 @@
-/** What a transport hands to each HTTP/2 connection that it accepts. */
+/** The shared state that a transport passes to each HTTP/2 connection that it accepts. */
 
 import type { Interned } from "../../../base/collections/interned.ts";
 import type { Logger } from "../../../io/logger.ts";
@@ -17,10 +17,9 @@ import type { RequestHead } from "./request-head.ts";
 import type { RequestTurns } from "./request-turns.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 
-/** What a page of this origin is told about who may read the answer. */
+/** Returns the CORS response headers for a request with this `Origin` header. */
 export type OriginHeaders = (origin: string) => Readonly<Record<string, string>>;
 
-/** What all connections of a transport share. */
 export interface ServerConnectionContext {
   readonly router: GrpcRouter | undefined;
   readonly http: HttpHandler | undefined;
@@ -32,20 +31,22 @@ export interface ServerConnectionContext {
   readonly heldPings: HeldPings;
   readonly heads: Interned<KeptHead<RequestHead>>;
   readonly makeHead: (fields: readonly string[]) => RequestHead;
-  /** Of the recurring header lists of replies. */
+  /** Cache of the HPACK encodings of recurring response headers and trailers. */
   readonly replyBlocks: Interned<Uint8Array>;
-  /** For the parts of big replies. */
+  /** Buffer pool for the chunks of large responses. */
   readonly replyMemory: ReplyMemory;
   readonly clientMemory: ClientMemory;
-  /** For calls that have waited until their client took other replies. */
+  /** Time budget per event-loop iteration for resuming calls that waited for their client to read earlier responses. */
   readonly replyTurns: TurnBudget;
-  /** For messages of more than a frame, and for other requests that take turns: those do not wait behind them. */
+  /**
+   * Schedulers for expensive requests. Messages larger than one frame have their own, so they do not delay the rest.
+   */
   readonly largeTurns: RequestTurns;
   readonly smallTurns: RequestTurns;
   readonly inflater: Inflater;
   readonly keepalive: KeepaliveOptions;
   readonly allowsTlsPings: boolean;
-  /** What the server sends first on every connection. */
+  /** The frames that the server sends first on every connection. */
   readonly preface: Uint8Array;
   /** Names of services that have methods in the router. */
   readonly services: ReadonlySet<string>;

@@ -1,6 +1,6 @@
 /**
- * How many connections the listeners of a transport may have open together: further ones are closed by the system as
- * they come.
+ * Limits the total number of open connections over a transport's listeners. Node closes excess connections as they
+ * arrive.
  */
 import type { Server, Socket } from "node:net";
 import type { Clock } from "../../../io/clock.ts";
@@ -12,7 +12,7 @@ const REFUSAL_TOLD_EVERY_MS = 60_000;
 
 export class ConnectionLimit {
   readonly #connectionsMax: number;
-  /** Transports that share them share the limit. */
+  /** Holds the connection count, so transports that share their metrics also share the limit. */
   readonly #metrics: TransportMetrics;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -36,14 +36,14 @@ export class ConnectionLimit {
     this.#refusalToldUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** To be called before it listens. */
+  /** Puts `server` under the limit. Call this before the server starts listening. */
   add(server: Server): void {
     this.#servers.push(server);
     this.#apply(server);
     server.on("drop", () => this.#tellRefused());
   }
 
-  /** To be called when a connection came or went. */
+  /** Re-evaluates the limit. Call this whenever a connection opens or closes. */
   check(): void {
     const isFull = this.#metrics.connections >= this.#connectionsMax;
     if (isFull === this.#isFull) return;
@@ -52,15 +52,15 @@ export class ConnectionLimit {
   }
 
   /**
-   * Node closes what comes to a listener that has as many connections as it may: one is enough when all together are
-   * too many.
+   * Node's `maxConnections` is per listener. Setting it to 1 while the total is at the limit makes a listener that
+   * already has a connection drop new ones.
    */
   #apply(server: Server): void {
     server.maxConnections = this.#isFull ? 1 : Number.POSITIVE_INFINITY;
   }
 
   #tellRefused(): void {
-    // Another transport may have made room; the next one comes in then.
+    // Another transport's connections may have closed. If so, the next connection will be accepted.
     this.check();
     const now = this.#clock.now();
     if (now < this.#refusalToldUntilMs) return;

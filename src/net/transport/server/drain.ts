@@ -1,30 +1,30 @@
 /**
- * The graceful end of a connection in two GOAWAYs (RFC 9113, section 6.8): the first asks for no more streams; once a
- * PING behind it has come round, the second says which streams are still taken. When those have ended the connection
- * may.
+ * Graceful shutdown of a connection with two GOAWAY frames (RFC 9113, section 6.8). The first tells the client to open
+ * no more streams, and is followed by a PING. Once that PING is acknowledged, the second GOAWAY names the last accepted
+ * stream. The connection can close when the accepted streams have finished.
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import { goAwayFrame, Http2ErrorCode, pingFrame, STREAM_ID_MAX } from "../../../codec/http2/frame.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 
 const PING: Uint8Array = Uint8Array.of(1, 6, 1, 8, 0, 3, 3, 9);
-/** How long the PING may take to come round. */
+/** How long to wait for the PING's acknowledgement before sending the second GOAWAY anyway. */
 const PING_TIMEOUT_MS = 5000;
 const NO_DEBUG: Uint8Array = new Uint8Array(0);
 
 export interface DrainedConnection {
   readonly ended: boolean;
-  /** The last stream that the client opened and that was taken up. */
+  /** ID of the last stream that the client opened and the server accepted. */
   readonly lastPeerStreamId: number;
   writeFrame(frame: Uint8Array): void;
-  /** The client was told which streams are taken: there will be no others. */
+  /** Called after the second GOAWAY was sent. No new streams are accepted from then on. */
   onLastGoAway(): void;
 }
 
 export class Drain {
   readonly #connection: DrainedConnection;
   readonly #timer: Timer;
-  /** Streams above this are not taken up any more. */
+  /** The highest stream ID that is still accepted. */
   #acceptMax: number;
 
   /** Sends the first GOAWAY. */
@@ -36,7 +36,7 @@ export class Drain {
     this.#timer = clock.setTimer(PING_TIMEOUT_MS, () => this.#sendLast());
   }
 
-  /** The last GOAWAY was sent. */
+  /** True once the second GOAWAY has been sent. */
   get isAnnounced(): boolean {
     return this.#acceptMax !== STREAM_ID_MAX;
   }
@@ -49,7 +49,7 @@ export class Drain {
     if (equalBytes(opaque, PING)) this.#sendLast();
   }
 
-  /** The connection is gone. */
+  /** Cancels the PING timeout. Called when the connection has closed. */
   stop(): void {
     this.#timer.cancel();
   }

@@ -1,7 +1,7 @@
 /**
- * A gRPC call on the server's side: its head, its deadline, and its requests (envelopes, gzip). The answering half is
- * grpc-server-reply.ts. The wording of refusals is grpc-go's, since clients and tests look at it. A unary call costs
- * one object and, in the usual case, no further allocation of ours.
+ * The receiving half of a server-side gRPC call: request headers, deadline, and request messages (length prefixes,
+ * gzip). The sending half is in grpc-server-reply.ts. Error messages are grpc-go's, because clients and tests match
+ * them. A unary call allocates one object and usually nothing else.
  */
 import { WRITE_ELSEWHERE } from "../../../base/errors/damage-refusal.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -17,7 +17,9 @@ import type { RequestHead } from "./request-head.ts";
 import type { ServerConnection } from "./server-connection.ts";
 
 const CARDINALITY = "cardinality violation";
-/** With less of it here, a request has only begun to arrive. */
+/**
+ * A request with fewer bytes buffered counts as just started. Such requests are rejected first when memory is tight.
+ */
 const BEGINNING_BYTES = 16 << 10;
 
 export class GrpcServerCall extends GrpcServerReply implements ServerCall, MessageSink, DeadlineEntry, InflateOwner {
@@ -29,20 +31,23 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   deadlineNext: DeadlineEntry | undefined;
   receivingPaused: boolean;
   #reader: MessageReader | undefined;
-  /** The request of a unary call while its END_STREAM is awaited. */
+  /** The request message of a unary call, kept until END_STREAM arrives. */
   #request: Uint8Array | undefined;
-  /** It is not small, and did not come as it is in the frame that ends the call. */
+  /**
+   * True if the unary request must be scheduled by request-turns.ts: it is not small, and it was either compressed or
+   * did not arrive whole in the call's last frame.
+   */
   #takesTurn: boolean;
   #leaveTurn: (() => void) | undefined;
-  /** On a stream of answers alone: its one request is here. */
+  /** For a server-streaming call: true once its single request message has arrived. */
   #requestSeen: boolean;
-  /** Made for the first compressed message. */
+  /** Created for the first message that is compressed or must wait to be scheduled. */
   #inflates: InflateQueue | undefined;
   #halfClosed: boolean;
   #endCounted: boolean;
-  /** Bytes counted in the connection's gathered bytes. */
+  /** This call's share of the connection's buffered request bytes. */
   #gathered: number;
-  /** Of those, the bytes that no handler has seen yet. */
+  /** The part of `#gathered` that no handler has seen yet. */
   #arriving: number;
 
   constructor(server: ServerConnection, id: number, head: RequestHead) {
@@ -82,13 +87,13 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     this.server.held.replies.wait(this, goOn);
   }
 
-  /** Checks the head and hands the call to its method. */
+  /** Validates the request headers and, for a streaming method, invokes the handler. */
   start(): void {
     const head = this.head;
     const stats = head.stats;
     if (stats !== undefined) stats.started++;
     const route = head.route;
-    // etcd passes gRPC over TLS through its HTTP handler, which answers an origin, and plaintext not.
+    // etcd serves gRPC over TLS through its HTTP handler, which adds CORS headers. Plaintext gRPC gets none.
     if (head.origin !== undefined && this.connection.tls !== undefined) {
       const headers = this.server.context.originHeaders?.(head.origin) ?? {};
       for (const [name, value] of Object.entries(headers)) this.setHeader(name, value);
@@ -117,7 +122,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     if (route?.kind === "stream") this.tell(() => route.open(this));
   }
 
-  /** The less usual checks; false when the call has been refused. */
+  /** The checks that most calls skip; also starts the deadline. Returns false if the call was rejected. */
   #admit(): boolean {
     const head = this.head;
     const refusal = callRefusal(head, this.server.context.services);
@@ -143,7 +148,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
         length - ENVELOPE_BYTES &&
       length - ENVELOPE_BYTES <= this.http2.limits.messageBytesMax
     ) {
-      // One frame, one message: the ordinary case.
+      // Fast path: the frame holds exactly one message.
       this.#receive(bytes[start]!, bytes.subarray(start + ENVELOPE_BYTES, end), last);
     } else {
       if (reader === undefined) this.#reader = reader = new MessageReader(this.http2.limits.messageBytesMax);
@@ -160,7 +165,10 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     return this.#receive(format, message, false);
   }
 
-  /** The request of a unary call takes its turn at the end of the call. */
+  /**
+   * True if a stream's message is large enough to be scheduled by request-turns.ts. A unary request is scheduled later,
+   * at END_STREAM.
+   */
   #takesTurnOnStream(bytes: number): boolean {
     return bytes > SMALL_REQUEST_BYTES_MAX && this.head.route!.kind === "stream";
   }
@@ -171,7 +179,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       return;
     }
     const leave = this.server.takeTurn(bytes, handOver);
-    // If it was handed over at once, the next message may be waiting already.
+    // If `handOver` ran immediately, it may have queued the next message, whose cancel function must be kept.
     if (leave !== undefined) this.#leaveTurn = leave;
   }
 
@@ -198,7 +206,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     if (head.route!.kind === "unary") {
       // A second message is ignored, as grpc-go does.
       if (this.#request === undefined) {
-        // Its bytes may be lent; only the handler that is called in this turn may look at them where they are.
+        // The message may be a view of the shared read buffer. Copy it, unless the handler runs during this read or the
+        // message has a buffer of its own.
         this.#request = last || isGathered(message) ? message : message.slice();
         if (message.length > SMALL_REQUEST_BYTES_MAX) {
           this.#takesTurn = !last || this.#inflates !== undefined;
@@ -233,11 +242,12 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     if (this.finished) return;
     const isBeginning = this.#gathered < BEGINNING_BYTES;
     this.#gathered += bytes;
-    // The arriving bytes never exceed all that are counted.
+    // The order of these updates keeps the count of arriving bytes from ever exceeding the total count.
     if (isArriving && bytes < 0) this.#markArriving(bytes);
     this.server.held.gather(bytes);
     if (isArriving && bytes > 0) this.#markArriving(bytes);
-    // Not for what other calls hold: a stream of watches or renewals would end with its next small message.
+    // Reject only a call that itself buffers many bytes. Otherwise memory used by other calls would fail a watch or
+    // keep-alive stream on its next small message.
     if (bytes > 0 && this.#gathered > SMALL_REQUEST_BYTES_MAX && !this.server.held.takesMore(isBeginning))
       this.#refuseForNow();
   }
@@ -247,7 +257,10 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     this.server.account.markArriving(bytes);
   }
 
-  /** For want of memory, before a unary call's handler has seen it. etcd's Go client repeats even a write then. */
+  /**
+   * Rejects the call for lack of memory. A unary call's handler has not run yet, so the call gets an error on which
+   * etcd's Go client retries even a write.
+   */
   #refuseForNow(): void {
     this.refuse(GrpcCode.Unavailable, this.head.route?.kind === "unary" ? WRITE_ELSEWHERE : NO_MEMORY.message);
   }
@@ -274,8 +287,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   #deliverEnd(): void {
     const route = this.head.route!;
     const reader = this.#reader;
-    // Behind the request of a unary call nothing is read any more; a few bytes that announce no message yet count as
-    // none.
+    // Data after a unary call's request message is ignored. An incomplete length prefix counts as no message.
     if (reader?.incomplete && !reader.inPrefix && this.#request === undefined) {
       this.refuse(route.kind === "unary" ? GrpcCode.Unknown : GrpcCode.Internal, "unexpected EOF");
       return;
@@ -312,7 +324,9 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     }
   }
 
-  /** Once, at the half-close or, without one, at the end of the call. */
+  /**
+   * Counts the end of a client stream as one received message, once: at the half-close, or else when the call finishes.
+   */
   #countEndReceived(): void {
     const { route, stats } = this.head;
     if (this.#endCounted || route?.kind !== "stream" || route.clientStreams !== true) return;
@@ -328,7 +342,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   resumeReceiving(): void {
     this.receivingPaused = false;
     const inflates = this.#inflates;
-    // Whoever resumes does not expect messages within that call.
+    // Deliver queued messages later, because the caller does not expect callbacks from within resumeReceiving().
     if (inflates?.idle === false) this.server.clock.nextTurn(() => inflates.resume());
     else this.resumeCredit();
   }

@@ -1,6 +1,6 @@
 /**
- * The answering half of a gRPC call on the server's side: headers, messages, trailers, and the ends that a call can
- * come to. The requests are the business of grpc-server-call.ts, its one subclass: a unary call costs one object.
+ * The sending half of a server-side gRPC call: response headers, messages, trailers, and the ways a call can finish.
+ * Its only subclass, in grpc-server-call.ts, handles the requests, so that a unary call allocates a single object.
  */
 import { EtcdError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -19,14 +19,14 @@ import type { RequestHead } from "./request-head.ts";
 import type { ServerConnection } from "./server-connection.ts";
 
 /**
- * Runs that wait, however short. Events that come one by one would make 1400 of them, with 400 kB of objects, before
- * their bytes are too many.
+ * Back-pressure starts at this many queued message batches (see `sendRun`), however small they are. Watch events sent
+ * one by one would otherwise queue 1400 batches, with 400 kB of objects, before reaching the byte limit.
  */
 const QUEUED_RUNS_MAX = 64;
 
 /**
- * For a call that fails within a message. gRPC clients take CANCEL as final. They resume a watch after INTERNAL_ERROR,
- * and repeat a call after REFUSED_STREAM, which is safe only for one that changes nothing.
+ * The RST_STREAM code for a call that fails in the middle of a message. gRPC clients treat CANCEL as final. They resume
+ * a watch after INTERNAL_ERROR, and retry a call after REFUSED_STREAM, which is safe only for a read.
  */
 function resetCode(path: string): Http2ErrorCode {
   return path === "/etcdserverpb.KV/Range" ? Http2ErrorCode.RefusedStream : Http2ErrorCode.InternalError;
@@ -38,19 +38,19 @@ export abstract class GrpcServerReply extends Http2Stream {
   onCancel: (() => void) | undefined;
   onFinish: (() => void) | undefined;
   onDrain: (() => void) | undefined;
-  /** True once the call ended in any way. */
+  /** True once the call has finished, for any reason. */
   finished: boolean;
   cancelled: boolean;
   span: Span | undefined;
   #headersSent: boolean;
   #wantsDrain: boolean;
-  /** Bytes still to come of the message begun by `beginMessage`. */
+  /** Remaining bytes of the message that `beginMessage` started. */
   #messageLeft: number;
   #extraHeaders: string[] | undefined;
-  /** What ends the call; undefined stands for OK. */
+  /** The trailers that end the call. Undefined means status OK. */
   #trailers: string[] | undefined;
   #lent: LentMemory | undefined;
-  /** By the pace of its connection. */
+  /** True while the connection's `FanOutPace` is holding back this stream's watch events. */
   #isHeld: boolean;
   readonly #startedMs: number;
 
@@ -74,7 +74,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     this.#startedMs = server.context.metrics.measuresHandling ? server.clock.now() : 0;
   }
 
-  /** The call is over: gives back what its requests hold. */
+  /** Releases the memory and the deadline of the receiving half. Called when the call finishes. */
   protected abstract releaseRequests(): void;
 
   get method(): string {
@@ -97,7 +97,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     return this.server.held.isCongested;
   }
 
-  /** Extra response metadata; before the first send only. */
+  /** Adds response metadata. Has no effect after the first message was sent. */
   setHeader(key: string, value: string): void {
     if (this.#headersSent || this.finished) return;
     this.#extraHeaders ??= [];
@@ -131,7 +131,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     if (this.finished) return true;
     if (!this.#headersSent) this.#writeHeaders();
     this.#countSent(run.length - messages * ENVELOPE_BYTES, messages);
-    // The first run is the reply to a watch's creation, and starts the pace.
+    // The first batch is a watch's creation response. Reading `pace` creates the pacer, which sends its first PING.
     const { pace } = this.server;
     if (repeatedEvents > 0 && !this.#isHeld) this.#isHeld = !pace.count(repeatedEvents, () => this.#resume());
     writeRun(this, run, messages);
@@ -198,7 +198,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     if (this.finished) return;
     if (this.#messageLeft > 0) throw new RangeError("end: the message begun is not complete");
     if (!this.#headersSent) {
-      // A stream that ends without a message.
+      // No message was sent, so the response is trailers-only.
       this.endWith(GrpcCode.OK, "", 200);
       return;
     }
@@ -211,21 +211,24 @@ export abstract class GrpcServerReply extends Http2Stream {
     this.endWith(error.code, error.message, 200);
   }
 
-  /** Fails the call for what its client sent, or for its deadline: ways to free its place without a reset. */
+  /**
+   * Fails the call because of what the client sent, or because of its deadline. Both free a stream slot without
+   * RST_STREAM, so they count against the client's reset budget.
+   */
   refuse(code: GrpcCode, message: string): void {
     if (this.finished) return;
     this.interrupt(code, message);
     this.server.countCutShort();
   }
 
-  /** Fails the call on behalf of the transport: the handler did not end it, so it is told. */
+  /** Fails the call on behalf of the transport, and notifies the handler through `onCancel`. */
   interrupt(code: GrpcCode, message: string): void {
     if (this.finished) return;
     this.endWith(code, message, 200);
     this.#tellCancelled();
   }
 
-  /** Ends the call; the HTTP status counts when nothing was sent yet. */
+  /** Finishes the call with a gRPC status. `httpStatus` is used only if no headers were sent yet. */
   protected endWith(code: GrpcCode, message: string, httpStatus: number): void {
     const status = ["grpc-status", String(code), "grpc-message", encodeStatusMessage(message)];
     this.#finish(code, message);
@@ -237,7 +240,7 @@ export abstract class GrpcServerReply extends Http2Stream {
       this.#trailers = status;
     }
     if (this.#messageLeft > 0) {
-      // Half a message is out: only a reset can end this truthfully.
+      // Part of a message was already sent, so only a stream reset can signal the failure.
       this.http2.abandonStream(this, resetCode(this.head.path));
       return;
     }
@@ -265,12 +268,12 @@ export abstract class GrpcServerReply extends Http2Stream {
     const block =
       trailers === undefined ? server.encoder.encodePrepared(server.okTrailers) : server.encoder.encode(trailers);
     server.writeHeaderBlock(this.id, block, true);
-    // The handler of a call that failed may still be filling a part.
+    // Recycle pooled buffers only on success: a failed call's handler may still be writing into one.
     if (trailers === undefined) this.#lent?.finish();
     if (this.remoteEnded) {
       server.streamLocallyEnded(this);
     } else {
-      // The client need not send the rest (RFC 9113 section 8.1).
+      // Tell the client to stop sending the rest of its request (RFC 9113 section 8.1).
       this.localEnded = true;
       server.abandonStream(this, Http2ErrorCode.NoError);
     }
@@ -282,9 +285,9 @@ export abstract class GrpcServerReply extends Http2Stream {
     if (!this.finished) this.tell(this.onDrain);
   }
 
-  // ---- ends ---------------------------------------------------------------------------------------------------------
+  // ---- finishing a call ---------------------------------------------------------------------------------------------
 
-  /** The call is over for the handler: counts it and gives back what it holds. */
+  /** Marks the call as finished for the handler, releases its memory, and updates the metrics. */
   #finish(code: GrpcCode, message: string): void {
     this.finished = true;
     this.onFinish?.();
@@ -292,7 +295,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     this.releaseRequests();
     const stats = this.head.stats;
     if (stats === undefined) return;
-    // Go's middleware counts the reply of a unary call that has none too.
+    // go-grpc-middleware counts a sent message even for a failed unary call.
     if (code !== GrpcCode.OK && this.head.route!.kind === "unary") stats.messagesSent++;
     stats.handledByCode[code]!++;
     if (this.server.context.metrics.measuresHandling) {
@@ -300,7 +303,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     }
   }
 
-  /** Calls the handler back; what it throws fails the call. */
+  /** Invokes one of the handler's callbacks. An exception from the callback fails the call. */
   protected tell(callback: (() => void) | undefined): void {
     try {
       callback?.();
@@ -343,7 +346,8 @@ export abstract class GrpcServerReply extends Http2Stream {
 
   onDeadline(): void {
     if (this.finished) return;
-    // The client's own timer says the same at the same moment; whichever it hears first, the status is equal.
+    // The client's own timer fires at the same moment, so it sees DeadlineExceeded whether or not the reset arrives
+    // first.
     if (this.hasQueue || this.#messageLeft > 0) {
       this.http2.abandonStream(this, Http2ErrorCode.Cancel);
       this.#cancel(GrpcCode.DeadlineExceeded, "context deadline exceeded");

@@ -1,15 +1,19 @@
 /**
- * Connections that arrive when clients have used up the memory (ADR 0053). They share a reserve and may make calls, so
- * that probes and operators get through. One that asks for a stream, a watch or a lock is ended.
+ * A *guest* is a connection that arrives after clients have used up the memory budget (ADR 0053). Guests share a small
+ * reserve and may make unary calls, so that health probes and operators get through. A guest that asks for a stream, a
+ * watch or a lock is disconnected.
  */
 import type { Clock } from "../../../io/clock.ts";
 
-/** Of the bound for lasting bytes, which `client-memory.ts` keeps free. Half of it is not for gRPC, but for probes. */
+/**
+ * The guests' share of the limit on long-lived memory; `client-memory.ts` keeps it free. gRPC guests may use only half
+ * of this reserve, which leaves the rest for HTTP probes.
+ */
 const RESERVE_SHARE = 1 / 32;
 const RESERVE_BYTES_MIN = 1 << 20;
-/** After this time, a guest gives way to a newcomer. */
+/** A guest older than this may be disconnected to make space for a new one. */
 const STAY_MS = 2000;
-/** A gRPC client whose connection has ended dials again within this time. */
+/** A gRPC client reconnects within this time after its connection was closed. */
 const REDIAL_MS = 250;
 
 export interface Guest {
@@ -17,16 +21,16 @@ export interface Guest {
   readonly bytes: number;
   readonly sinceMs: number;
   isLeaving: boolean;
-  /** Ends the connection. With HTTP/2, its open calls finish. */
+  /** Closes the connection. On HTTP/2, open calls finish first. */
   end(): void;
 }
 
 export class Guests {
   readonly #clock: Clock;
   readonly #bound: { readonly lastingBytesMax: number };
-  /** The oldest is first. */
+  /** The current guests, oldest first. */
   readonly #guests: Set<Guest>;
-  /** Of gRPC clients that were sent away, and have not dialed again. */
+  /** The reconnects expected from gRPC clients that were just disconnected. */
   #redials: { readonly host: string; readonly untilMs: number }[];
   #bytes: number;
 
@@ -42,7 +46,7 @@ export class Guests {
     return Math.max(RESERVE_SHARE * this.#bound.lastingBytesMax, RESERVE_BYTES_MIN);
   }
 
-  /** Undefined if the reserve is full. */
+  /** Registers a new guest. Returns undefined if the reserve is full. */
   enter(host: string, bytes: number, end: () => void): Guest | undefined {
     if (this.#bytes + bytes > this.#reserveBytes && !this.#displaceOldest()) return undefined;
     const guest: Guest = { host, bytes, sinceMs: this.#clock.now(), isLeaving: false, end };
@@ -52,8 +56,8 @@ export class Guests {
   }
 
   /**
-   * Whether a guest that turns out to speak gRPC may go on. A gRPC client backs off only when a dial fails, so the one
-   * that follows {@link sendAway} must fail. Otherwise waiting clients would keep the server busy with handshakes.
+   * Whether a guest that turns out to speak gRPC may stay. A gRPC client backs off only when a dial fails, so its first
+   * reconnect after {@link sendAway} must fail. Otherwise waiting clients would keep the server busy with handshakes.
    */
   takesGrpc({ host }: Guest): boolean {
     this.#forgetOldRedials();
@@ -71,7 +75,10 @@ export class Guests {
     guest.end();
   }
 
-  /** Its connection has closed, or has been admitted. False if it was no guest any more. */
+  /**
+   * Removes a guest whose connection has closed or was admitted as a regular one. Returns false if it was already
+   * removed.
+   */
   remove(guest: Guest): boolean {
     if (!this.#guests.delete(guest)) return false;
     this.#bytes -= guest.bytes;

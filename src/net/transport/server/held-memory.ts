@@ -1,6 +1,6 @@
 /**
- * What a server holds for one HTTP/2 connection, kept in its account (`socket/client-memory.ts`). A call that is
- * answered at once costs two additions.
+ * Accounts for the memory that a server holds for one HTTP/2 connection (see `client-memory.ts`). For a call that is
+ * served immediately, the accounting costs two additions.
  */
 import { TransientMap } from "../../../base/collections/transient-map.ts";
 import type { Clock } from "../../../io/clock.ts";
@@ -12,20 +12,23 @@ import type { TransportLimits } from "../socket/limits.ts";
 import type { MemoryAccount } from "../socket/memory-account.ts";
 import type { RequestHead } from "./request-head.ts";
 
-/** An open call without its headers (`test/memory/client-memory.test.ts`). */
+/** Memory of an open gRPC call, excluding its headers (measured by `test/memory/client-memory.test.ts`). */
 const CALL_BYTES = 2048;
-/** A stream of watches that has none yet, or one of renewals. */
+/** Memory of a watch stream without watches, or of a lease keep-alive stream. */
 const STREAM_BYTES = 2560;
-/** One of watches and one of renewals: a client whose renewals are refused loses its leases. */
+/**
+ * One watch stream and one keep-alive stream per connection: a client that cannot send keep-alives loses its leases.
+ */
 const STREAMS_ALWAYS_ADMITTED = 2;
-/** A connection with fewer open calls may begin another one however tight memory is. */
+/** A connection may have this many open calls however tight memory is. */
 const CALLS_ALWAYS_ADMITTED = 16;
-/** The same for the bytes of its requests. */
+/** A connection may buffer this many request bytes however tight memory is. */
 const BYTES_ALWAYS_TAKEN = 32 << 10;
-/** The same as JSON (`test/memory/counted-memory.test.ts`). */
+/** Memory of an open HTTP/JSON call (measured by `test/memory/counted-memory.test.ts`). */
 const PLAIN_CALL_BYTES = 6144;
 /**
- * Unsent replies from which on large reads wait, and their share of a small budget. The kernel has further megabytes.
+ * Large reads wait once a connection has this many unsent response bytes, or `UNSENT_SHARE` of the memory budget if
+ * that is less. The kernel buffers several more megabytes.
  */
 const UNSENT_BYTES_MAX = 2 << 20;
 const UNSENT_SHARE = 1 / 256;
@@ -34,7 +37,7 @@ function callBytes(head: RequestHead): number {
   return (head.isGrpc ? CALL_BYTES : PLAIN_CALL_BYTES) + head.ordinaryBytes;
 }
 
-/** Its client decides how long it stays open. */
+/** True for a client-streaming call, which is long-lived because the client decides when it ends. */
 function isLasting({ route }: RequestHead): boolean {
   return route?.kind === "stream" && route.clientStreams === true;
 }
@@ -44,10 +47,10 @@ export class HeldMemory {
   readonly #limits: TransportLimits;
   readonly #clock: Clock;
   readonly #replyTurns: TurnBudget;
-  /** Both are made when the first call needs them. */
+  /** `#charges` and `#replies` are created on first use. */
   #charges: TransientMap<Http2Stream, Charge> | undefined;
   #replies: UnsentReplies | undefined;
-  /** Open calls that are lasting, and the others. */
+  /** `#streams` counts the open client-streaming calls, and `#calls` all other open calls. */
   #streams: number;
   #calls: number;
   #gatheredBytes: number;
@@ -76,7 +79,7 @@ export class HeldMemory {
     }
   }
 
-  /** Whether a gRPC call that was just {@link opened} may go on. */
+  /** Whether there is memory for a gRPC call that was just passed to {@link opened}. */
   admits(head: RequestHead): boolean {
     if (isLasting(head))
       return this.#streams <= STREAMS_ALWAYS_ADMITTED ? this.#account.admitsConnection() : this.#account.admits();
@@ -88,13 +91,13 @@ export class HeldMemory {
     return false;
   }
 
-  /** Of the bytes in transit of an open stream, those that wait for the server. */
+  /** The bytes held for an open stream because of work on the server, not because of a slow client. */
   waitingBytes(stream: Http2Stream, head: RequestHead, gatheredBytes: number): number {
     const requestBytes = stream.remoteEnded && !isLasting(head) ? callBytes(head) + gatheredBytes : 0;
     return requestBytes + (this.#charges?.get(stream)?.waitingBytes ?? 0);
   }
 
-  /** Once for each stream that was {@link opened}. */
+  /** Releases a stream's memory. Call this once for each stream that was passed to {@link opened}. */
   closed(stream: Http2Stream, head: RequestHead): void {
     if (isLasting(head)) {
       this.#streams--;
@@ -115,22 +118,22 @@ export class HeldMemory {
     return charge;
   }
 
-  /** Counts bytes of unfinished requests. */
+  /** Adds to the buffered bytes of unfinished requests. */
   gather(bytes: number): void {
     this.#gatheredBytes += bytes;
     this.#account.add(bytes);
   }
 
   /**
-   * Whether a large request may go on arriving. Where memory is tight, a connection that has others begins no more,
-   * so that those under way can finish.
+   * Whether more bytes of a large request may be buffered. When memory is tight, a connection that is already receiving
+   * other large requests may not start a new one, so that those in progress can finish.
    */
   takesMore(isBeginning: boolean): boolean {
     const { gatheredBytesMax, messageBytesMax } = this.#limits;
     const { memory } = this.#account;
     if (this.#gatheredBytes > gatheredBytesMax) return false;
     if (!memory.isTight || this.#gatheredBytes <= BYTES_ALWAYS_TAKEN) return true;
-    // A message counts twice while it is handed over.
+    // One message alone can count twice while it is being passed to its handler.
     const hasOthers = this.#gatheredBytes > 2 * messageBytesMax;
     return !(memory.isFull || (isBeginning && hasOthers)) || this.#refuse("large requests");
   }
@@ -140,7 +143,7 @@ export class HeldMemory {
     this.#account.add(-bytes);
   }
 
-  /** So many bytes belong to no stream: those in the socket, and those of a header block. */
+  /** Sets the bytes that belong to no stream: unsent bytes in the socket, and an incomplete header block. */
   setBuffered(bytes: number): void {
     if (bytes === this.#bufferedBytes) return;
     this.#account.add(bytes - this.#bufferedBytes);

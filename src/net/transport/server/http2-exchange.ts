@@ -1,6 +1,6 @@
 /**
- * A plain HTTP request over HTTP/2 (gateway, health, metrics, peer endpoints): Go's HTTP client negotiates h2 wherever
- * TLS offers it.
+ * A plain HTTP request over HTTP/2 (gateway, health, metrics, peer endpoints). This is needed because Go's HTTP client
+ * negotiates h2 whenever TLS offers it.
  */
 
 import { utf8 } from "../../../base/bytes.ts";
@@ -21,7 +21,7 @@ import type { ConnectionInfo } from "../socket/connection-info.ts";
 import type { RequestHead } from "./request-head.ts";
 import type { ServerConnection } from "./server-connection.ts";
 
-/** Fields that HTTP/2 does not carry (RFC 9113 section 8.2.2). */
+/** Connection-specific header fields, which HTTP/2 forbids (RFC 9113 section 8.2.2). */
 const CONNECTION_FIELDS: ReadonlySet<string> = new Set([
   "connection",
   "keep-alive",
@@ -44,9 +44,9 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   readonly #handler: HttpHandler | undefined;
   readonly #body: RequestBody;
   #receivedBytes: number;
-  /** Bytes of the head in the connection's gathered bytes. */
+  /** Size of this request's large header list, counted in the connection's buffered request bytes. */
   #gathered: number;
-  /** Of the body, that the handler has not taken. */
+  /** Bytes of the request body that the handler has not read yet. */
   #untakenBytes: number;
   #started: boolean;
   #finished: boolean;
@@ -98,7 +98,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
     else this.#leaveTurn = this.#server.takeTurn(0, () => serveExchange(this, handler, this.#server.context.logger));
   }
 
-  /** A listener for gRPC only: the answer of grpc-go to other content types. */
+  /** On a gRPC-only listener, rejects other content types with the same response as grpc-go. */
   #refuse(): void {
     const type = goQuote(this.#head.contentType ?? "");
     const fields = [":status", "415", "content-type", "application/grpc", "grpc-status", "3"];
@@ -227,7 +227,9 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
     this.http2.schedule(this);
   }
 
-  /** Clients of gRPC that came to the wrong port tell what they were answered only if it ends so. */
+  /**
+   * A gRPC client that dialed the wrong port reports the HTTP response only if END_STREAM is on the last DATA frame.
+   */
   protected override get endsWithData(): boolean {
     return true;
   }
@@ -237,7 +239,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
     this.#finish();
   }
 
-  /** END_STREAM has been written. */
+  /** Cleans up after END_STREAM has been written. */
   #finish(): void {
     this.#finished = true;
     this.#release();

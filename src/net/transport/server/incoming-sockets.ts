@@ -1,6 +1,6 @@
 /**
- * The listeners of a transport, and the sockets that they accept: from the connection over the TLS handshake to the
- * first bytes, which tell what is spoken.
+ * A transport's listeners and the sockets that they accept, from the TCP connection through the TLS handshake to the
+ * first bytes, which identify the protocol.
  */
 import { once } from "node:events";
 import { rmSync } from "node:fs";
@@ -32,11 +32,11 @@ export interface BoundAddress {
 }
 
 export interface ListenOptions {
-  /** With TLS: connections that do not start with a handshake are served without it. */
+  /** On a TLS listener, also serve connections that do not start with a TLS handshake, in plaintext. */
   readonly alsoPlain?: boolean;
-  /** SO_REUSEPORT, where Node can. */
+  /** Sets SO_REUSEPORT, if this version of Node supports it. */
   readonly reusePort?: boolean;
-  /** Already listens on the address, and is taken over. */
+  /** A port that is already listening on the address. The transport takes it over. */
   readonly reserved?: ReservedPort | undefined;
 }
 
@@ -44,13 +44,13 @@ const PREFACE_BYTES = 24;
 /** The content type of a TLS handshake record (RFC 8446, 5.1). */
 const TLS_HANDSHAKE = 0x16;
 const SOCKET_OPTIONS = { noDelay: true };
-/** An idle connection in the process and in the kernel (`bench/many-clients.ts`). */
+/** Memory of an idle connection, in the process and the kernel together (`bench/many-clients.ts`). */
 const CONNECTION_BYTES = 12 << 10;
 const TLS_CONNECTION_BYTES = 52 << 10;
 
-/** Takes over sockets with the bytes that have arrived. */
+/** Takes over a socket once its protocol is known, along with the bytes read so far. */
 export interface SocketTaker {
-  /** One more has come, whose protocol is not known yet. */
+  /** Called for each new connection, before its protocol is known. */
   connected(): void;
   acceptHttp1(socket: Socket, first: Uint8Array): void;
   acceptHttp2(socket: Socket, first: Uint8Array): void;
@@ -61,7 +61,9 @@ interface IncomingSocketsOptions {
   readonly logger: Logger;
   readonly limits: TransportLimits;
   readonly metrics: TransportMetrics;
-  /** Where connections count, and become guests when it is used up. */
+  /**
+   * The memory budget that connections count against. Once it is used up, new connections become guests (guests.ts).
+   */
   readonly memory?: ClientMemory | undefined;
 }
 
@@ -76,7 +78,7 @@ export class IncomingSockets {
   readonly #connectionLimit: ConnectionLimit;
   readonly #servers: Server[];
   readonly #tlsListeners: TlsListener[];
-  /** All that are open, whoever has them now. */
+  /** All open sockets, including those that were passed on to the HTTP/1.1 or HTTP/2 code. */
   readonly #sockets: Set<Socket>;
   readonly #sniffer: ProtocolSniffer;
   readonly #handshakes: HandshakeQueue;
@@ -110,7 +112,7 @@ export class IncomingSockets {
     return this.#isClosing;
   }
 
-  /** Opens a listener. Resolves to its address once it accepts; rejects with the system's error. */
+  /** Opens a listener. Resolves to the bound address once it is listening, or rejects with the system error. */
   async listen(address: ListenAddress, tls?: ListenerTls, options: ListenOptions = {}): Promise<BoundAddress> {
     const { reserved, alsoPlain = false } = options;
     const accept = this.acceptor(tls, alsoPlain);
@@ -119,7 +121,7 @@ export class IncomingSockets {
     this.#connectionLimit.add(server);
     if (reserved !== undefined) reserved.serve(accept);
     else if ("socketPath" in address) {
-      // A socket left by a process that was killed would refuse the bind; etcd removes it too.
+      // A socket file left by a killed process would make the bind fail. etcd removes it too.
       rmSync(address.socketPath, { force: true });
       server.listen({ path: address.socketPath, ...LISTENING });
     } else {
@@ -127,7 +129,7 @@ export class IncomingSockets {
         port: address.port,
         host: bindHost(address.host),
         ...LISTENING,
-        // Known to Node since 22.12; earlier ones ignore it.
+        // Node supports `reusePort` since 22.12. Earlier versions ignore it.
         ...(options.reusePort ? { reusePort: true } : {}),
       });
     }
@@ -148,7 +150,7 @@ export class IncomingSockets {
     };
   }
 
-  /** One address may be for both: a TLS handshake starts with byte 0x16, which no request does. */
+  /** One address can serve both TLS and plaintext: a TLS handshake starts with byte 0x16, and no HTTP request does. */
   #tlsAcceptor(tls: ListenerTls, alsoPlain: boolean): (socket: Socket) => void {
     const { server: secure } = this.#tlsListener(tls);
     return (socket) => {
@@ -182,7 +184,7 @@ export class IncomingSockets {
     return listener;
   }
 
-  /** False when there is no memory for it: it is closed then. */
+  /** Registers a new socket. If there is no memory for it, closes it and returns false. */
   #track(socket: Socket, bytes: number): boolean {
     let guest: Guest | undefined;
     if (this.#memory?.admits("connection", socket.remoteAddress ?? "") === false) {
@@ -206,7 +208,7 @@ export class IncomingSockets {
       this.#connectionLimit.check();
       this.#checkClosed();
     });
-    // A socket may fail before anybody else listens; "close" follows.
+    // A socket may fail before any other error listener is attached. A "close" event follows.
     socket.on("error", ignoreError);
     return true;
   }
@@ -216,7 +218,10 @@ export class IncomingSockets {
     this.#memory?.addLasting("connections", sign * bytes);
   }
 
-  /** True when it is a guest whose first bytes show a client that must back off: it is closed then. */
+  /**
+   * Closes the socket and returns true if it is a guest (guests.ts) whose first bytes show a gRPC client that must back
+   * off.
+   */
   #refusesGuest(socket: Socket, first: Uint8Array): boolean {
     const guest = this.#guestsBySocket.get(socket);
     if (guest === undefined || !looksLikeGrpc(first) || this.#guests.takesGrpc(guest)) return false;
@@ -224,7 +229,10 @@ export class IncomingSockets {
     return true;
   }
 
-  /** For `MemoryAccount.admitGuest`, if the socket that was taken over is a guest's. `end` ends it gracefully. */
+  /**
+   * Returns the `MemoryAccount.admitGuest` callback if the socket is a guest (guests.ts). `end` must close the
+   * connection gracefully.
+   */
   guestAdmission(socket: Socket, end: () => void): (() => boolean) | undefined {
     const guest = this.#guestsBySocket.get(socketBelow(socket) ?? socket);
     if (guest === undefined) return undefined;
@@ -253,7 +261,7 @@ export class IncomingSockets {
     });
   }
 
-  /** Stops listening, and closes what nobody has taken over yet. */
+  /** Stops listening, and closes the sockets whose protocol is not known yet. */
   close(): void {
     this.#isClosing = true;
     for (const server of this.#servers) server.close();
@@ -261,7 +269,7 @@ export class IncomingSockets {
     this.#sniffer.destroy();
   }
 
-  /** Closes all sockets as well. */
+  /** Stops listening and closes all sockets. */
   destroy(): void {
     this.close();
     for (const socket of this.#sockets) socket.destroy();
@@ -278,7 +286,7 @@ export class IncomingSockets {
         };
       });
     }
-    // A peer whose certificate took long to look at may have come since.
+    // Meanwhile a slow certificate check may have completed and passed another socket to the sniffer.
     this.#sniffer.destroy();
   }
 
@@ -291,12 +299,12 @@ export class IncomingSockets {
 }
 
 function ignoreError(): void {
-  // The "close" event that follows does the work.
+  // The "close" event that follows does the cleanup.
 }
 
 /**
- * TLS handshakes that are to begin. Each has the processor for a millisecond or so, and after a restart a thousand
- * clients come at the same moment: all at once they held the loop for a third of a second.
+ * Spreads TLS handshakes over event-loop iterations. Each takes about a millisecond of CPU, and after a restart a
+ * thousand clients connect at once. Run together, their handshakes would block the event loop for a third of a second.
  */
 export class HandshakeQueue {
   readonly #clock: Clock;
@@ -311,7 +319,7 @@ export class HandshakeQueue {
     this.#isRunning = false;
   }
 
-  /** `begin` gives a socket, whose first bytes have been read, to a TLS server. */
+  /** Queues a handshake. `begin` must pass a socket, whose first bytes have been read, to a TLS server. */
   add(begin: () => void): void {
     this.#waiting.push(begin);
     if (!this.#isRunning) void this.#run();
@@ -323,7 +331,7 @@ export class HandshakeQueue {
       if (this.#budget.isSpent) await new Promise<void>((resolve) => this.#budget.wait(resolve));
       const begunMs = this.#clock.now();
       this.#waiting.shift()!();
-      // Node handles bytes that were read before in the next tick.
+      // Node processes the already buffered bytes in the next tick, so wait for it before measuring the time.
       await new Promise<void>((resolve) => process.nextTick(resolve));
       this.#budget.spend(this.#clock.now() - begunMs);
     }

@@ -1,26 +1,32 @@
 /**
- * How a server acknowledges the PINGs of one client (RFC 9113, section 6.7): those that measure the path wait a while
- * for company (`held-pings.ts`), and too many end the connection.
+ * Acknowledges one client's PINGs (RFC 9113, section 6.7). The acknowledgement of a bandwidth-delay (BDP) probe is
+ * delayed so that it can share a write with a response (`held-pings.ts`). Too many PINGs close the connection.
  */
 import { pingFrame } from "../../../codec/http2/frame.ts";
 import { HeldPing, type HeldPings, measuresPath } from "../http2/held-pings.ts";
 import type { Http2Connection } from "../http2/http2-connection.ts";
 import { type KeepaliveOptions, PingPolice } from "../http2/keepalive.ts";
 
-/** From so many bytes between two acknowledgements on the client is answered at once: it may need larger windows. */
+/**
+ * A PING is acknowledged without delay once this many bytes were sent since the last acknowledgement, because the
+ * client may need to grow its flow-control windows.
+ */
 const PATH_BYTES = 16384;
-/** Beyond this, an acknowledgement that follows DATA would let the windows outgrow a narrow link. */
+/**
+ * While the client's stream window is below this size, an acknowledgement is sent after the queued DATA. With larger
+ * windows, that would make them grow beyond what a slow link can carry.
+ */
 const SMALL_WINDOW_BYTES = 256 * 1024;
 
 export class PingReplies {
   readonly #connection: Http2Connection;
   readonly #police: PingPolice | undefined;
-  /** A PING whose acknowledgement can wait. */
+  /** The PING whose acknowledgement is being delayed, if any. */
   readonly #held: HeldPing;
-  /** Bytes that had been sent at the last acknowledgement. */
+  /** The connection's total of sent bytes at the time of the last acknowledgement. */
   #acknowledgedAtBytes: number;
 
-  /** Without `keepalive` only a flood is too many, which the connection sees itself. */
+  /** Without `keepalive`, no minimum PING interval is enforced. The connection's flood budget still applies. */
   constructor(connection: Http2Connection, heldPings: HeldPings, keepalive: KeepaliveOptions | undefined) {
     this.#connection = connection;
     this.#police = keepalive === undefined ? undefined : new PingPolice(keepalive);
@@ -28,7 +34,7 @@ export class PingReplies {
     this.#acknowledgedAtBytes = 0;
   }
 
-  /** A PING has come. False: there are too many of them. */
+  /** Handles a received PING. Returns false if the client has sent too many. */
   onPing(opaque: Uint8Array): boolean {
     const connection = this.#connection;
     const excused = connection.wroteFrames;
@@ -42,14 +48,14 @@ export class PingReplies {
     return this.#police?.allows(connection.clock.now(), connection.streams.size, excused) ?? true;
   }
 
-  /** Something is about to leave: takes along the acknowledgement that has waited for it. */
+  /** If other frames are about to be written, adds a delayed acknowledgement that has waited long enough. */
   beforeFlush(): void {
     if (this.#held.mayGo && !this.#connection.output.empty) this.#held.send();
   }
 
   /**
-   * A client that may need larger windows sizes them by the bytes that arrive before the acknowledgement, so that
-   * follows all DATA that could leave. True if it was written.
+   * Sends a delayed acknowledgement after all DATA that could be flushed, because a client that needs larger windows
+   * sizes them by the bytes that arrive before it. Returns true if an acknowledgement was written.
    */
   afterFlush(): boolean {
     if (!this.#held.isHolding || !this.#sentMuch) return false;

@@ -1,4 +1,4 @@
-/** The prefaces with which both ends of an HTTP/2 connection begin (RFC 9113 section 3.4). */
+/** The connection prefaces that the client and the server of an HTTP/2 connection send first (RFC 9113 section 3.4). */
 import { concatBytes } from "../../../base/bytes.ts";
 import { CONNECTION_PREFACE, DEFAULT_WINDOW_BYTES, windowUpdateFrame } from "../../../codec/http2/frame.ts";
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
@@ -16,12 +16,12 @@ export function serverPreface(limits: TransportLimits): Uint8Array {
   return concatBytes([settingsFrame(settings), window]);
 }
 
-/** The default of --max-concurrent-streams is as good as none. */
+/** Whether concurrent streams are limited. The default of --max-concurrent-streams (2^32 - 1) counts as no limit. */
 export function limitsStreams({ concurrentStreamsMax }: TransportLimits): boolean {
   return concurrentStreamsMax < 0xffffffff;
 }
 
-/** Whether the first bytes of a client may begin its preface. */
+/** Whether a client's first bytes match the HTTP/2 connection preface so far. */
 export function mayBePreface(bytes: Uint8Array): boolean {
   const n = Math.min(bytes.length, CONNECTION_PREFACE.length);
   for (let i = 0; i < n; i++) if (bytes[i] !== CONNECTION_PREFACE[i]) return false;

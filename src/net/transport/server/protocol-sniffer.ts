@@ -1,5 +1,6 @@
 /**
- * Waits for the first bytes of accepted sockets, which tell the protocol. A socket that sends none in time is closed.
+ * Waits for the first bytes of accepted sockets, which identify the protocol. A socket that does not send them in time
+ * is closed.
  */
 import type { Socket } from "node:net";
 import type { Clock, Timer } from "../../../io/clock.ts";
@@ -7,11 +8,11 @@ import type { Clock, Timer } from "../../../io/clock.ts";
 export class ProtocolSniffer {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  /** Until when each may take, the first one's time first. */
+  /** The deadline of each waiting socket, earliest first. */
   readonly #sockets: Map<Socket, number>;
   /**
-   * For the first one, or for one that has been decided since: most are within a millisecond, and a timer for each
-   * would cost more than they do.
+   * One timer for the earliest deadline. Its socket may have been identified since: most are within a millisecond, so a
+   * timer per socket would cost more than the sniffing itself.
    */
   #timer: Timer | undefined;
 
@@ -23,8 +24,8 @@ export class ProtocolSniffer {
   }
 
   /**
-   * Asks `decide` with all that has arrived so far until it returns what is to be done with the socket, which is then
-   * the caller's again. `onSilentEnd`: the socket closed without a byte.
+   * Calls `decide` with all bytes received so far, until it returns an action. The sniffer then releases the socket and
+   * runs the action. `onSilentEnd` is called if the client closes the socket without sending a byte.
    */
   sniff(socket: Socket, decide: (bytes: Uint8Array) => (() => void) | undefined, onSilentEnd?: () => void): void {
     let seen: Uint8Array | undefined;
@@ -36,7 +37,7 @@ export class ProtocolSniffer {
       socket.off("close", onClose);
     };
     const onClose = (): void => {
-      // One that was closed for its silence did not end by itself.
+      // A socket that the timeout closed is no longer in the map, and is not reported.
       if (this.#sockets.delete(socket) && seen === undefined) onSilentEnd?.();
     };
     const onData = (chunk: Uint8Array): void => {

@@ -1,8 +1,8 @@
-/** The next step for a TLS connection that a listener has rejected, in terms of this member's flags. */
+/** Advice for the "next-step" log field when a listener rejects a TLS connection, in terms of this member's flags. */
 
 interface Side {
   readonly caller: string;
-  /** Begins the names of this listener's flags. */
+  /** The prefix of this listener's TLS flags. */
   readonly prefix: string;
   readonly keyPair: string;
   readonly crl: string;
@@ -20,7 +20,7 @@ const SIDES: Readonly<Record<"client" | "peer", Side>> = {
     keyPair: "etcdctl's --cert and --key",
     crl: "--client-crl-file",
     allowed: "--client-cert-allowed-hostname",
-    // Of the listeners for clients, only these check the address.
+    // Among the client listeners, only the metrics listeners check the remote address against the certificate.
     otherAddress: `${UNNAMED_ADDRESS}, or serve --listen-metrics-urls over http`,
     plain: "Use https:// in its endpoints. For probes without TLS, add an http URL to --listen-metrics-urls",
   },
@@ -96,7 +96,7 @@ const RULES: readonly (readonly [pattern: RegExp, advice: (side: Side) => string
   ],
 ];
 
-/** `error` is the text of `tlsErrorText()`. Undefined for one that no flag cures. */
+/** Returns advice for an error text from `tlsErrorText()`, or undefined if no flag can fix the error. */
 export function rejectionStep(error: string, endpoint: "client" | "peer"): string | undefined {
   return RULES.find(([pattern]) => pattern.test(error))?.[1](SIDES[endpoint]);
 }

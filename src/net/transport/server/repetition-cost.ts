@@ -1,26 +1,26 @@
 /**
- * One byte of a header block can stand for a field of 4 KiB, which is checked each time: unpaid, 60 KB of such blocks
- * would hold the loop for seconds.
+ * Charges HPACK amplification to the connection's flood budget. One byte of a header block can expand to a 4 KiB field,
+ * which is validated each time. Without a charge, 60 KB of such blocks would block the event loop for seconds.
  */
 import { FIELD_OVERHEAD_BYTES } from "../../../codec/http2/hpack-decoder.ts";
 import type { RequestHead } from "./request-head.ts";
 
-/** What HPACK's two tables can add to the list of an honest client. */
+/** Free allowance for the expansion that HPACK's static and dynamic tables cause in a legitimate client's headers. */
 const LIST_BYTES_FREE = 8192;
 const LIST_GROWTH_FREE = 16;
 const LIST_BYTES_PER_TOKEN = 128;
 
 /**
- * Fields that are escaped and sent back cost far more than a check, and those of honest clients are short. Huffman's
- * code does not halve a text.
+ * Lower allowances for fields that an error response escapes and quotes. Quoting costs far more than validation, and
+ * legitimate clients keep these fields short. Huffman coding alone saves less than half of a text's size.
  */
 const QUOTED_BYTES_FREE = 512;
 const QUOTED_GROWTH_FREE = 2;
 const QUOTED_BYTES_PER_TOKEN = 8;
 
 /**
- * Tokens of the flood budget for a header list that came in a block of `blockBytes`; 0 unless the list is many times as
- * large.
+ * The flood-budget tokens for a header list that was decoded from `blockBytes` bytes. Zero unless the list is many
+ * times larger than its encoding.
  */
 export function repetitionCost(head: RequestHead, blockBytes: number): number {
   const cost = listCost(head.ordinaryBytes + head.countedBytes, blockBytes);
@@ -28,7 +28,7 @@ export function repetitionCost(head: RequestHead, blockBytes: number): number {
   return repeatedBytes > 0 ? cost + repeatedBytes / QUOTED_BYTES_PER_TOKEN : cost;
 }
 
-/** The same for the names and values of trailers. */
+/** Like {@link repetitionCost}, for trailers. `fields` alternates names and values. */
 export function trailersCost(fields: readonly string[], blockBytes: number): number {
   let listBytes = (fields.length / 2) * FIELD_OVERHEAD_BYTES;
   for (const text of fields) listBytes += text.length;

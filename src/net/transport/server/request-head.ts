@@ -1,6 +1,6 @@
 /**
- * The header list of one request, checked against RFC 9113 section 8 and taken apart for gRPC. Shared by all calls with
- * the same header block.
+ * The headers of one request, validated against RFC 9113 section 8 and parsed for gRPC. Calls with the same header
+ * block share one instance.
  */
 import { isGrpcContentType, replyContentType } from "../../../codec/grpc/content-type.ts";
 import { binaryHeaderFault } from "../../../codec/grpc/status.ts";
@@ -9,39 +9,42 @@ import { FIELD_OVERHEAD_BYTES } from "../../../codec/http2/hpack-decoder.ts";
 import type { GrpcMethod, GrpcRouter } from "../grpc/server-call.ts";
 import type { MethodStats, TransportMetrics } from "./transport-metrics.ts";
 
-/** Smaller lists do not count as unfinished requests: a connection may have very many calls. */
+/**
+ * Header lists up to this size do not count against the connection's limit on buffered request bytes, because a
+ * connection may have very many open calls.
+ */
 const COUNTED_BYTES_MIN = 65536;
 
 export class RequestHead {
-  /** Names and values in turn, pseudo-headers included, in the order sent. */
+  /** Alternating names and values, including pseudo-headers, in the order received. */
   readonly fields: readonly string[];
-  /** Size of a large list, to be counted while its call is open; 0 for ordinary ones. */
+  /** Size of the header list if it is large (over 64 KiB), else 0. It counts as buffered while the call is open. */
   readonly countedBytes: number;
-  /** Size of an ordinary list; 0 for large ones. */
+  /** Size of the header list if it is not large, else 0. */
   readonly ordinaryBytes: number;
-  /** Size of the values that a refusal or a redirection may quote. */
+  /** Size of the header values that an error response or a redirect may quote. */
   readonly quotedBytes: number;
-  /** The list breaks the rules of HTTP/2: the stream deserves PROTOCOL_ERROR. */
+  /** True if the headers violate HTTP/2's rules, so the stream must be reset with PROTOCOL_ERROR. */
   readonly malformed: boolean;
   readonly method: string;
   readonly path: string;
   readonly authority: string;
   readonly contentType: string | undefined;
   readonly isGrpc: boolean;
-  /** From grpc-timeout; -1 without one. */
+  /** The value of grpc-timeout, or -1 if it is absent or invalid. */
   readonly timeoutMs: number;
-  /** Why grpc-timeout could not be read. */
+  /** The parse error of grpc-timeout, if any. */
   readonly timeoutError: string | undefined;
-  /** Why a "-bin" header could not be read. */
+  /** The decoding error of a "-bin" header, if any. */
   readonly binaryError: string | undefined;
   /** Content type of the reply to a gRPC call. */
   readonly replyType: string;
   readonly encoding: string;
-  /** Set by browsers, for pages of another origin. */
+  /** The `Origin` header, which browsers set on cross-origin requests. */
   readonly origin: string | undefined;
-  /** From content-length; -1 without one. */
+  /** The value of content-length, or -1 if it is absent. */
   readonly contentLength: number;
-  /** Set for a gRPC call of a registered method. */
+  /** The handler, if this is a gRPC call of a registered method. */
   readonly route: GrpcMethod | undefined;
   readonly stats: MethodStats | undefined;
 
@@ -152,7 +155,7 @@ export class RequestHead {
     return undefined;
   }
 
-  /** All values of a header joined with ", "; `host` falls back to `:authority` and the other way round. */
+  /** All values of a header, joined with ", ". `host` and `:authority` each fall back to the other. */
   joined(name: string): string | undefined {
     let out: string | undefined;
     const fields = this.fields;
@@ -164,13 +167,13 @@ export class RequestHead {
   }
 }
 
-/** Field names are lowercase tokens (section 8.2.1). */
+/** Field names are lowercase tokens (RFC 9113 section 8.2.1). */
 const NAME = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/;
 
 function isRegularField(name: string, value: string): boolean {
   if (!NAME.test(name) || !isFieldValue(value)) return false;
   switch (name) {
-    // Fields of a connection, section 8.2.2.
+    // Connection-specific fields are forbidden (RFC 9113 section 8.2.2).
     case "connection":
     case "proxy-connection":
     case "keep-alive":
@@ -192,7 +195,7 @@ function isFieldValue(value: string): boolean {
   return true;
 }
 
-/** True when a list may stand as trailers: no pseudo-headers, otherwise as in a head. */
+/** True if the fields are valid trailers: the rules for request headers apply, and pseudo-headers are forbidden. */
 export function areValidTrailers(fields: readonly string[]): boolean {
   for (let i = 0; i < fields.length; i += 2) if (!isRegularField(fields[i]!, fields[i + 1]!)) return false;
   return true;

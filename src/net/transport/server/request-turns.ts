@@ -1,28 +1,31 @@
 /**
- * Requests whose work is out of proportion to the read that completes them. Nine bytes end a call that has gathered
- * megabytes, 2 KB of gzip stand for 2 MB, and 13 bytes ask for a page of metrics: a hundred nested transactions that
- * ended in one read would hold the loop for a minute.
+ * Schedules requests that cause far more work than the size of the socket read that completes them suggests. A
+ * nine-byte frame can complete a request of megabytes, 2 KB of gzip can expand to 2 MB, and 13 bytes can request the
+ * metrics page. A hundred nested transactions completed by one read would block the event loop for a minute.
  *
- * They are handled at once until they have taken some milliseconds together. The next ones wait for a later turn, in
- * which connections alternate. Unlike the pieces of `io/turn-budget.ts`, which wait in one line, they can be withdrawn,
- * and a long one is followed by a rest.
+ * Such requests run immediately until together they have taken a few milliseconds. Further requests wait for a later
+ * event-loop iteration, and connections are served round-robin. Unlike the work in the single queue of
+ * `turn-budget.ts`, a waiting request can be cancelled, and a long request is followed by a pause.
  */
 import { FairQueue } from "../../../base/collections/fair-queue.ts";
 import type { Clock, Timer } from "../../../io/clock.ts";
 
 const TURN_MS_MAX = 4;
-/** After so long a hold, all other work gets as much time. One turn would not do: a write takes several. */
+/**
+ * After requests have blocked the event loop for this long, pause for an equal time to let other work run. One
+ * iteration would not be enough, because a write takes several.
+ */
 const LONG_HOLD_MS = 50;
-/** The process may have been stopped meanwhile. */
+/** Caps the pause, because the measured time may include a suspension of the process. */
 const REST_MS_MAX = 1000;
 
-/** For all connections of a transport. */
+/** Shared by all connections of a transport. */
 export class RequestTurns {
   readonly #clock: Clock;
   readonly #waiting: FairQueue<() => void>;
-  /** Since the last pause. */
+  /** Time spent on requests since the last pause. */
   #spentMs: number;
-  /** A request is being handled, or there is a pause. */
+  /** True while a request is being handled, and during a pause. */
   #isTaken: boolean;
   #rest: Timer | undefined;
   #isStopped: boolean;
@@ -36,13 +39,16 @@ export class RequestTurns {
     this.#isStopped = false;
   }
 
-  /** Calls `handle`, which must not throw, at once or in a later turn. If later, the returned function withdraws it. */
+  /**
+   * Calls `handle`, which must not throw, immediately or in a later event-loop iteration. In the second case, returns a
+   * function that cancels the request.
+   */
   run(remoteAddress: string, handle: () => void): (() => void) | undefined {
     if (!this.#isTaken) {
       this.#serve(handle);
       return undefined;
     }
-    // A stream keeps the returned function, which must not keep the message.
+    // A stream retains the returned function, so drop the reference to `handle` and its message once it has run.
     let due: (() => void) | undefined = handle;
     const take = (): void => {
       const taken = due!;
@@ -54,8 +60,8 @@ export class RequestTurns {
   }
 
   /**
-   * Nothing is handled any more. Calls withdraw their requests only when the socket has closed, which is after the next
-   * turn.
+   * Stops handling requests. This is needed because calls cancel their waiting requests only when the socket has
+   * closed, which happens after the next event-loop iteration.
    */
   stop(): void {
     this.#isStopped = true;

@@ -1,7 +1,7 @@
 /**
- * A listening socket that is opened before anything can serve it. Go leaves early connections in the kernel's backlog.
- * Node always accepts them, so they wait here. They are read meanwhile, since only reading shows that a client has
- * left: a probe must not keep a descriptor, and an abandoned request should not run later.
+ * A listening socket that is opened before the server is ready. Go leaves early connections in the kernel's backlog,
+ * but Node always accepts them, so they wait here. Waiting connections are read, because only reading shows that a
+ * client has disconnected: a probe must not keep a file descriptor open, and an abandoned request should not run later.
  */
 import { createServer, type Server, type Socket } from "node:net";
 import type { Clock, Timer } from "../../../io/clock.ts";
@@ -9,7 +9,10 @@ import type { Clock, Timer } from "../../../io/clock.ts";
 /** A waiting connection is no longer read once it has sent this much. */
 const BUFFERED_BYTES_MAX = 16 * 1024;
 
-/** A port that closes new connections waits this long for their first bytes, if it diverts some. */
+/**
+ * After the wait limit has expired, a new connection has this long to send first bytes that match the diversion (see
+ * `divert`). Otherwise it is closed.
+ */
 const FIRST_BYTES_MS = 150;
 
 interface Diversion {
@@ -18,16 +21,16 @@ interface Diversion {
 }
 
 interface WaitingRules {
-  /** Further connections are accepted and closed. */
+  /** Connections beyond this number are accepted and closed immediately. */
   readonly connectionsMax: number;
-  /** Decides by its first chunk whether a connection waits or is closed. Default: all wait. */
+  /** Decides from a connection's first chunk whether it waits or is closed. By default all connections wait. */
   readonly mayWait?: ((first: Buffer) => boolean) | undefined;
 }
 
 export class ReservedPort {
-  /** The caller makes it listen. */
+  /** The caller must call `listen()` on this server. */
   readonly server: Server;
-  /** Each waiting socket, with the function that puts its bytes back. */
+  /** Each waiting socket, with a function that stops reading it and pushes the bytes read back onto its stream. */
   readonly #waiting: Map<Socket, () => void>;
   #waitLimit: Timer | undefined;
   #diversion: Diversion | undefined;
@@ -46,7 +49,7 @@ export class ReservedPort {
     return this.#waiting.size > 0;
   }
 
-  /** Until the port is served, passes on the connections whose first chunk `matches`. */
+  /** Until {@link serve} is called, passes each connection whose first chunk satisfies `matches` to `accept`. */
   divert(matches: Diversion["matches"], accept: Diversion["accept"]): void {
     this.#diversion = { matches, accept };
   }
@@ -67,14 +70,18 @@ export class ReservedPort {
     socket.on("data", onData).on("end", drop).on("error", drop).on("close", drop);
     this.#waiting.set(socket, () => {
       socket.pause();
-      // read() emits "data". All bytes go back as one chunk: after the first, the transport bypasses the stream.
+      // read() emits "data". Push all bytes back as one chunk, because the transport bypasses the stream after the
+      // first chunk.
       while (socket.readableLength > 0) socket.read();
       socket.off("data", onData).off("end", drop).off("error", drop).off("close", drop);
       if (received.length > 0) socket.unshift(received);
     });
   }
 
-  /** After `waitMs`, closes the waiting connections, and each new one until it is served. The first limit counts. */
+  /**
+   * After `waitMs`, closes the waiting connections, and every new one until {@link serve} is called. Only the first
+   * call has an effect.
+   */
   limitWait(clock: Clock, waitMs: number): void {
     this.#waitLimit ??= clock.setTimer(waitMs, () => {
       this.#mayWait = () => false;
@@ -91,7 +98,10 @@ export class ReservedPort {
     });
   }
 
-  /** Passes the waiting connections, and all later ones, to `accept`. The caller takes over the server's errors. */
+  /**
+   * Passes the waiting connections, and all later ones, to `accept`. The caller must handle the server's errors from
+   * then on.
+   */
   serve(accept: (socket: Socket) => void): void {
     this.#waitLimit?.cancel();
     this.server.removeAllListeners("error").removeAllListeners("connection").on("connection", accept);

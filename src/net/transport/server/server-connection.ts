@@ -1,6 +1,6 @@
 /**
- * An HTTP/2 connection accepted by the server: turns header blocks into gRPC calls and plain HTTP exchanges, polices
- * the client, shuts down gracefully.
+ * An HTTP/2 connection accepted by the server. It turns header blocks into gRPC calls and plain HTTP exchanges,
+ * enforces limits on the client, and shuts down gracefully.
  */
 
 import { equalBytes } from "../../../base/bytes.ts";
@@ -36,7 +36,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   readonly context: ServerConnectionContext;
   readonly account: MemoryAccount;
   readonly held: HeldMemory;
-  /** The recurring header lists of replies. */
+  /** The pre-encoded headers and trailers of a successful gRPC response. */
   readonly replyHeaders: PreparedBlock;
   readonly okTrailers: PreparedBlock;
   readonly #heads: HeadCache<RequestHead>;
@@ -47,10 +47,11 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   #prefaceSeen: number;
   #lastStreamId: number;
   /**
-   * The highest number that the client left out: all above it, up to the last, were streams (RFC 9113 section 5.1.1).
+   * The highest stream ID that the client skipped. All client IDs above it, up to `#lastStreamId`, were used (RFC 9113
+   * section 5.1.1).
    */
   #lastSkippedId: number;
-  /** Since a graceful end was asked for. */
+  /** Set once graceful shutdown has started. */
   #drain: Drain | undefined;
   #pace: FanOutPace | undefined;
 
@@ -89,7 +90,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.queueFlush();
   }
 
-  /** Takes the preface off the front, then frames. */
+  /** Consumes the client's connection preface first, and frames after that. */
   override receive(buffer: Uint8Array, length: number): void {
     if (this.#prefaceSeen === CONNECTION_PREFACE.length) super.receive(buffer, length);
     else this.#receiveFirst(buffer, length);
@@ -137,8 +138,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   #open(streamId: number, head: RequestHead, endStream: boolean): boolean {
-    // Streams after the last GOAWAY are the client's to send again elsewhere; what else it has sent for them is on its
-    // way.
+    // The client must retry streams opened after the final GOAWAY on another connection. Ignore the frames that are
+    // still in flight for them.
     if (this.#drain?.accepts(streamId) === false) {
       this.resetStreams.add(streamId);
       return this.spend(1);
@@ -166,7 +167,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     return !this.ended;
   }
 
-  /** Resets a stream before it is opened. Frames that are already on their way for it will be passed over. */
+  /** Resets a stream without opening it. Frames that are already in flight for it will be ignored. */
   #refuseStream(streamId: number, code: Http2ErrorCode, floodCost: number): boolean {
     this.resetStreams.add(streamId);
     this.writeRstStream(streamId, code);
@@ -190,7 +191,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     return !this.ended;
   }
 
-  /** Keeps the decoder's table in step without taking the block up. */
+  /** Decodes and discards a header block, to keep the HPACK dynamic table in sync. */
   #ignoreBlock(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.decoder.decode(bytes, start, end, 0, []) === HpackResult.Malformed) {
       return this.connectionError(Http2ErrorCode.CompressionError, "header block");
@@ -211,15 +212,16 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   /**
-   * The client has brought about the end of a call, whose work may go on. That gets around a limit of open ones
-   * (CVE-2023-44487); without one it could as well leave them open. False when the connection has ended for it.
+   * Counts a call that the client aborted, and whose work may still be running. Aborting calls evades a limit on
+   * concurrent streams (Rapid Reset, CVE-2023-44487). Without such a limit nothing is counted, since the client could
+   * just leave them open. Returns false if the connection was closed for too many resets.
    */
   countCutShort(): boolean {
     if (!limitsStreams(this.limits) || this.#resets.spend(1)) return true;
     return this.connectionError(Http2ErrorCode.EnhanceYourCalm, "too many resets");
   }
 
-  /** A client can also have its calls reset, by frames that break their streams (CVE-2025-8671). */
+  /** Also counts resets that a client provokes with frames that violate the stream's protocol (CVE-2025-8671). */
   override resetStream(stream: Http2Stream, code: Http2ErrorCode): void {
     const isOwnChoice = code === Http2ErrorCode.Cancel || code === Http2ErrorCode.RefusedStream;
     const counts = !stream.closed && !isOwnChoice;
@@ -228,8 +230,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   /**
-   * Has a request of so many bytes handled, at once or later (request-turns.ts). If later, the returned function
-   * withdraws it.
+   * Schedules `handle` for a request of this size (request-turns.ts). If it does not run immediately, returns a
+   * function that cancels it.
    */
   takeTurn(bytes: number, handle: () => void): (() => void) | undefined {
     const turns = bytes > FRAME_PAYLOAD_BYTES_MIN ? this.context.largeTurns : this.context.smallTurns;
@@ -239,12 +241,13 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   // ---- memory -------------------------------------------------------------------------------------------------------
 
   #countBuffered(): void {
-    // TLS reports the end of a write only in the next turn. Its first record is in a buffer that counts already.
+    // TLS reports a completed write only in the next event-loop iteration. The first unsent record is in the TLS write
+    // buffer, which is accounted for separately.
     const countedBytes = this.tlsBuffer === undefined ? 0 : TLS_RECORD_BYTES;
     this.held.setBuffered(Math.max(0, this.output.unsentBytes - countedBytes) + this.blockBytes);
   }
 
-  /** A socket that held little does not tell when it is empty. */
+  /** Also recounts the buffered bytes, because a socket emits no "drain" event after a small backlog. */
   override sweep(nowMs: number): void {
     this.#countBuffered();
     super.sweep(nowMs);
@@ -278,10 +281,10 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.#countBuffered();
   }
 
-  /** Made on first use, which sends a PING. */
+  /** The pacer for watch events. It is created on first use, and sends a PING then. */
   get pace(): FanOutPace {
     this.#pace ??= new FanOutPace(this.clock, () => {
-      // Pays for its acknowledgement.
+      // Credit the flood budget with the tokens that this PING's acknowledgement will cost.
       this.budget.earn(PING_TOKENS_MAX);
       this.writeFrame(pingFrame(PACE_PING, false));
     });
@@ -297,13 +300,14 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.writeFrame(pingFrame(KEEPALIVE_PING, false));
   }
 
-  /** Not while the last replies leave: nothing may be written behind the end of the socket. */
+  /** False while the connection is closing, because nothing may be written after `socket.end()`. */
   wantsKeepalive(): boolean {
     return !this.ended;
   }
 
   onKeepaliveTimeout(): void {
-    // The ping may wait behind the last replies, which the client gets however slowly it reads.
+    // On a closing connection the PING may be queued after the last responses, which the client may read as slowly as
+    // it likes.
     if (this.ended) return;
     this.context.logger.debug("closing a connection whose peer does not answer", {
       "remote-addr": this.info.remoteAddress,
@@ -312,13 +316,13 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   protected onGoAway(): void {
-    // A client that goes away opens no more streams; those open go on.
+    // Nothing to do: after its GOAWAY a client opens no more streams, and its open streams continue.
   }
 
-  /** Lets calls in flight finish and takes no new ones once the client knows; then closes. */
+  /** Shuts down gracefully: sends GOAWAY, lets calls in flight finish, and then closes the connection. */
   drain(): void {
     if (this.#drain !== undefined || this.ended) return;
-    // Before its SETTINGS a client has no calls, and does not answer.
+    // A client that has not sent its SETTINGS has no calls, and would not acknowledge the shutdown PING.
     if (this.receiving.sawSettings) this.#drain = new Drain(this.clock, this);
     else this.destroy();
   }
@@ -329,7 +333,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
 
   protected onStreamRemoved(): void {
     if (this.#drain?.isAnnounced !== true || this.streams.size > 0 || this.ended) return;
-    // The last replies may still be in the socket.
+    // The last responses may still be buffered in the socket, so wait until they are sent.
     this.end(true);
   }
 

@@ -1,4 +1,4 @@
-/** TLS on a listener: certificates that may change, handshakes that fail, peers whose certificates are looked at. */
+/** The TLS side of a listener: reloads certificates, verifies peers' certificates, and logs failed handshakes. */
 import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type TLSSocket, type Server as TlsServer } from "node:tls";
 import type { Logger } from "../../../io/logger.ts";
@@ -17,7 +17,10 @@ export interface TlsListenerOwner {
   readonly logger: Logger;
   readonly metrics: TransportMetrics;
   readonly isClosing: () => boolean;
-  /** A handshake has succeeded. `onSilentEnd`: to be called when the connection closes without a byte. */
+  /**
+   * Called after a successful handshake. The owner must call `onSilentEnd` if the connection closes without sending a
+   * byte.
+   */
   accept(socket: TLSSocket, onSilentEnd: (() => void) | undefined): void;
 }
 
@@ -26,10 +29,10 @@ export class TlsListener {
   readonly #tls: ListenerTls;
   readonly #owner: TlsListenerOwner;
   readonly #context: TlsContext;
-  /** Connections whose handshake is not over. */
+  /** Connections whose handshake has not completed. */
   readonly #unsecured: Set<Socket>;
 
-  /** `socketOptions`: of net.createServer. Throws what the certificate's files are refused for. */
+  /** `socketOptions` are options of `net.createServer`. Throws if the certificate files cannot be loaded. */
   constructor(tls: ListenerTls, owner: TlsListenerOwner, handshakeTimeoutMs: number, socketOptions: object) {
     this.#tls = tls;
     this.#owner = owner;
@@ -51,7 +54,7 @@ export class TlsListener {
     this.server.on("secureConnection", (socket) => this.#onSecured(socket));
   }
 
-  /** Closes connections whose handshake is not over: nobody is served there yet. */
+  /** Closes the connections whose handshake has not completed. They have no requests in flight. */
   destroyUnsecured(): void {
     for (const socket of this.#unsecured) socket.destroy();
   }
@@ -59,9 +62,9 @@ export class TlsListener {
   #onConnection(socket: Socket): void {
     this.#unsecured.add(socket);
     socket.on("close", () => this.#unsecured.delete(socket));
-    // Node keeps an address that it was asked for while the socket was open: it is told when the handshake fails.
+    // Read the address while the socket is open, so that Node caches it for the log entry of a failed handshake.
     remoteAddressOf(socket);
-    // Certificates are looked at again before each handshake, as Go's GetCertificate does.
+    // Reload changed certificates before each handshake, as etcd does with Go's GetCertificate.
     try {
       if (this.#context.refresh()) {
         this.server.setSecureContext(this.#context.material);
@@ -72,21 +75,24 @@ export class TlsListener {
     }
   }
 
-  /** Why a handshake failed. A refused certificate shows as a lost connection: the reason is with the socket. */
+  /**
+   * Finds the cause of a failed handshake. Node reports a rejected certificate as a lost connection, and keeps the real
+   * cause in `socket.authorizationError`.
+   */
   #reasonOf(error: NodeJS.ErrnoException, socket: TLSSocket): NodeJS.ErrnoException {
     const refusal: string | Error | undefined | null = socket.authorizationError;
-    // Its type says Error; it is OpenSSL's name of what is wrong.
+    // `authorizationError` is typed as Error, but at run time it is OpenSSL's error code as a string.
     if (refusal !== undefined && refusal !== null)
       return Object.assign(new Error(String(refusal)), { code: String(refusal) });
-    // A peer that begins a handshake and goes away did not like this member's certificate.
+    // A peer that starts a handshake and then disconnects has probably rejected this member's certificate.
     const hasBegun = error.code === "ECONNRESET" && (socketBelow(socket)?.bytesRead ?? 0) > 0;
     const isPeer = this.#tls.endpoint === "peer";
     return hasBegun && isPeer && !this.#owner.isClosing() ? new Error(CLOSED_DURING_HANDSHAKE) : error;
   }
 
   #onSecured(socket: TLSSocket): void {
-    // Node leaves a socket open whose records break. Its older releases, such as 20.19, do not listen for errors any
-    // more.
+    // Node leaves a socket open after a TLS record error. Older releases, such as 20.19, also have no error listener
+    // after the handshake.
     socket.on("error", () => socket.destroy());
     const below = socketBelow(socket);
     if (below !== undefined) this.#unsecured.delete(below);
@@ -104,7 +110,7 @@ export class TlsListener {
       this.#reject(socket, new Error(refusal));
       return;
     }
-    // Clients may connect to see whether somebody listens; peers have no reason to.
+    // Only for a peer is it an error to close without sending anything. Clients may connect just to probe the port.
     const isPeer = this.#tls.endpoint === "peer";
     this.#owner.accept(socket, isPeer ? () => this.#reject(socket, new Error(CLOSED_AFTER_HANDSHAKE)) : undefined);
   }
@@ -120,7 +126,7 @@ export class TlsListener {
       "next-step": rejectionStep(reason, this.#tls.endpoint ?? "client"),
     };
     const message = `rejected connection on ${this.#tls.endpoint ?? "client"} endpoint`;
-    // Port scans and probes that only connect are no news.
+    // Port scans and TCP probes are routine, so they are logged at debug level.
     if (error.code === "ECONNRESET") logger.debug(message, fields);
     else logger.warn(message, fields);
     socket.destroy();
@@ -128,7 +134,8 @@ export class TlsListener {
 }
 
 /**
- * `allowPartialTrustChain` for a server: Node (20 to 24) leaves it out when it makes a server's context of its options.
+ * Applies `allowPartialTrustChain` to a server. Node 20 to 24 drops that option when it creates a server's secure
+ * context.
  */
 function trustGivenAuthorities(server: TlsServer, material: SecureContextOptions): void {
   if (material.allowPartialTrustChain === true) serverContextOf(server)?.setAllowPartialTrustChain();

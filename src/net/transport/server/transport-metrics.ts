@@ -1,25 +1,25 @@
 /**
- * Counters of the transport as plain fields: the hot path adds to them, the metrics page reads them when asked. One
- * object may serve several listeners.
+ * The transport's counters, as plain fields. The hot path increments them, and the metrics endpoint reads them on each
+ * scrape. Several listeners may share one instance.
  */
 
 /**
- * What grpc_server_started_total, handled_total, msg_received_total, msg_sent_total and handling_seconds show of one
- * method.
+ * One method's values of grpc_server_started_total, handled_total, msg_received_total, msg_sent_total and
+ * handling_seconds.
  */
 export class MethodStats {
-  /** "/package.Service/Method". */
+  /** The full method path, as in "/package.Service/Method". */
   readonly path: string;
   readonly service: string;
   readonly method: string;
   started: number;
-  /** Ended calls by gRPC code. */
+  /** The number of finished calls, indexed by gRPC status code. */
   readonly handledByCode: number[];
   messagesReceived: number;
   messagesSent: number;
   /**
-   * Sum and buckets of handling times, kept only when asked for; the buckets are cumulative from
-   * {@link HANDLING_SECONDS_BUCKETS}.
+   * Sum and histogram of handling times, recorded only with `measuresHandling`. The buckets are cumulative, with the
+   * bounds in {@link HANDLING_SECONDS_BUCKETS}.
    */
   handlingSeconds: number;
   readonly handlingBuckets: number[];
@@ -49,16 +49,19 @@ export class MethodStats {
 export const HANDLING_SECONDS_BUCKETS: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 export class TransportMetrics {
-  /** Also measure how long calls take (etcd: --metrics=extensive). */
+  /** Whether to measure call durations (etcd's --metrics=extensive). */
   readonly measuresHandling: boolean;
   readonly methods: Map<string, MethodStats>;
-  /** Message bytes of gRPC calls without envelopes (etcd_network_client_grpc_received_bytes_total and its twin). */
+  /**
+   * Bytes of gRPC messages without their length prefixes (etcd_network_client_grpc_received_bytes_total and
+   * etcd_network_client_grpc_sent_bytes_total).
+   */
   grpcReceivedBytes: number;
   grpcSentBytes: number;
-  /** Open connections and all since the start. */
+  /** The number of open connections, and of all connections accepted since startup. */
   connections: number;
   connectionsTotal: number;
-  /** Connections ended for misbehaviour. */
+  /** Connections closed with an HTTP/2 connection error. */
   connectionErrors: number;
   /** Failed TLS handshakes. */
   handshakeErrors: number;
@@ -74,7 +77,7 @@ export class TransportMetrics {
     this.handshakeErrors = 0;
   }
 
-  /** The counters of a method, made on first use; ask for registered methods only. */
+  /** Returns a method's counters, and creates them on first use. Pass registered methods only. */
   method(path: string): MethodStats {
     let stats = this.methods.get(path);
     if (stats === undefined) {

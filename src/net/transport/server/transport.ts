@@ -1,6 +1,6 @@
 /**
- * The server's side of the network: listeners that speak gRPC over HTTP/2, plain HTTP over HTTP/2 and HTTP/1.1 on one
- * port, with TLS or without.
+ * The server side of the network layer. Its listeners serve gRPC over HTTP/2, and plain HTTP over HTTP/2 and HTTP/1.1,
+ * on one port, with or without TLS.
  *
  * ```
  * accept -> [TLS handshake] -> first bytes -> preface: ServerConnection (gRPC calls, HTTP exchanges)
@@ -43,35 +43,35 @@ const NO_ROUTES: GrpcRouter = new Map();
 export interface TransportOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Without a router, gRPC requests go to the HTTP handler like others. */
+  /** Without a router, gRPC requests go to the HTTP handler like any other request. */
   readonly router?: GrpcRouter | undefined;
   /** Without a handler only gRPC is served. */
   readonly http?: HttpHandler | undefined;
   /** Takes over HTTP/1.1 connections whose requests ask for another protocol (WebSocket). */
   readonly upgrade?: UpgradeHandler | undefined;
-  /** Bodies sent there by HTTP/1.1 are large: their pieces are lent. */
+  /** The path that receives large HTTP/1.1 request bodies. Their chunks are views of a reused buffer. */
   readonly uploadPath?: string | undefined;
-  /**
-   * Headers of answers to gRPC calls over TLS that say where they come from: pages of other origins may only read what
-   * allows it.
-   */
+  /** Supplies the CORS headers for responses to gRPC calls over TLS that have an `Origin` header. */
   readonly originHeaders?: OriginHeaders | undefined;
   readonly limits?: Partial<TransportLimits> | undefined;
   readonly keepalive?: Partial<KeepaliveOptions> | undefined;
   /**
-   * Clients with TLS may ping more often than `keepalive` says, and without calls. A flood still ends their connection.
+   * If true, TLS clients may ping more often than `keepalive` allows, even without open calls. A flood still closes
+   * their connection.
    */
   readonly allowsTlsPings?: boolean | undefined;
   readonly metrics?: TransportMetrics | undefined;
-  /** May be shared with other transports. Default: no bound on all connections together. */
+  /** The memory budget for clients, which may be shared with other transports. Default: unlimited. */
   readonly clientMemory?: ClientMemory | undefined;
-  /** Its connections are accepted also when that memory is used up: probes and monitoring must get through. */
+  /**
+   * If true, connections are accepted even when `clientMemory` is used up, so that probes and monitoring get through.
+   */
   readonly isForMonitoring?: boolean | undefined;
-  /** Begins the spans of gRPC calls. */
+  /** Starts the trace spans of gRPC calls. */
   readonly tracer?: Tracer | undefined;
   /** Called for each new connection, before it has sent anything. */
   readonly onAccepted?: (() => void) | undefined;
-  /** What connections are read through. */
+  /** The shared buffer into which sockets are read. */
   readonly input?: InputBuffer | undefined;
 }
 
@@ -151,12 +151,12 @@ export class Transport {
     });
   }
 
-  /** Opens a listener. Resolves to its address once it accepts; rejects with the system's error. */
+  /** Opens a listener. Resolves to the bound address once it is listening, or rejects with the system error. */
   listen(address: ListenAddress, tls?: ListenerTls, options?: ListenOptions): Promise<BoundAddress> {
     return this.#incoming.listen(address, tls, options);
   }
 
-  /** The function that takes connections which another listener has accepted. */
+  /** Returns a function that takes over sockets accepted by another listener. */
   acceptor(tls: ListenerTls | undefined, alsoPlain: boolean): (socket: Socket) => void {
     return this.#incoming.acceptor(tls, alsoPlain);
   }
@@ -184,18 +184,18 @@ export class Transport {
       },
     );
     this.#connections.add(connection);
-    // In a later turn: the refusal of the call must be sent first.
+    // Drain in a later event-loop iteration, so that the error response of the rejected call is sent first.
     connection.account.admitGuest = this.#incoming.guestAdmission(socket, () =>
       this.#clock.nextTurn(() => connection.drain()),
     );
-    // No Buffer, as later reads: code that reads bytes stays made for one kind of array.
+    // Pass a plain Uint8Array like all later reads, not a Buffer, so that the parsing code stays monomorphic in V8.
     connection.receive(new Uint8Array(first), first.length);
     if (this.#incoming.isClosing) connection.drain();
   }
 
   /**
-   * Stops listening, lets calls and requests in flight finish and closes; what is still open after `graceMs` is cut
-   * off. Resolves when every socket is closed.
+   * Stops listening, lets calls and requests in flight finish, and closes the connections. Those still open after
+   * `graceMs` are destroyed. Resolves when every socket is closed.
    */
   async close(graceMs: number): Promise<void> {
     if (!this.#incoming.isClosing) {
@@ -209,7 +209,7 @@ export class Transport {
     this.#stopTimers();
   }
 
-  /** Closes everything at once. */
+  /** Closes all listeners and connections immediately. */
   destroy(): void {
     this.#http1?.destroy();
     this.#incoming.destroy();

@@ -1,8 +1,8 @@
 /**
- * Which hosts a certificate stands for, by the rules of Go's crypto/x509 (Certificate.VerifyHostname): subject
- * alternative names only, never the common name; IP addresses against IP entries only. OpenSSL and Node refuse some
- * that etcd's clusters use: a wildcard before a single label (`*.etcd`, for the pods of a Kubernetes service), and one
- * that stands for a label with an underscore.
+ * Matches hosts against a certificate by the rules of Go's crypto/x509 (Certificate.VerifyHostname): only subject
+ * alternative names count, never the common name, and IP addresses match only IP entries. OpenSSL and Node reject some
+ * matches that etcd clusters rely on: a wildcard before a single label (`*.etcd`, for the pods of a Kubernetes
+ * service), and a wildcard that matches a label with an underscore.
  */
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
@@ -13,10 +13,13 @@ export interface AlternativeNames {
   readonly ipAddresses: readonly string[];
 }
 
-/** Labels of letters, digits, underscores and hyphens, which no label begins with. */
+/** A valid host name: labels of letters, digits, underscores and hyphens. No label starts with a hyphen. */
 const HOST_NAME = /^\w[\w-]*(\.\w[\w-]*)*$/;
 
-/** Its `subjectAltName`. Node from version 22 on throws at names that it cannot print: those stand for no host. */
+/**
+ * Returns the certificate's `subjectAltName`. Node 22 and later throw on names that they cannot print; such a
+ * certificate matches no host.
+ */
 export function printedNames(certificate: X509Certificate): string | undefined {
   try {
     return certificate.subjectAltName;
@@ -25,7 +28,7 @@ export function printedNames(certificate: X509Certificate): string | undefined {
   }
 }
 
-/** From a certificate's `subjectAltName`, as Node prints it. */
+/** Parses a certificate's `subjectAltName`, in the format that Node prints. */
 export function alternativeNames(subjectAltName: string | undefined): AlternativeNames {
   const dnsNames: string[] = [];
   const ipAddresses: string[] = [];
@@ -42,22 +45,22 @@ function plainAddress(address: string): string {
   return withoutMapping(shortestSpelling(address));
 }
 
-/** Whether a host name or an IP address is among them. */
+/** Whether a host name or an IP address matches one of the subject alternative names. */
 export function matchesHost({ dnsNames, ipAddresses }: AlternativeNames, host: string): boolean {
   const bare = host.replace(/^\[(.*)\]$/, "$1");
   if (isIP(bare) !== 0) return ipAddresses.includes(plainAddress(bare));
   const name = lowerCase(host.replace(/\.$/, ""));
-  // Anything else than a host name is compared as it is.
+  // A string that is not a valid host name must match exactly, without wildcards.
   const wanted = HOST_NAME.test(name) ? [name, name.replace(/^[^.]+\./, "*.")] : [name];
   return name !== "" && dnsNames.some((listed) => wanted.includes(lowerCase(listed)));
 }
 
-/** Of ASCII only: Unicode has other letters whose lower case is `k`. */
+/** Lowercases ASCII only, because Unicode has other letters whose lowercase form is `k`. */
 function lowerCase(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
 }
 
-/** Go's text when a host is not among them. */
+/** Go's error message for a host that matches none of the subject alternative names. */
 export function hostMismatch({ dnsNames, ipAddresses }: AlternativeNames, host: string): string {
   if (isIP(host) !== 0) {
     return ipAddresses.length === 0

@@ -1,18 +1,19 @@
 /**
- * What those who serve one call hold for it, as a part of its connection's account (`client-memory.ts`). All of it is
- * given back when the call ends.
+ * Tracks the memory held for one call, as part of its connection's account (`client-memory.ts`). All of it is released
+ * when the call finishes.
  */
 import type { MemoryAccount } from "./memory-account.ts";
 
 /**
- * - `frames`: of HTTP/2 or WebSocket, that have arrived and were not taken
- * - `body`: JSON as it arrives
- * - `request`: while it waits
- * - `watches`: those of a stream, or the wait of a lock or an election. These alone are lasting bytes
- * - `replies`: of a stream of watches, to requests whose client does not read them
- * - `list`: what an answer in pieces is made from, or the piece of a snapshot
- * - `unsent`: messages of an answer, where the transport does not queue them itself
- * - `json`: the part of a long answer that has been converted, while its client does not take it
+ * The kinds of memory that are charged to a call:
+ * - `frames`: HTTP/2 or WebSocket frames that were received but not yet consumed
+ * - `body`: a JSON request body, while it arrives
+ * - `request`: a request that is waiting to be served
+ * - `watches`: a stream's watches, or a waiting lock or election. Only this kind counts as long-lived memory
+ * - `replies`: a watch stream's responses to requests, which the client has not read
+ * - `list`: the data from which a chunked response is built, or a chunk of a snapshot
+ * - `unsent`: response messages that are queued outside the transport
+ * - `json`: the part of a long response that was converted to JSON, until the client reads it
  */
 export type ChargeKind = "frames" | "body" | "request" | "watches" | "replies" | "list" | "unsent" | "json";
 
@@ -20,23 +21,23 @@ export class Charge {
   #account: MemoryAccount | undefined;
   readonly #bytes: Record<ChargeKind, number>;
 
-  /** Without an account nothing counts. */
+  /** Without an account, nothing is tracked. */
   constructor(account?: MemoryAccount) {
     this.#account = account;
     this.#bytes = { frames: 0, body: 0, request: 0, watches: 0, replies: 0, list: 0, unsent: 0, json: 0 };
   }
 
-  /** Whether there is memory for one more watch, or the wait for a lock. */
+  /** Whether there is memory for one more watch or lock waiter. */
   admits(): boolean {
     return this.#account?.admits() ?? true;
   }
 
-  /** What waits for the server, not for the client. */
+  /** The bytes held because of work on the server, not because of a slow client. */
   get waitingBytes(): number {
     return this.#bytes.request + this.#bytes.list;
   }
 
-  /** So many bytes of that kind are held now. */
+  /** Sets the number of bytes of this kind that the call currently holds. */
   set(kind: ChargeKind, bytes: number): void {
     const held = this.#bytes;
     if (bytes === held[kind]) return;
@@ -47,8 +48,8 @@ export class Charge {
   }
 
   /**
-   * A message waits whose parts may wait for others too, and then count once. They count until the result is called,
-   * also after the end.
+   * Charges a queued message whose parts may also be queued for other clients; shared parts count once. The parts stay
+   * charged until the returned function is called, even after {@link end}.
    */
   share(parts: readonly Uint8Array[], answerBytes: number): () => void {
     const account = this.#account;
@@ -56,7 +57,7 @@ export class Charge {
     return () => account?.unshare(parts);
   }
 
-  /** What is set afterwards does not count. */
+  /** Releases everything charged through {@link set}. Later charges are ignored. */
   end(): void {
     const { frames, body, request, watches, replies, list, unsent, json } = this.#bytes;
     this.#account?.addLasting("watches", -watches);

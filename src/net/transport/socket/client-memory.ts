@@ -1,20 +1,21 @@
 /**
- * What a server holds in memory for its clients, and what it does when that fills its free memory.
+ * Accounts for the memory that a server holds for its clients, and keeps it within the available memory.
  *
  *     ClientMemory  <-  MemoryAccount of a connection  <-  Charge of a call
  *
- * - *Lasting* bytes are those of connections, open streams and watches. At their bound, new ones are not admitted.
- *   Nobody is closed for them.
- * - Bytes *in transit* are those of requests and responses. When they are tight, large reads wait, large requests are
- *   refused, and connections whose clients take nothing are closed. Beyond their bound, those that hold most are.
+ * - *Lasting* (long-lived) bytes belong to connections, open streams and watches. At their limit, new ones are
+ *   rejected. No connection is closed because of them.
+ * - Bytes *in transit* belong to requests and responses. When they near their limit, memory is *tight*: large reads
+ *   wait, large requests are rejected, and connections of stalled clients are closed. Above the limit, the connections
+ *   that hold the most are closed (evicted).
  *
- * DIVERGES: etcd has no such bound (ADR 0053). Source: client eviction in Redis (`maxmemory-clients`).
+ * DIVERGES: etcd has no such limit (ADR 0053). Source: client eviction in Redis (`maxmemory-clients`).
  *
  * Invariants:
- * - The bytes in transit are those of the open accounts, except that bytes which wait for several clients count once.
- * - Requests that arrive, or wait for their turn, fill the bound more slowly than other bytes: they leave no garbage.
- * - The largest answer comes on top of their bound, up to a limit of its own.
- * - Nobody is evicted within the call that exceeds the bound.
+ * - The bytes in transit are the sum over the open accounts, except that bytes queued for several clients count once.
+ * - Requests that no handler has seen yet (*arriving* bytes) count at a discount, because they leave no garbage.
+ * - The largest response does not count against the limit for bytes in transit, up to a limit of its own.
+ * - Eviction is never synchronous with the operation that exceeds the limit.
  */
 import { Fifo } from "../../../base/collections/fifo.ts";
 import { TransientMap } from "../../../base/collections/transient-map.ts";
@@ -24,18 +25,19 @@ import type { Logger } from "../../../io/logger.ts";
 import { type Evictable, type LastingKind, MemoryAccount, type Newcomer, partBytes } from "./memory-account.ts";
 import { TLS_RECORD_BYTES } from "./tls-write-buffer.ts";
 
-/** From this share of the bound for bytes in transit on, memory is tight. */
+/** Memory is tight above this fraction of the limit for bytes in transit. */
 const TIGHT_SHARE = 5 / 8;
-/** From this one on, a large request that has begun to arrive is refused too. */
+/** Above this fraction, even a large request that is partly received is rejected. */
 const FULL_SHARE = 7 / 8;
 /**
- * Of the bound for lasting bytes. A client with very many watches leaves a reserve for the watches and streams of
- * others, and those leave one for guests (`../server/guests.ts`).
+ * The fraction of the limit for long-lived bytes up to which each kind of request is admitted. A client with very many
+ * watches ("any") must leave a reserve for the watches and streams of other clients ("modest"). Those in turn leave a
+ * reserve for the connections in `guests.ts`.
  */
 const ADMITTED_SHARES: Readonly<Record<Newcomer, number>> = { any: 15 / 16, modest: 31 / 32, connection: 31 / 32 };
-/** Of the same bound, for what TLS keeps of large writes (`tls-write-buffer.ts`). */
+/** The fraction of the limit for long-lived bytes that large TLS write buffers may use (`tls-write-buffer.ts`). */
 const LARGE_TLS_SHARE = 1 / 8;
-/** One page, where the free memory does not hold a full record for each connection. */
+/** The TLS write size (one page) if there is not enough free memory for a full TLS record per connection. */
 const SMALL_TLS_WRITE_BYTES = 4096;
 const TURNOVER_BYTES = 2 << 20;
 const STALL_CHECK_MS = 500;
@@ -44,11 +46,11 @@ const REFUSAL_TOLD_EVERY_MS = 60_000;
 
 export interface ClientMemoryLimits {
   readonly lastingBytesMax: number;
-  /** The bound for bytes in transit beside so many lasting ones. */
+  /** The limit for bytes in transit, given the current number of long-lived bytes. */
   transitBytesMax(lastingBytes: number): number;
-  /** The same if all of them are requests that no handler has seen yet, where that is more. */
+  /** A higher limit that applies if all bytes in transit are requests that no handler has seen yet. */
   arrivingBytesMax?(lastingBytes: number): number;
-  /** How much of the largest answer does not count against that. */
+  /** How many bytes of the largest response are exempt from the limit for bytes in transit. */
   readonly answerBytesMax: number;
 }
 
@@ -59,33 +61,36 @@ export const UNLIMITED: ClientMemoryLimits = {
 };
 
 export class ClientMemory {
-  /** Connections that were closed for want of memory. */
+  /** The number of connections closed for lack of memory. */
   evictions: number;
-  /** Times that a connection, a call or a watch was refused or put off. */
+  /** How often a connection, a call or a watch was rejected or delayed. */
   refusals: number;
-  /** Called after every few megabytes that were in transit: they leave garbage. */
+  /**
+   * Called each time a few more megabytes of requests and responses have passed through, because they leave garbage to
+   * collect.
+   */
   onTurnover: (() => void) | undefined;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #accounts: TransientSet<MemoryAccount>;
-  /** In how many queues each waits. */
+  /** Reference counts: the number of send queues that hold each buffer. */
   readonly #parts: TransientMap<Uint8Array, number>;
   readonly #lasting: Record<LastingKind, number>;
-  /** Reads that go on when memory is no longer tight. */
+  /** Callbacks of the reads that resume when memory is no longer tight. */
   readonly #waiting: Fifo<() => void>;
   #limits: ClientMemoryLimits;
-  /** What admitted connections have not used yet of their first bytes. */
+  /** The unused part of the memory that is reserved for each admitted connection (`FIRST_BYTES`). */
   #promisedBytes: number;
   #turnoverBytes: number;
   #transitBytes: number;
   #transitBytesMax: number;
-  /** Of the bytes in transit, and the share of each that does not count against their bound. */
+  /** The bytes in transit that no handler has seen yet, and the fraction of them that is exempt from the limit. */
   #arrivingBytes: number;
   #arrivingDiscount: number;
   #largeTlsBytes: number;
   /**
-   * What does not count: at least the largest answer that is held, within its limit, and at most all but arriving
-   * requests.
+   * The bytes exempt from the limit: at least the largest response held, up to `answerBytesMax`, and at most all bytes
+   * in transit except unhandled requests.
    */
   #answerBytes: number;
   #isEvictionDue: boolean;
@@ -121,7 +126,7 @@ export class ClientMemory {
     this.resize(limits);
   }
 
-  /** The free memory has changed. */
+  /** Applies new limits after the amount of free memory has changed. */
   resize(limits: ClientMemoryLimits): void {
     this.#limits = limits;
     this.#transitBytesMax = limits.transitBytesMax(this.lastingBytes);
@@ -151,12 +156,12 @@ export class ClientMemory {
     return this.#transitBytesMax;
   }
 
-  /** What can wait, or be refused without harm, should. */
+  /** True if work should be delayed or rejected wherever that does no harm. */
   get isTight(): boolean {
     return this.#isAbove(TIGHT_SHARE);
   }
 
-  /** Evictions are near. */
+  /** True if memory is so nearly used up that evictions are imminent. */
   get isFull(): boolean {
     return this.#isAbove(FULL_SHARE);
   }
@@ -166,22 +171,22 @@ export class ClientMemory {
     return this.#transitBytes - uncountedBytes > share * this.#transitBytesMax;
   }
 
-  /** Up to which size the write buffer of a TLS connection may grow now. */
+  /** The size to which a TLS connection's write buffer may currently grow. */
   get tlsWriteBytesMax(): number {
     if (this.#largeTlsBytes < LARGE_TLS_SHARE * this.#limits.lastingBytesMax) return Number.POSITIVE_INFINITY;
-    // A write leaves about as much garbage as its buffer keeps.
+    // The factor of 2 below is for garbage: a write leaves about as much as its buffer retains.
     const roomBytes = this.#limits.arrivingBytesMax?.(this.lastingBytes) ?? this.#transitBytesMax;
     return 2 * TLS_RECORD_BYTES * this.#accounts.size <= roomBytes ? TLS_RECORD_BYTES : SMALL_TLS_WRITE_BYTES;
   }
 
-  /** To be closed with its connection. */
+  /** Opens a connection's account. The caller must close the account when the connection closes. */
   open(connection: Evictable): MemoryAccount {
     const account = new MemoryAccount(this, connection);
     this.#accounts.add(account);
     return account;
   }
 
-  /** Whether there is memory for something new that lasts. If not, that counts as a refusal. */
+  /** Whether there is memory for a new connection, stream or watch. If not, a refusal is counted and logged. */
   admits(newcomer: Newcomer, remoteAddress: string): boolean {
     if (this.lastingBytes < ADMITTED_SHARES[newcomer] * this.#limits.lastingBytesMax) return true;
     this.refused(newcomer === "connection" ? "connections" : "watches and streams", remoteAddress);
@@ -203,7 +208,10 @@ export class ClientMemory {
     });
   }
 
-  /** Calls back in a later turn, when memory is no longer tight. At each check for stalls, one goes on anyway. */
+  /**
+   * Calls `goOn` in a later event-loop iteration, when memory is no longer tight. One waiter also resumes at each stall
+   * check, even if memory is still tight.
+   */
   afterTightness(goOn: () => void): void {
     this.#waiting.push(goOn);
     this.#scheduleRelease();
@@ -214,12 +222,12 @@ export class ClientMemory {
     this.resize(this.#limits);
   }
 
-  /** So many more bytes are set aside for the first streams and watches of connections, or fewer. */
+  /** Adjusts the memory reserved for connections' first streams and watches. `bytes` may be negative. */
   promise(bytes: number): void {
     this.#promisedBytes += bytes;
   }
 
-  // ---- for accounts -------------------------------------------------------------------------------------------------
+  // ---- called by MemoryAccount --------------------------------------------------------------------------------------
 
   add(bytes: number): void {
     this.#transitBytes += bytes;
@@ -232,7 +240,7 @@ export class ClientMemory {
     else if (this.#waiting.length > 0) this.#scheduleRelease();
   }
 
-  /** So many more of the bytes in transit, or fewer, are requests that no handler has seen yet. */
+  /** Adjusts how many of the bytes in transit are requests that no handler has seen yet. `bytes` may be negative. */
   markArriving(bytes: number): void {
     this.#arrivingBytes += bytes;
     if (bytes < 0 && this.isTight) this.#onTight();
@@ -257,7 +265,7 @@ export class ClientMemory {
     }
   }
 
-  /** So many of the bytes that were added are one answer. */
+  /** Records that this many of the bytes in transit belong to a single response. */
   sawAnswer(bytes: number): void {
     if (bytes > this.#answerBytes) this.#answerBytes = Math.min(bytes, this.#transitBytes, this.#limits.answerBytesMax);
   }
@@ -292,12 +300,12 @@ export class ClientMemory {
     }
     this.#stallCheck = this.#clock.setTimer(STALL_CHECK_MS, () => this.#checkStalls(false));
     const stalled = [...this.#accounts].filter((account) => account.checkStall(this.#clock.now(), isFirstCheck));
-    // Well below the threshold: otherwise those that remain would make memory tight again with each large response.
+    // Evict to well below the threshold. Otherwise each large response would make memory tight again.
     this.#evict(stalled, TIGHT_SHARE / 2, "a connection that does not read or finish its requests");
     if (!isFirstCheck) this.#waiting.shift()?.();
   }
 
-  /** One in each turn, since its response may make memory tight again. */
+  /** Resumes one waiting read per event-loop iteration, because its response may make memory tight again. */
   #scheduleRelease(): void {
     if (this.isTight) this.#watchStalls();
     if (this.isTight || this.#isReleaseDue || this.#waiting.length === 0) return;
@@ -309,7 +317,7 @@ export class ClientMemory {
     });
   }
 
-  /** Closes those that hold most, until the bytes in transit are within that share of their bound. */
+  /** Closes the connections that hold the most memory, until the bytes in transit are within `share` of their limit. */
   #evict(accounts: readonly MemoryAccount[], share: number, whom: string): void {
     const weighed = accounts.map((account) => ({ account, weight: account.weigh() }));
     for (const { account } of weighed.sort((a, b) => b.weight - a.weight)) {

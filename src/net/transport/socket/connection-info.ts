@@ -1,11 +1,11 @@
-/** Who is at the other end of a connection: what gRPC methods, the HTTP router and authentication see of it. */
+/** A connection's addresses and TLS identity, as seen by gRPC methods, the HTTP router and authentication. */
 export interface ConnectionInfo {
   readonly remoteAddress: string;
   readonly localAddress: string;
   /** Set on TLS connections. */
   readonly tls:
     | {
-        /** Empty without a certificate, or when that has none. */
+        /** Empty if the peer sent no certificate, or one without a common name. */
         readonly peerCommonName: string;
         readonly authorized: boolean;
       }

@@ -1,8 +1,8 @@
 /**
- * Writing to the kernel at once, past the socket's stream. A stream's write makes a request object, keeps state for a
- * completion that has happened already, and calls back in a later tick: 3 us of a reply's 20 (linearizable get, 100
- * clients of etcd's benchmark). The kernel takes nearly every reply at once, so it is simply asked to; what it does not
- * take goes the stream's way.
+ * Writes directly to a socket's file descriptor, bypassing Node's stream. A stream write allocates a request object,
+ * tracks a completion that has already happened, and calls back in a later tick. That costs 3 us of a response's 20 us
+ * (linearizable get, 100 clients of etcd's benchmark). The kernel accepts nearly every response immediately, and
+ * whatever it does not accept is written through the stream.
  */
 import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
@@ -11,11 +11,11 @@ import { descriptorOf, handleOf } from "./node-internals.ts";
 export class DirectWriter {
   readonly #socket: Socket;
   /**
-   * The socket's handle when its descriptor was looked up. The socket lets go of it when it closes, before the number
-   * can belong to another one.
+   * The socket's handle at the time of the descriptor lookup. A closing socket drops its handle before the descriptor
+   * can be reused, so a different handle means that the descriptor is stale.
    */
   #handle: unknown;
-  /** -1 when there is none to be had (TLS, other systems). */
+  /** The file descriptor, or -1 if none is usable (TLS, or systems such as Windows). */
   #descriptor: number;
 
   constructor(socket: Socket) {
@@ -25,9 +25,9 @@ export class DirectWriter {
   }
 
   /**
-   * Writes `buffer[start, start + length)` as far as the kernel takes it now. Returns the bytes written: 0 when earlier
-   * bytes wait in the socket, when there is no descriptor, or when the socket has a problem, which its own write
-   * reports.
+   * Writes as much of `buffer[start, start + length)` as the kernel accepts now, and returns that count. Returns 0 if
+   * the stream still buffers earlier bytes, if there is no descriptor, or on an error, which the stream's own write
+   * will report.
    */
   write(buffer: Uint8Array, start: number, length: number): number {
     const socket = this.#socket;

@@ -1,10 +1,10 @@
 /**
- * The addresses of a host, the names of an address and SRV records, found so that a name without an answer holds up no
- * other (ADR 0046).
+ * Looks up host addresses, reverse names and SRV records, such that one lookup without a response does not delay others
+ * (ADR 0046).
  *
- * Node asks getaddrinfo(3) on its thread pool: two at a time, in a queue, and nothing calls one off, not even the end
- * of the process. So the hosts file is read and DNS is asked from the event loop, as etcd's Go does. The system decides
- * what those two leave open.
+ * Node runs getaddrinfo(3) in its thread pool, two at a time, and nothing can cancel it, not even process exit. So this
+ * module reads the hosts file and queries DNS from the event loop, as Go does for etcd. It falls back to getaddrinfo
+ * when those two sources are not conclusive.
  */
 import type { LookupAddress, LookupOptions, ResolverOptions, SrvRecord } from "node:dns";
 import type { Resolver } from "node:dns/promises";
@@ -19,22 +19,25 @@ import {
   spelledAsListed,
 } from "./name-files.ts";
 
-/** Where names come from; tests give their own. */
+/** The sources of name resolution. Tests substitute their own. */
 export interface NameSources {
-  /** The text of /etc/hosts, /etc/resolv.conf or /etc/nsswitch.conf; undefined where the system does not go by it. */
+  /**
+   * Reads /etc/hosts, /etc/resolv.conf or /etc/nsswitch.conf. Undefined if the file is unreadable or the system is not
+   * Linux.
+   */
   file(path: string): Promise<string | undefined>;
   resolver(options: ResolverOptions): Pick<Resolver, "resolve4" | "resolve6" | "resolveSrv" | "reverse" | "cancel">;
-  /** getaddrinfo(3). */
+  /** Resolves a host with getaddrinfo(3). */
   system(host: string, options: LookupOptions): Promise<LookupAddress[]>;
 }
 
 /**
- * What the system is being asked. Of the whole process, as its threads are: a name takes one of them, however often it
- * is dialled.
+ * The getaddrinfo calls in progress. The map is process-wide like the thread pool, so a name occupies one thread
+ * however often it is dialed.
  */
 const systemLookups = new Map<string, Promise<LookupAddress[]>>();
 
-/** The modules are loaded where they are needed: most programs dial addresses. */
+/** The real system's sources. Node's modules are loaded lazily, because most programs dial IP addresses. */
 export const MACHINE_SOURCES: NameSources = {
   file: async (path) => {
     if (process.platform !== "linux") return undefined;
@@ -57,7 +60,7 @@ export const MACHINE_SOURCES: NameSources = {
   },
 };
 
-/** One search for the addresses of a host. */
+/** One cancellable lookup of a host's addresses. */
 export class HostLookup {
   readonly #sources: NameSources;
   #resolver: Pick<Resolver, "cancel"> | undefined;
@@ -70,23 +73,24 @@ export class HostLookup {
   }
 
   /**
-   * At least one address. Rejects as `dns.lookup` does; with the code ETIMEOUT when no name server answers, and
-   * ECANCELLED.
+   * Resolves to at least one address. Rejects like `dns.lookup`, or with the code ETIMEOUT if no name server responds,
+   * or with ECANCELLED.
    */
   async find(host: string, options: LookupOptions = {}): Promise<LookupAddress[]> {
     if (isIP(host) !== 0) return [{ address: host, family: isIP(host) }];
-    // As the target of an SRV record it says that there is no such service (RFC 2782).
+    // An SRV target of "." means that the service is not available (RFC 2782).
     if (host === ".") throw lookupError(host, "ENOTFOUND");
     const [hosts = "", resolvConf, nsswitchConf = ""] = await nameFiles(this.#sources);
     const addresses = host !== "" && asksFilesThenDns(nsswitchConf) ? await this.#known(host, hosts, resolvConf) : [];
     const found = addresses.map((address) => ({ address, family: isIP(address) }));
-    // It has other sources than these two, and knows whether IPv4 or IPv6 comes first here.
+    // Fall back to getaddrinfo if nothing was found, since it has further sources, or if both IPv4 and IPv6 were found,
+    // since it knows which to prefer.
     if (new Set(found.map(({ family }) => family)).size !== 1)
       return this.#sources.system(spelledAsListed(hosts, host), options);
     return found;
   }
 
-  /** Closes the sockets on which answers are awaited. */
+  /** Cancels the outstanding DNS queries and closes their sockets. */
   cancel(): void {
     this.#isCancelled = true;
     this.#resolver?.cancel();
@@ -111,7 +115,7 @@ export class HostLookup {
   }
 }
 
-/** Some firewalls drop questions for IPv6. Their answer has so long after one with IPv4 addresses. */
+/** How long to wait for IPv6 addresses once IPv4 addresses have arrived. Some firewalls drop AAAA queries. */
 const IPV6_DELAY_MS = 500;
 
 async function bothFamilies(
@@ -146,20 +150,20 @@ const REASONS: Readonly<Record<string, string>> = {
   ECANCELLED: "operation was canceled",
 };
 
-/** Why a lookup failed with that code of Node's, in Go's words. */
+/** Go's error text for one of Node's DNS error codes. */
 export function lookupFaultText(code: string): string {
   return REASONS[code] ?? code;
 }
 
-/** Those who dial tell by `syscall` that no connection came about. */
+/** Sets `syscall`, from which dialers recognize that no connection was established. */
 function lookupError(host: string, code: string): NodeJS.ErrnoException {
   return Object.assign(new Error(`lookup ${host}: ${lookupFaultText(code)}`), { code, syscall: "getaddrinfo" });
 }
 
 /**
- * Of several addresses, Node gives up each but the last after 250 ms, where Go lets it go on beside the next. This is
- * enough for a round trip between continents, and leaves time for a third address within the two seconds that peers and
- * etcdctl have.
+ * The connect timeout for each of a host's addresses except the last. Node abandons an attempt after 250 ms by default,
+ * whereas Go lets it continue in parallel with the next. This value covers an intercontinental round trip, and leaves
+ * time for a third address within the two-second dial timeout of peers and etcdctl.
  */
 const ADDRESS_ATTEMPT_MS = 750;
 
@@ -169,7 +173,10 @@ export interface LookupSettings {
   readonly autoSelectFamilyAttemptTimeout: number;
 }
 
-/** A socket or an HTTP request that `open` makes with these options. The search for its host ends when it closes. */
+/**
+ * Calls `open` with options that make its socket or HTTP request use {@link HostLookup}. Closing the socket or request
+ * cancels the lookup.
+ */
 export function withHostLookup<T extends EventEmitter>(open: (byName: LookupSettings) => T): T {
   const search = new HostLookup();
   const lookup: LookupFunction = (host, options, done) => {
@@ -182,14 +189,14 @@ export function withHostLookup<T extends EventEmitter>(open: (byName: LookupSett
   return open({ lookup, autoSelectFamilyAttemptTimeout }).once("close", () => search.cancel());
 }
 
-/** As {@link HostLookup.find}, without their families. */
+/** Like {@link HostLookup.find}, but returns only the address strings. */
 export async function hostAddresses(host: string): Promise<string[]> {
   return (await new HostLookup().find(host)).map(({ address }) => address);
 }
 
 /**
- * The names of an address; rejects when there are none. Node's own answer from the hosts file lacks the first name,
- * which is the full one.
+ * Reverse lookup: returns the names of an address, and rejects if there are none. The hosts file is parsed here because
+ * Node's result omits its first name, which is the fully qualified one.
  */
 export async function hostNames(address: string, sources: NameSources = MACHINE_SOURCES): Promise<string[]> {
   const [hosts = "", resolvConf = ""] = await nameFiles(sources);
@@ -198,8 +205,8 @@ export async function hostNames(address: string, sources: NameSources = MACHINE_
 }
 
 /**
- * At least one record, of the first name along the search list that has any. Rejects with the code of Node's that the
- * name itself failed with.
+ * Returns the SRV records of the first name in the search list that has any. Otherwise rejects with Node's error for
+ * the name as given.
  */
 export async function srvRecords(name: string): Promise<SrvRecord[]> {
   const resolvConf = (await MACHINE_SOURCES.file("/etc/resolv.conf")) ?? "";
@@ -210,7 +217,8 @@ export async function srvRecords(name: string): Promise<SrvRecord[]> {
       const found = await resolver.resolveSrv(searched);
       if (found.length > 0) return found;
     } catch (error) {
-      // The name itself, perhaps without its dot: all others are longer.
+      // Keep only the error for the name as given, with or without its trailing dot. All other searched names are
+      // longer.
       if (name.startsWith(searched)) failure = error;
     }
   }

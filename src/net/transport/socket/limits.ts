@@ -1,21 +1,25 @@
 /**
- * How many connections there may be, and what each may use and do. Defaults are wide for ordinary clients and narrow
- * for floods.
+ * Limits on the number of connections and on each connection's resources. The defaults are generous for ordinary
+ * clients and strict on floods.
  */
 export interface TransportLimits {
-  /** Open connections of all transports that share their metrics; further ones are closed as they come. */
+  /**
+   * The limit on open connections, over all transports that share one `TransportMetrics`. Excess connections are closed
+   * on arrival.
+   */
   readonly connectionsMax: number;
   /** Largest gRPC request message (etcd: max-request-bytes plus 512 KiB). */
   readonly messageBytesMax: number;
-  /** SETTINGS_MAX_CONCURRENT_STREAMS; Infinity announces none, as etcd does by default. */
+  /** SETTINGS_MAX_CONCURRENT_STREAMS. With Infinity no limit is announced, which is etcd's default. */
   readonly concurrentStreamsMax: number;
   /**
-   * SETTINGS_MAX_HEADER_LIST_SIZE, and the largest head of HTTP/1.1 (Go's limit there). A call whose list is larger is
-   * refused alone.
+   * SETTINGS_MAX_HEADER_LIST_SIZE, and the limit on HTTP/1.1 request headers (the same as Go's). Exceeding it fails
+   * only that call.
    */
   readonly headerListBytesMax: number;
   /**
-   * Largest header block as it is encoded: what a connection holds of an unfinished one. Beyond it the connection ends.
+   * The largest HPACK-encoded header block, which bounds the memory for an incomplete one. Exceeding it closes the
+   * connection.
    */
   readonly headerBlockBytesMax: number;
   /** Receive window of each stream. */
@@ -23,43 +27,43 @@ export interface TransportLimits {
   /** Receive window of the connection. */
   readonly connectionWindowBytes: number;
   /**
-   * Bytes of incomplete or unanswered request messages, and of large header lists of open calls, held for one
-   * connection.
+   * The bytes that one connection may buffer for requests that are incomplete or await a response, and for large header
+   * lists of open calls.
    */
   readonly gatheredBytesMax: number;
-  /** `send` returns false from here on; `onDrain` comes below a quarter of it. */
+  /** `send` returns false once this many bytes are queued. `onDrain` is called when a quarter of that is left. */
   readonly sendHighWaterBytes: number;
-  /** A socket that takes nothing for this long is closed. */
+  /** A connection whose peer reads nothing for this long is closed. */
   readonly stallTimeoutMs: number;
-  /** How often stalls are looked for. */
+  /** The interval between checks for stalled connections. */
   readonly sweepIntervalMs: number;
   /**
-   * From connect to the first request's bytes that tell HTTP/1.1 from HTTP/2, for the TLS handshake, and for the
-   * SETTINGS of HTTP/2.
+   * The timeout for each of: the first bytes that identify the protocol, the TLS handshake, and the first HTTP/2
+   * SETTINGS frame.
    */
   readonly handshakeTimeoutMs: number;
   /**
-   * Calls that the client cuts short (by a reset, a refused message, a deadline), where open ones are limited: a burst,
-   * then so many a second.
+   * Token bucket (burst and rate) for calls that the client aborts by a reset, a rejected message or a deadline. It
+   * applies only if concurrent streams are limited.
    */
   readonly resetBurst: number;
   readonly resetsPerSecond: number;
   /**
-   * HTTP/1.1: time for the head of a request (HTTP/2: for a header block, and for a frame to go on), and for the whole
-   * request (0: no limit, where bodies may stay open).
+   * The timeouts for receiving the headers of an HTTP/1.1 request, and the whole request (0: no limit, for streaming
+   * bodies). The first also applies to an HTTP/2 header block, and to a frame that makes no progress.
    */
   readonly http1HeaderTimeoutMs: number;
   readonly http1RequestTimeoutMs: number;
-  /** HTTP/1.1: from a response to the next request; 0: no limit. */
+  /** How long an HTTP/1.1 connection may be idle between requests. 0 means no limit. */
   readonly http1IdleTimeoutMs: number;
 }
 
-/** The window up to which grpc-go grows its own. */
+/** The largest size to which grpc-go grows its flow-control windows. */
 export const WINDOW_BYTES_MAX: number = 16 * 1024 * 1024;
 
 /**
- * For a server that takes requests of this size. Each is sent without waiting for a window, as to etcd on a connection
- * in use.
+ * The limits for a server that accepts requests of this size. The stream window holds a whole request, so a client need
+ * not wait for a WINDOW_UPDATE, as with etcd on a warmed-up connection.
  */
 export function requestLimits(messageBytesMax: number): Pick<TransportLimits, "messageBytesMax" | "streamWindowBytes"> {
   const streamWindowBytes = Math.min(Math.max(messageBytesMax, DEFAULT_LIMITS.streamWindowBytes), WINDOW_BYTES_MAX);

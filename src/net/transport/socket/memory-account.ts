@@ -1,39 +1,51 @@
-/** What a server holds for one connection, as a part of what it holds for all clients (`client-memory.ts`). */
+/**
+ * Tracks the memory that a server holds for one connection, as part of the total for all clients. `client-memory.ts`
+ * defines the terms *lasting*, *in transit* and *tight*.
+ */
 
-/** An array and its place in a queue, beside its bytes: one of 45 bytes takes 290 on the heap. */
+/**
+ * The overhead of a queued buffer (the array object and its queue slot). A buffer of 45 bytes takes 290 on the heap.
+ */
 const PART_OVERHEAD_BYTES = 256;
-/** Set aside when a connection is admitted: two streams and a few watches. So the order of arrival does not matter. */
+/**
+ * Reserved for each admitted connection, enough for two streams and a few watches. It keeps earlier clients from using
+ * up the memory before this one opens its streams.
+ */
 export const FIRST_BYTES: number = 8 << 10;
-/** A connection with fewer lasting bytes may use the reserve. */
+/** A connection with fewer long-lived bytes than this may use the reserve that heavy users must leave free. */
 const MODEST_BYTES = 64 << 10;
-/** With less in transit, a connection is not worth closing. */
+/** A stalled connection with fewer bytes in transit is not worth closing. */
 const STALLED_BYTES_MIN = 4096;
 /**
- * A client is stalled if it moves less than a share of what waits for it in this time. Go's client retries for 2.5 s.
+ * A client is stalled if, within this time, it transfers less than `PROGRESS_SHARE_MIN` of the bytes that are waiting
+ * on it. etcd's Go client retries for 2.5 s.
  */
 const STALL_MS = 1400;
 const PROGRESS_SHARE_MIN = 1 / 64;
 
 export interface Progress {
-  /** Sent and received since the connection was opened. */
+  /** The bytes sent and received since the connection was opened. */
   readonly movedBytes: number;
-  /** The bytes in transit that wait for the server, not for the client: complete requests, and lists being made. */
+  /**
+   * The bytes in transit that wait for the server, not for the client: complete requests, and range responses being
+   * built.
+   */
   readonly waitingBytes: number;
 }
 
-/** The connection of an account. */
+/** The connection that an account belongs to. */
 export interface Evictable {
   readonly remoteAddress: string;
-  /** Ends the connection, and gives up all parts that it retains before it returns. */
+  /** Closes the connection. It must release all its retained buffers before returning. */
   evict(): void;
-  /** Asked only while memory is tight. */
+  /** Called only while memory is tight. */
   progress(): Progress;
 }
 
 export type Newcomer = "any" | "modest" | "connection";
 export type LastingKind = "connections" | "streams" | "watches";
 
-/** What an account uses of `ClientMemory`, which describes each. */
+/** The part of `ClientMemory` that an account uses. The members are documented there. */
 export interface SharedMemory {
   readonly isTight: boolean;
   readonly isFull: boolean;
@@ -60,24 +72,27 @@ export function partBytes(part: Uint8Array): number {
 export class MemoryAccount {
   readonly memory: SharedMemory;
   readonly connection: Evictable;
-  /** Set while the connection is a guest. Admits it if there is memory by now, and otherwise ends it. */
+  /**
+   * Set while the connection is a guest (`guests.ts`). Admits it as a regular connection if memory has become
+   * available, and otherwise closes it and returns false.
+   */
   admitGuest: (() => boolean) | undefined;
   #lastingBytes: number;
-  /** Of those. */
+  /** The part of `#lastingBytes` that belongs to watches. */
   #watchBytes: number;
   #ownBytes: number;
-  /** Of those. */
+  /** The part of `#ownBytes` that is requests which no handler has seen yet. */
   #arrivingBytes: number;
-  /** Of parts, which others may retain too. */
+  /** The bytes of queued buffers, which other accounts may retain too. */
   #partBytes: number;
-  /** Made for the first of {@link share}. */
+  /** The lists passed to {@link share}. Created on first use. */
   #shared: Set<readonly Uint8Array[]> | undefined;
   #weighedBytes: number;
-  /** While memory is tight and bytes wait for the client. */
+  /** The last observed progress. Set only while memory is tight and bytes are waiting on the client. */
   #lastProgress: { readonly atMs: number; readonly movedBytes: number } | undefined;
   #isClosed: boolean;
 
-  /** Use `ClientMemory.open`. */
+  /** Create accounts with `ClientMemory.open`, not directly. */
   constructor(memory: SharedMemory, connection: Evictable) {
     this.memory = memory;
     this.connection = connection;
@@ -93,26 +108,29 @@ export class MemoryAccount {
     this.#isClosed = false;
   }
 
-  /** In transit. */
+  /** The connection's bytes in transit (requests and responses). */
   get bytes(): number {
     return this.#ownBytes + this.#partBytes;
   }
 
-  /** Whether the connection may begin something that lasts: a stream, a watch, the wait for a lock. */
+  /** Whether the connection may start something long-lived: a stream, a watch, or waiting for a lock. */
   admits(): boolean {
     if (!this.admitsConnection()) return false;
     if (this.#lastingBytes < FIRST_BYTES) return true;
     return this.memory.admits(this.#lastingBytes < MODEST_BYTES ? "modest" : "any", this.connection.remoteAddress);
   }
 
-  /** Whether the connection itself may last. */
+  /** Whether the connection itself may stay open. False only for a guest (`guests.ts`) that cannot be admitted. */
   admitsConnection(): boolean {
     if (this.admitGuest?.() === false) return false;
     this.admitGuest = undefined;
     return true;
   }
 
-  /** Whether bytes have waited for the client for some time, in which it has hardly moved any. */
+  /**
+   * Returns true if bytes have been waiting on the client for `STALL_MS`, and the client has transferred almost none of
+   * them.
+   */
   checkStall(nowMs: number, isFirstCheck: boolean): boolean {
     const before = isFirstCheck ? undefined : this.#lastProgress;
     this.#lastProgress = undefined;
@@ -126,8 +144,8 @@ export class MemoryAccount {
   }
 
   /**
-   * For an eviction. What it held at the last one too counts twice: a client that reads holds an answer only for a
-   * moment.
+   * Returns the connection's eviction priority. Bytes that it also held at the previous eviction count twice, because a
+   * client that reads holds a response only briefly.
    */
   weigh(): number {
     const { bytes } = this;
@@ -136,7 +154,7 @@ export class MemoryAccount {
     return bytes + keptBytes;
   }
 
-  /** So many more lasting bytes, or fewer. */
+  /** Adjusts the long-lived bytes. `bytes` may be negative. */
   addLasting(kind: "streams" | "watches", bytes: number): void {
     if (this.#isClosed || bytes === 0) return;
     const usedBytes = Math.min(this.#lastingBytes, FIRST_BYTES);
@@ -146,14 +164,14 @@ export class MemoryAccount {
     this.memory.addLasting(kind, bytes);
   }
 
-  /** So many more in transit, or fewer. */
+  /** Adjusts the bytes in transit. `bytes` may be negative. */
   add(bytes: number): void {
     if (this.#isClosed) return;
     this.#ownBytes += bytes;
     this.memory.add(bytes);
   }
 
-  /** So many more of those, or fewer, are requests that no handler has seen yet. */
+  /** Adjusts how many of the bytes in transit are requests that no handler has seen yet. `bytes` may be negative. */
   markArriving(bytes: number): void {
     if (this.#isClosed || bytes === 0) return;
     this.#arrivingBytes += bytes;
@@ -161,8 +179,8 @@ export class MemoryAccount {
   }
 
   /**
-   * A part waits to be sent, with which its queue has `answerBytes`. It is to be released, also when the account is
-   * closed.
+   * Charges a buffer that is queued for sending. `answerBytes` is the size of its queue, including the buffer. Each
+   * buffer must be released, even after the account has closed.
    */
   retain(part: Uint8Array, answerBytes: number): void {
     this.#partBytes += partBytes(part);
@@ -176,8 +194,8 @@ export class MemoryAccount {
   }
 
   /**
-   * Retains the parts of a message outside of a stream's queue, until {@link unshare} gets the same list or the account
-   * is closed.
+   * Retains the parts of a message that is queued outside a stream, until {@link unshare} is called with the same array
+   * or the account closes.
    */
   share(parts: readonly Uint8Array[], answerBytes: number): void {
     if (this.#isClosed) return;
@@ -189,7 +207,7 @@ export class MemoryAccount {
     if (this.#shared?.delete(parts)) for (const part of parts) this.release(part);
   }
 
-  /** Repeated calls do nothing. */
+  /** Releases the account's bytes. Repeated calls do nothing. */
   close(): void {
     for (const parts of this.#shared ?? []) this.unshare(parts);
     this.markArriving(-this.#arrivingBytes);

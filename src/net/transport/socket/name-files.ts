@@ -1,7 +1,4 @@
-/**
- * What /etc/hosts, /etc/resolv.conf and /etc/nsswitch.conf say about a name (hosts(5), resolv.conf(5),
- * nsswitch.conf(5)).
- */
+/** Parsers for /etc/hosts, /etc/resolv.conf and /etc/nsswitch.conf (hosts(5), resolv.conf(5), nsswitch.conf(5)). */
 import { isIP } from "node:net";
 import { shortestSpelling } from "./bind-host.ts";
 
@@ -23,7 +20,9 @@ export function listedAddresses(hosts: string, name: string): string[] {
   return [...new Set(found.map(([address]) => address!).filter((address) => isIP(address) !== 0))];
 }
 
-/** A full name loses its dot if the hosts file has it without: glibc would not find it there. */
+/**
+ * Strips a name's trailing dot if the hosts file lists the name without it. Otherwise glibc would not find the entry.
+ */
 export function spelledAsListed(hosts: string, name: string): string {
   const bare = withoutRoot(name);
   const isListed = bare !== name && linesOf(hosts.toLowerCase()).some((words) => words.includes(bare.toLowerCase()));
@@ -45,7 +44,7 @@ function optionOf(resolvConf: string, name: string): number | undefined {
 }
 
 /**
- * How many milliseconds a name server has for an answer, and how often each is asked; with glibc's defaults and limits.
+ * The DNS timeout in milliseconds and the attempts per name server, from resolv.conf, with glibc's defaults and limits.
  */
 export function resolverPatience(resolvConf: string): { readonly timeout: number; readonly tries: number } {
   const within = (value: number, max: number): number => Math.min(Math.max(value, 1), max);
@@ -56,8 +55,8 @@ export function resolverPatience(resolvConf: string): { readonly timeout: number
 }
 
 /**
- * The full names that DNS is asked for, in order. One with `ndots` dots is tried as it is before the domains of
- * `search` are put behind it.
+ * The fully qualified names to query, in order. A name with at least `ndots` dots is tried as it is first, and then
+ * with each `search` domain appended.
  */
 export function searchedNames(resolvConf: string, name: string): string[] {
   if (name.endsWith(".")) return [withoutRoot(name)];
@@ -68,7 +67,7 @@ export function searchedNames(resolvConf: string, name: string): string[] {
   return name.split(".").length > ndots ? [name, ...completed] : [...completed, name];
 }
 
-/** Whether names are looked for in the hosts file first and in DNS then, as they are where nothing is said. */
+/** Whether nsswitch.conf resolves hosts with the hosts file first and DNS after it. That is also the default. */
 export function asksFilesThenDns(nsswitchConf: string): boolean {
   const sources = linesOf(nsswitchConf.replaceAll(":", ": ")).find(([database]) => database === "hosts:");
   return sources === undefined || (sources.includes("files") && sources.indexOf("dns") > sources.indexOf("files"));

@@ -30,12 +30,15 @@ function withMethods<T>(value: unknown, ...names: (keyof T)[]): T | undefined {
   return names.every((name) => typeof (value as T)[name] === "function") ? (value as T) : undefined;
 }
 
-/** Opaque. It changes when the socket closes, before its descriptor can be reused. */
+/**
+ * The socket's native handle, as an opaque value. It changes when the socket closes, before the descriptor can be
+ * reused.
+ */
 export function handleOf(socket: Socket): unknown {
   return (socket as PrivateFields)._handle;
 }
 
-/** -1 if there is none, as on Windows. */
+/** The handle's file descriptor, or -1 if there is none, as on Windows. */
 export function descriptorOf(handle: unknown): number {
   if (typeof handle !== "object" || handle === null || !("fd" in handle)) return -1;
   return typeof handle.fd === "number" ? handle.fd : -1;
@@ -56,7 +59,9 @@ export function rawSessionOf(socket: Socket): Uint8Array | undefined {
   return withMethods<{ getSession(): Uint8Array | undefined }>(handleOf(socket), "getSession")?.getSession();
 }
 
-/** Node calls this for OpenSSL's verdict when a handshake is over. */
+/**
+ * The TLS handle. After a handshake, Node calls its `verifyError` for the result of OpenSSL's certificate verification.
+ */
 interface Verifier {
   verifyError?: () => Error | null | undefined;
 }
@@ -112,7 +117,7 @@ export function setOnRead(
   return true;
 }
 
-/** The fields in which net.Socket keeps `onread`. */
+/** Finds the private symbols under which net.Socket stores the buffer and callback of its `onread` option. */
 export function findReadFields(): ReadFields | undefined {
   const buffer = new Uint8Array(1);
   const callback = (): boolean => true;

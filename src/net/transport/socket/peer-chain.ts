@@ -1,12 +1,12 @@
 /**
- * The certificates that the other side of a TLS connection sent. Both of Node's ways to them do harm in some of its
+ * Reads the certificates that the other side of a TLS connection sent. Both of Node's APIs for this are harmful in some
  * versions (ADR 0048):
  *
- * - `getPeerCertificate()` describes every field, and some malformed ones end the process. With issuers it hangs on
- *   authorities that sign each other.
- * - `getPeerX509Certificate()` takes the issuers out of the connection and never frees them.
+ * - `getPeerCertificate()` formats every field, and some malformed fields crash the process. When asked for issuers, it
+ *   hangs on CAs that sign each other.
+ * - `getPeerX509Certificate()` removes the issuers from the connection and leaks them.
  *
- * So the peer's own certificate comes from the session, as OpenSSL encodes it, and its issuers are read on demand,
+ * So the peer's own certificate is parsed from OpenSSL's encoded session, and its issuers are read on demand, only
  * once.
  *
  * ```
@@ -39,15 +39,15 @@ export class PeerChain {
     this.#issuers = undefined;
   }
 
-  /** The same, parsed. Its fields must not be read before an authority vouches for it. */
+  /** The peer's own certificate, parsed. Do not read its fields before it was verified against a trusted CA. */
   get leaf(): X509Certificate {
     this.#leaf ??= new (process.getBuiltinModule("node:crypto").X509Certificate)(this.raw);
     return this.#leaf;
   }
 
   /**
-   * All others, as they were sent; nobody need vouch for them. To be asked while the socket is open. Their memory may
-   * be lost for good.
+   * The other certificates that the peer sent, in order and unverified. Call this while the socket is open. Node may
+   * leak their memory.
    */
   issuers(): readonly X509Certificate[] {
     if (this.#issuers !== undefined) return this.#issuers;
@@ -58,12 +58,14 @@ export class PeerChain {
   }
 }
 
-/** Of a socket whose handshake is over; undefined if no certificate was sent. */
+/**
+ * Returns the peer's certificates, cached on the socket, or undefined if it sent none. The handshake must be complete.
+ */
 export function peerChain(socket: TLSSocket): PeerChain | undefined {
   return Object.hasOwn(socket, CHAIN) ? (socket as SocketWithChain)[CHAIN] : newPeerChain(socket);
 }
 
-/** The same, without regard to an earlier handshake on this socket. */
+/** Like {@link peerChain}, but ignores the cached result of an earlier handshake on this socket. */
 export function newPeerChain(socket: TLSSocket): PeerChain | undefined {
   const chain = readChain(socket);
   (socket as SocketWithChain)[CHAIN] = chain;
@@ -74,9 +76,9 @@ function readChain(socket: TLSSocket): PeerChain | undefined {
   const encoded = rawSessionOf(socket);
   const session = encoded ? readDer(encoded)?.[0] : undefined;
   const peer = session && readDer(session.contents)?.find(({ tag }) => tag === PEER_TAG);
-  // A copy, which does not keep the session's secret alive.
+  // Copy the certificate, so that it does not retain the buffer with the session's secret.
   if (peer !== undefined) return new PeerChain(new Uint8Array(peer.contents), () => socket.getPeerX509Certificate());
-  // Should sessions ever look different, no certificate goes unchecked.
+  // Fall back to Node's API, so that no certificate goes unchecked if the session format ever changes.
   const linked = socket.getPeerX509Certificate();
   return linked === undefined ? undefined : new PeerChain(linked.raw, () => linked);
 }

@@ -1,10 +1,10 @@
 /**
- * Lets a TLS connection go on although OpenSSL refuses the other side's certificates, if another verifier accepts them
- * (ADR 0048). That the other side holds the certificate's key is proved by the handshake, whatever OpenSSL thinks of
- * the chain; a client still checks the server's name afterwards.
+ * Lets a TLS connection proceed although OpenSSL rejects the peer's certificate chain, if a second verifier accepts it
+ * (ADR 0048). The handshake proves that the peer holds the certificate's key, regardless of the chain. A client still
+ * checks the server's name afterwards.
  *
- * Node has no option for this but to turn its check off. Here the check stays on, and one of Node's internals is told
- * another result: where that is missing, OpenSSL's refusal stands.
+ * Node's only option for this is to turn verification off. Here it stays on, and Node's internal `verifyError` is
+ * overridden instead. If that internal is missing, OpenSSL's rejection stands.
  */
 import type { ClientRequest } from "node:http";
 import type { Socket } from "node:net";
@@ -15,31 +15,34 @@ import { printedNames } from "./certificate-names.ts";
 import { verifierOf } from "./node-internals.ts";
 import { newPeerChain, type PeerChain } from "./peer-chain.ts";
 
-/** A certificate and those that are offered as its issuers, in DER. See `PeerChain`. */
+/** A certificate and the issuers that the peer sent with it, in DER. See `PeerChain`. */
 export interface OfferedChain {
   readonly raw: Uint8Array;
   issuers(): readonly { readonly raw: Uint8Array }[];
 }
 
-/** Whether to trust the certificate. Does not throw. */
+/** A second verifier: returns whether to trust a chain that OpenSSL rejected. It must not throw. */
 export type SecondOpinion = (chain: OfferedChain, opensslError?: string) => boolean;
 
-/** Beside the options of node:tls, which passes it over. */
+/** An extra field in the options of node:tls, which ignores it. */
 export interface WithSecondOpinion {
   readonly secondOpinion?: SecondOpinion | undefined;
 }
 
 export type DialTls = ConnectionOptions & WithSecondOpinion;
 
-/** More are not looked at. */
+/** Issuers beyond this number are ignored. */
 const ISSUERS_MAX = 7;
-/** A thousand usual certificates. The memory that they take is several times their size. */
+/**
+ * The limit on the total size of issuers read for rejected chains, about a thousand typical certificates. The memory
+ * that they leak is several times their size.
+ */
 const REFUSED_ISSUER_BYTES_MAX = 1 << 20;
 
 /**
- * The opinion of a verifier of lists, whose first certificate is the peer's. Issuers that are read may never be freed.
- * So they are read only if the certificate needs them, and once strangers have sent too many, only for certificates
- * that were trusted before.
+ * Builds a {@link SecondOpinion} from `isTrusted`, which verifies a chain that starts with the peer's certificate.
+ * Reading the issuers may leak them, so they are read only if the certificate alone is not trusted. Once untrusted
+ * peers have sent too many, issuers are read only for certificates that were trusted before.
  */
 export function secondOpinionOf(isTrusted: (chain: readonly Uint8Array[]) => boolean): SecondOpinion {
   const trustedBefore = new Set<string>();
@@ -58,7 +61,10 @@ export function secondOpinionOf(isTrusted: (chain: readonly Uint8Array[]) => boo
   };
 }
 
-/** For a socket whose handshake is not over; nothing happens to one without TLS. */
+/**
+ * Makes the socket consult `opinion` if OpenSSL rejects the peer's chain. Call this before the handshake completes. It
+ * has no effect on a plaintext socket.
+ */
 export function askIfRefused(socket: Socket, opinion: SecondOpinion | undefined): void {
   if (opinion === undefined) return;
   socket.prependListener("secure", () => {
@@ -68,30 +74,33 @@ export function askIfRefused(socket: Socket, opinion: SecondOpinion | undefined)
     if (Object.hasOwn(handle, "verifyError")) delete handle.verifyError;
     const chain = newPeerChain(socket as TLSSocket);
     if (chain === undefined) return;
-    // Node asks this of a trusted server to check its name. Its own answer walks the issuers, and is empty once they
-    // were read.
+    // Node calls `getPeerCertificate` to check a trusted server's name. Its own implementation walks the issuers, and
+    // returns nothing once they were read.
     Object.assign(socket, { getPeerCertificate: () => namesOf(chain) });
     const rejection = handle.verifyError?.();
     if (rejection && opinion(chain, rejection.message)) handle.verifyError = () => null;
   });
 }
 
-/** The part of Node's description of a certificate that a check of its name reads. */
+/** The fields of Node's certificate object that the host name check reads. */
 function namesOf({ raw, leaf }: PeerChain): object {
   return { raw, subject: { CN: commonName(raw) }, subjectaltname: printedNames(leaf) };
 }
 
-/** As {@link askIfRefused}, for the connection that a request makes. One that is used again has had its handshake. */
+/**
+ * Like {@link askIfRefused}, for an HTTP request's connection. A reused connection has already completed its handshake.
+ */
 export function askIfRequestRefused(request: ClientRequest, opinion: SecondOpinion | undefined): ClientRequest {
   return request.once("socket", (socket) => {
     if (!request.reusedSocket) askIfRefused(socket, opinion);
   });
 }
 
-/** As {@link askIfRefused}, for each connection of a server. */
+/** Like {@link askIfRefused}, for each connection of a server. */
 export function askIfServerRefuses(server: Server, opinion: SecondOpinion): void {
   const prepared = new WeakSet<TLSSocket>();
-  // The only event that shows the socket in every handshake before Node judges it. The keys are not looked at.
+  // "keylog" is the only event that exposes the socket in every handshake before Node verifies the peer. The keys are
+  // ignored.
   server.on("keylog", (_keys, socket) => {
     if (prepared.has(socket)) return;
     prepared.add(socket);

@@ -1,4 +1,4 @@
-/** What an accepted socket tells of its connection. */
+/** Builds the `ConnectionInfo` (addresses and TLS identity) of an accepted socket. */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { joinHostPort } from "../../../base/go/go-address.ts";
@@ -15,7 +15,7 @@ export function socketInfo(socket: Socket): ConnectionInfo {
   };
 }
 
-/** "127.0.0.1:41234", "[::1]:41234"; "@" for Unix sockets, as Go has it. */
+/** Formats the remote address like Go: "127.0.0.1:41234", "[::1]:41234", or "@" for a Unix socket. */
 export function remoteAddressOf(socket: Socket): string {
   return addressText(socket.remoteAddress, socket.remotePort);
 }
@@ -28,8 +28,7 @@ function tlsInfo(socket: TLSSocket): NonNullable<ConnectionInfo["tls"]> {
   const chain = peerChain(socket);
   let name: string | undefined;
   return {
-    // Looked for when somebody asks: the certificate has to be parsed, and only users who are known by their
-    // certificates need it.
+    // Computed lazily, because it parses the certificate, and only authentication by client certificate needs it.
     get peerCommonName(): string {
       name ??= chain === undefined ? "" : commonName(chain.raw);
       return name;

@@ -1,35 +1,36 @@
 /**
- * Bytes from a socket, without the price of a stream: Node reads each chunk into fresh memory of 64 KiB, cuts it to
- * size and passes it through the stream's queue. Here a socket reads into one buffer that all connections of a
- * transport share. A reader that is done with the bytes when its callback returns looks at that buffer itself; for
- * others what arrived is copied into a slab, so that views of it stay valid for as long as they are referenced.
+ * Reads from sockets without the cost of Node's streams, which allocate 64 KiB for each read, trim it, and pass it
+ * through a queue. Here all connections of a transport read into one shared buffer. A consumer that is done with the
+ * bytes when its callback returns gets that buffer itself. For other consumers the bytes are copied into a slab, where
+ * they stay valid for as long as they are referenced.
  *
- * Node offers this for sockets that connect (`onread` of net.connect); for accepted ones the same fields are set on the
- * socket, found by their descriptions on a socket made with `onread`. Where they are missing, chunks come as "data"
- * events.
+ * Node offers this only for outgoing sockets (the `onread` option of net.connect). For accepted sockets the same
+ * private fields are set (node-internals.ts). If those fields are missing, chunks arrive as "data" events.
  *
- * Measured (etcd's benchmark, linearizable get, 100 clients): see ADR 0007.
+ * ADR 0007 has the measurements (etcd's benchmark, linearizable get, 100 clients).
  */
 import type { Socket } from "node:net";
 import { unfilledBuffer } from "../../../base/platform.ts";
 import { findReadFields, type ReadFields, setOnRead } from "./node-internals.ts";
 
-/** One read takes at most this much. */
+/** The maximum size of one read. */
 const READ_BYTES = 65536;
 const SLAB_BYTES = 65536;
 
-/** Node calls it itself, for every read, and would read no more if it returned false. */
+/** Node calls this callback directly for every read, and would stop reading if it returned false. */
 type OnBytes = (length: number, buffer: Uint8Array) => void;
 
-/** Memory that a transport's connections read through. */
+/** The read buffer that all connections of a transport share. */
 export class InputBuffer {
   readonly #shared: Uint8Array;
-  /** "unknown" until there is a socket to read from. */
+  /**
+   * Node's private `onread` fields. "unknown" until the first socket needs them, and undefined if they are not used.
+   */
   #fields: ReadFields | undefined | "unknown";
   #slab: Uint8Array;
   #at: number;
 
-  /** `byEvents`: "data" events also where the buffer could be shared. */
+  /** `byEvents` forces reading through "data" events, even if the shared buffer could be used. */
   constructor(byEvents = false) {
     this.#shared = new Uint8Array(READ_BYTES);
     this.#fields = byEvents ? undefined : "unknown";
@@ -37,30 +38,32 @@ export class InputBuffer {
     this.#at = 0;
   }
 
-  /** Calls back with each chunk from now on, in place of "data" events. Chunks are never changed afterwards. */
+  /** Calls `onChunk` for each chunk read from now on, instead of "data" events. The chunks are never overwritten. */
   attach(socket: Socket, onChunk: (chunk: Uint8Array) => void): void {
     this.lend(socket, (length, buffer) => onChunk(buffer === this.#shared ? this.#keep(length) : buffer));
   }
 
-  /** Calls back with the first `length` bytes of a buffer, which are there until the callback returns and no longer. */
+  /**
+   * Calls `onBytes` for each read with a buffer whose first `length` bytes are valid only until the callback returns.
+   */
   lend(socket: Socket, onBytes: OnBytes): void {
     const isTls = "encrypted" in socket;
     const isShared = this.#readThrough(socket, isTls ? unlessPaused(socket, onBytes) : onBytes);
     if (isTls || !isShared) socket.on("data", (chunk: Buffer) => onBytes(chunk.length, plain(chunk)));
   }
 
-  /** False when this socket cannot read into the shared buffer. */
+  /** Makes the socket read into the shared buffer. Returns false if that is not possible. */
   #readThrough(socket: Socket, onRead: OnBytes): boolean {
     if (this.#fields === "unknown") this.#fields = findReadFields();
     const fields = this.#fields;
     if (fields === undefined || !setOnRead(socket, fields, this.#shared, onRead)) return false;
-    // "end" needs a stream that flows.
+    // The socket emits "end" only in flowing mode.
     socket.resume();
     return true;
   }
 
   #keep(bytes: number): Uint8Array {
-    // What fills a quarter of a slab gets memory of its own.
+    // A chunk larger than a quarter of a slab gets its own allocation.
     if (bytes > SLAB_BYTES / 4) return new Uint8Array(this.#shared.subarray(0, bytes));
     if (this.#at + bytes > this.#slab.length) {
       this.#slab = new Uint8Array(unfilledBuffer(SLAB_BYTES));
@@ -74,8 +77,8 @@ export class InputBuffer {
 }
 
 /**
- * TLS goes on decrypting what it has read after a pause. Those bytes wait in the socket's stream, and so do all that
- * follow them.
+ * After a pause, TLS still decrypts what it has already read. Those bytes are queued in the socket's stream, and so are
+ * all later bytes until that queue is empty.
  */
 function unlessPaused(socket: Socket, onBytes: OnBytes): OnBytes {
   return (length, buffer) =>
@@ -85,8 +88,8 @@ function unlessPaused(socket: Socket, onBytes: OnBytes): OnBytes {
 }
 
 /**
- * The same memory and no Buffer: its `slice` would not copy, and code that reads bytes is quicker when it meets one
- * kind of array.
+ * Views a Buffer as a plain Uint8Array. Buffer's `slice` does not copy, and parsing code is faster in V8 when it sees
+ * only one array type.
  */
 function plain(chunk: Buffer): Uint8Array {
   return new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);

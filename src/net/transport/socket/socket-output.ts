@@ -1,40 +1,42 @@
 /**
- * Gathers the bytes that one turn of the loop produces for a socket and hands them over in one write. Small pieces are
- * copied into a buffer; big ones are passed by reference, in order, through writev. Buffers come from a pool that all
- * connections of a transport share: a plain socket usually takes a write at once, so one buffer serves thousands of
- * connections. TLS reports the end of a write in the next turn, and has the buffer until then.
+ * Buffers a socket's output and writes it in one call per flush. Small chunks are copied into a buffer; large ones are
+ * passed by reference, in order, through writev. The buffers come from a pool that all connections of a transport
+ * share. A plaintext socket usually accepts a write immediately, so one buffer serves thousands of connections. TLS
+ * completes a write in the next event-loop iteration, and holds the buffer until then.
  */
 import type { Socket } from "node:net";
 import { SpareMemory } from "../../../base/memory/spare-memory.ts";
 import { DirectWriter } from "./direct-write.ts";
 
 const BUFFER_BYTES = 65536;
-/** First buffer of a turn: most write no more. */
+/** The size of the first buffer after a flush. Most flushes write no more than this. */
 const SMALL_BUFFER_BYTES = 2048;
-/** Pieces from this size on are not copied. */
+/** Chunks of at least this size are passed by reference instead of copied. */
 export const BY_REFERENCE_BYTES = 4096;
 /**
- * Smaller ones are copied all the same when the kernel will take all at once: one direct write costs less than several
- * through the socket's stream.
+ * Chunks below this size are still copied if the socket has no backlog, because one direct write costs less than
+ * several writes through the socket's stream.
  */
 const DIRECT_BYTES_MAX = 16384;
-/** The largest piece that is copied when memory is short. A few of them fit the small buffer. */
+/** The largest chunk that is copied when memory is tight. Several such chunks fit the small buffer. */
 const SPARING_COPY_BYTES_MAX = 512;
-/** More unsent bytes than this in the socket: DATA waits for the socket's drain. */
+/** With more unsent bytes than this in the socket, DATA frames wait for the "drain" event. */
 const BLOCKED_BYTES = 262144;
 
 /**
- * Free buffers that are kept for good: when a commit answers many connections at once, each holds one until its bytes
- * leave.
+ * How many free buffers are kept permanently. When one commit responds on many connections, each holds a buffer until
+ * its bytes are sent.
  */
 const FREE_MAX = 16;
 const SMALL_FREE_MAX = 1024;
 
-/** Free gathering buffers. */
+/** A pool of free output buffers. */
 export class OutputBufferPool {
   readonly #free: Uint8Array[];
   readonly #small: Uint8Array[];
-  /** Those beyond {@link FREE_MAX}: a turn that sends watch events may fill dozens. */
+  /**
+   * Holds the free buffers beyond {@link FREE_MAX}. Sending watch events may fill dozens in one event-loop iteration.
+   */
   readonly #spare: SpareMemory;
 
   constructor() {
@@ -63,14 +65,14 @@ export class SocketOutput {
   readonly #socket: Socket;
   readonly #direct: DirectWriter;
   readonly #pool: OutputBufferPool;
-  /** Writers fill `buffer` from `at` after `reserve`, and set `at` behind what they wrote. */
+  /** To write in place, call `reserve`, fill `buffer` from offset `at`, and advance `at` past the written bytes. */
   buffer: Uint8Array;
   at: number;
-  /** Bytes handed to the socket since the start. */
+  /** The total of bytes passed to the socket. */
   sentBytes: number;
-  /** The socket holds so much that DATA should wait for its drain. */
+  /** True if the socket buffers so much that DATA frames should wait for its "drain" event. */
   blocked: boolean;
-  /** The bytes go out in pieces, since memory is short: none of them is worth a large buffer. */
+  /** True while memory is tight and output is sent in small chunks, none of which justifies a large buffer. */
   isSparing: boolean;
   #chunkStart: number;
   #hasBuffer: boolean;
@@ -94,12 +96,14 @@ export class SocketOutput {
     this.#onWritten = undefined;
   }
 
-  /** Makes room for that many bytes (at most 64 KiB) in one piece. */
+  /** Ensures that `buffer` has this many contiguous free bytes (at most 64 KiB) at offset `at`. */
   reserve(bytes: number): void {
     if (this.at + bytes > this.buffer.length) this.#nextBuffer(bytes);
   }
 
-  /** Appends bytes, by copy when small. They must not change until sent. */
+  /**
+   * Appends bytes. Small chunks are copied and large ones referenced, so the bytes must not change until they are sent.
+   */
   append(bytes: Uint8Array): void {
     const { length } = bytes;
     if (
@@ -114,12 +118,15 @@ export class SocketOutput {
     this.at += bytes.length;
   }
 
-  /** Not for a peer that reads slowly: a whole buffer would wait for it with the bytes. */
+  /**
+   * Whether a medium-sized chunk should be copied. Not if the socket has a backlog, because a slow peer would then pin
+   * a whole buffer.
+   */
   #leavesAtOnce(bytes: number): boolean {
     return bytes < DIRECT_BYTES_MAX && this.#socket.writableLength === 0;
   }
 
-  /** True when nothing waits for `flush`. */
+  /** True if there is nothing to flush. */
   get empty(): boolean {
     return this.#sealed.length === 0 && this.at === this.#chunkStart;
   }
@@ -130,22 +137,22 @@ export class SocketOutput {
   }
 
   /**
-   * Calls back when the kernel has all that was gathered so far, which must be something. Never if the socket fails
-   * before.
+   * Calls back when the kernel has accepted all output buffered so far, which must not be empty. Never calls back if
+   * the socket fails first.
    */
   whenWritten(callback: () => void): void {
     this.#onWritten ??= [];
     this.#onWritten.push(callback);
   }
 
-  /** Hands everything gathered to the socket. */
+  /** Passes all buffered output to the socket. */
   flush(): void {
     const socket = this.#socket;
     if (this.#sealed.length === 0) {
       const length = this.at - this.#chunkStart;
       if (length === 0) return;
       this.sentBytes += length;
-      // Only a plain socket takes anything here.
+      // A direct write succeeds only on a plaintext socket.
       const written = this.#direct.write(this.buffer, this.#chunkStart, length);
       if (written < length)
         socket.write(this.buffer.subarray(this.#chunkStart + written, this.at), this.#takeRelease());
@@ -169,7 +176,7 @@ export class SocketOutput {
     this.#chunkStart = 0;
   }
 
-  /** Moves the buffers and callbacks of the gathered bytes into a function, to be called when their write has ended. */
+  /** Returns a write callback that gives the buffers in use back to the pool and runs the `whenWritten` callbacks. */
   #takeRelease(): (error?: Error | null) => void {
     const pool = this.#pool;
     const callbacks = this.#onWritten;
@@ -184,12 +191,12 @@ export class SocketOutput {
     };
   }
 
-  /** The socket has drained. */
+  /** Called on the socket's "drain" event. */
   unblock(): void {
     this.blocked = false;
   }
 
-  /** Drops what was gathered (the socket is gone). */
+  /** Drops the buffered output after the socket has closed. */
   discard(): void {
     this.#onWritten = undefined;
     this.#sealed = [];
@@ -206,8 +213,8 @@ export class SocketOutput {
   }
 
   /**
-   * What a small buffer holds moves into the next: the kernel takes one piece at once, and several go through the
-   * socket's stream.
+   * Switches to a new buffer. A small buffer's contents are copied into it, because a single chunk can be written
+   * directly, while several must go through the socket's stream.
    */
   #nextBuffer(bytes: number): void {
     const { buffer, at } = this;
@@ -230,7 +237,7 @@ export class SocketOutput {
 
 const NO_BUFFER: Uint8Array = new Uint8Array(0);
 
-/** Copies short runs in a loop, which beats the call of TypedArray.set below about 40 bytes. */
+/** Copies bytes. Up to about 40 bytes, a loop is faster than calling TypedArray.set. */
 export function copyInto(into: Uint8Array, at: number, bytes: Uint8Array): void {
   const n = bytes.length;
   if (n > 40) {

@@ -1,7 +1,7 @@
 /**
- * The system's probes of a silent connection. etcd gives one up after 30 s and nine probes, 15 s apart. Node's own ten
- * probes are a second apart, so a short failure of the network ends it. The reset is lost in that failure too, and a
- * client that does not ping waits on its watch for ever.
+ * TCP keepalive with etcd's timing: after 30 s of silence, nine probes, 15 s apart. Node's default is ten probes one
+ * second apart, so a short network outage would close the connection. The TCP reset is lost in the same outage, and a
+ * client that does not ping would wait on its watch forever.
  */
 import { Socket } from "node:net";
 
@@ -9,12 +9,14 @@ const IDLE_MS = 30_000;
 const INTERVAL_MS = 15_000;
 const PROBES = 9;
 /**
- * DIVERGES: where the interval cannot be set, few failures meet probes this rare. They still come before the four
- * minutes after which some NATs forget.
+ * DIVERGES: the idle time if Node cannot set the probe interval. Probing this rarely makes it unlikely to coincide with
+ * an outage, and still beats the four-minute idle timeout of some NATs.
  */
 const IDLE_WITHOUT_INTERVAL_MS = 150_000;
 
-/** Node 20 and 22 do not, nor early releases of 24 and 26. */
+/**
+ * Whether `setKeepAlive` accepts a probe interval. It does not in Node 20 and 22, nor in early releases of 24 and 26.
+ */
 const TAKES_INTERVAL = Socket.prototype.setKeepAlive.length > 2;
 
 interface ProbedSocket {

@@ -1,6 +1,6 @@
 /**
- * The TLS side of a listener: what is presented, what is asked of clients, and how the files behind it are followed
- * without a restart.
+ * A listener's TLS settings: its certificate, its requirements for clients, and reloading of changed files without a
+ * restart.
  */
 import { constants } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
@@ -11,30 +11,30 @@ export type TlsMaterial = SecureContextOptions & WithSecondOpinion;
 
 export interface ListenerTls {
   /**
-   * The key, certificate, CAs, versions and ciphers to use now. Asked before each handshake: return the same object
-   * until something changed (Go reads the certificate files at each handshake). Throws when they cannot be read: the
-   * last ones stay in use.
+   * Returns the current key, certificate, CAs, versions and ciphers. It is called before each handshake (Go reads the
+   * certificate files at each handshake), and must return the same object until something changes. If it throws, the
+   * previous material stays in use.
    */
   readonly material: () => TlsMaterial;
   /** Ask clients for a certificate. */
   readonly requestCert?: boolean | undefined;
-  /** Refuse clients without one that the CAs vouch for. */
+  /** Reject clients without a certificate that is signed by a trusted CA. */
   readonly rejectUnauthorized?: boolean | undefined;
   /**
-   * A further look at the peer's certificate (revocation, names), after each handshake: the reason for refusing it, or
-   * undefined. `remoteHost` is the peer's IP address (empty on Unix sockets). Nothing is read from the connection until
-   * a promised answer is there.
+   * An extra check of the peer's certificate (revocation, names) after each handshake. Returns the reason for rejecting
+   * it, or undefined to accept. `remoteHost` is the peer's IP address (empty on Unix sockets). If the result is a
+   * promise, nothing is read from the connection until it resolves.
    */
   readonly verifyPeer?:
     | ((chain: PeerChain | undefined, remoteHost: string) => string | undefined | Promise<string | undefined>)
     | undefined;
-  /** For the log: who connects here. */
+  /** Whether this listener serves clients or peers. Used for logging. */
   readonly endpoint?: "client" | "peer" | undefined;
 }
 
 /**
- * As Go's servers, unlike Node's: a certificate is looked at once, when the handshake is over. In another handshake of
- * TLS 1.2 a client could show one that is revoked or has no allowed name, and would be whom it names.
+ * Disables renegotiation, as Go's servers do. The client's certificate is checked only after the first handshake. In a
+ * second TLS 1.2 handshake, a client could present a revoked or disallowed certificate and assume its identity.
  */
 function withoutRenegotiation(material: TlsMaterial): TlsMaterial {
   return { ...material, secureOptions: (material.secureOptions ?? 0) | constants.SSL_OP_NO_RENEGOTIATION };
@@ -51,7 +51,7 @@ export class TlsContext {
     this.material = withoutRenegotiation(this.#given);
   }
 
-  /** True when the material has changed since last asked. */
+  /** Fetches the current material. Returns true if it has changed since the last call. */
   refresh(): boolean {
     const given = this.#tls.material();
     if (given === this.#given) return false;

@@ -1,8 +1,9 @@
 /**
- * What failed in TLS, in the words of Go's crypto/tls (alert.go), which operators of etcd know and look for in logs.
+ * Translates TLS errors into the messages of Go's crypto/tls (alert.go), which etcd's operators know and search for in
+ * logs.
  */
 
-/** By OpenSSL's names. */
+/** Go's texts for TLS alerts, by OpenSSL's alert name. */
 const ALERTS: Readonly<Record<string, string>> = {
   BAD_CERTIFICATE: "bad certificate",
   CERTIFICATE_EXPIRED: "expired certificate",
@@ -16,8 +17,8 @@ const ALERTS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Node has no call that sends an alert: a member of ours that refuses a certificate after the handshake closes the
- * connection, which the other side tells as what it most likely is.
+ * Node cannot send a TLS alert on demand, so an etcd-ts member that rejects a certificate after the handshake just
+ * closes the connection. The other side reports the most likely cause with these texts.
  */
 export const CLOSED_AFTER_HANDSHAKE =
   'closed by the peer after the TLS handshake, as after "remote error: tls: bad certificate"';
@@ -28,7 +29,7 @@ export const CLOSED_DURING_HANDSHAKE =
 const UNKNOWN_AUTHORITY = "certificate signed by unknown authority";
 const NO_HANDSHAKE = "first record does not look like a TLS handshake";
 
-/** Why a certificate was not believed, by OpenSSL's names. */
+/** Go's texts for certificate verification errors, by OpenSSL's error code. */
 const DISBELIEFS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "certificate has expired or is not yet valid",
   CERT_NOT_YET_VALID: "certificate has expired or is not yet valid",
@@ -42,10 +43,10 @@ const DISBELIEFS: Readonly<Record<string, string>> = {
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_AUTHORITY,
 };
 
-/** Node has no name for the rest, and tells a server no more than that. */
+/** The text for all other verification errors, which Node reports to a server only as "UNSPECIFIED". */
 const UNNAMED_DISBELIEF = "key or signature too weak, or something in it that its authority or OpenSSL does not allow";
 
-/** Handshakes that this side gave up. */
+/** Go's texts for handshakes that this side aborted, by Node's error code. */
 const FAILURES: Readonly<Record<string, string>> = {
   ERR_SSL_HTTP_REQUEST: NO_HANDSHAKE,
   ERR_SSL_NO_APPLICATION_PROTOCOL: "client requested unsupported application protocols",
@@ -57,11 +58,12 @@ const FAILURES: Readonly<Record<string, string>> = {
 };
 
 /**
- * An alert of the other side, a certificate that is not believed or a failed handshake as Go says it; any other error
- * by its message.
+ * Returns Go's text for a received TLS alert, a certificate verification error or a failed handshake. For any other
+ * error, returns its message.
  */
 export function tlsErrorText(error: NodeJS.ErrnoException & { readonly reason?: string }): string {
-  // A name had several addresses. The error of all has no message; Go gives that of the first.
+  // Dialing a host with several addresses fails with an AggregateError that has no message. Go reports the first
+  // address's error.
   if (error instanceof AggregateError) return tlsErrorText(error.errors[0]);
   const { code = "", message, reason } = error;
   const alert = /^ERR_SSL_[\w/]+?_ALERT_(\w+)$/.exec(code)?.[1];
@@ -70,7 +72,7 @@ export function tlsErrorText(error: NodeJS.ErrnoException & { readonly reason?: 
   if (disbelief !== undefined) return `tls: failed to verify certificate: x509: ${disbelief} (${code})`;
   if (code === "UNSPECIFIED")
     return `tls: failed to verify certificate: x509: ${message === code ? UNNAMED_DISBELIEF : message}`;
-  // OpenSSL's message begins with a thread and ends with a line of its source.
+  // Prefer `reason`, because OpenSSL's full message includes a thread ID and a source location.
   const failure = FAILURES[code] ?? (code.startsWith("ERR_SSL_") ? reason : undefined);
   return failure === undefined ? message : `tls: ${failure}`;
 }

@@ -1,15 +1,16 @@
 /**
- * Node encrypts each write to a TLS socket into a buffer of that size, and keeps the last two buffers until the socket
- * closes. One large event would so stay in memory once for each of its watchers. These buffers count as lasting bytes,
- * and when the large ones have used up their share, a connection sends in pieces that fit the buffer it has.
+ * Accounts for Node's TLS write buffers. Node encrypts each write into a buffer of the write's size, and keeps the last
+ * two buffers until the socket closes. So one large watch event would stay in memory once per watcher. These buffers
+ * count as long-lived client memory. Once large buffers have used up their share of it, a connection sends in chunks
+ * that fit its existing buffer.
  */
 import type { MemoryAccount } from "./memory-account.ts";
 
-/** Node allocates so much in any case. Only the part that has been written to takes memory. */
+/** One TLS record. Node always allocates at least this much, but only the pages that were written use memory. */
 export const TLS_RECORD_BYTES: number = 16 << 10;
-/** Of a write, for frame headers and a few control frames. */
+/** The part of each write that is reserved for frame headers and a few control frames. */
 const FRAMING_BYTES = 1024;
-/** The handshake has used as much, which is counted with the connection. */
+/** The buffer space that the handshake has already used. It is counted in the connection's fixed cost. */
 const HANDSHAKE_BYTES = 2048;
 
 export class TlsWriteBuffer {
@@ -23,15 +24,15 @@ export class TlsWriteBuffer {
     this.#keptBytes = 0;
   }
 
-  /** How much DATA one write may have. Infinite while there is memory for a larger buffer. */
+  /** The most DATA bytes allowed in one write. Infinite while there is memory for a larger buffer. */
   get pieceBytesMax(): number {
     return Math.max(this.#account.memory.tlsWriteBytesMax, this.#largestBytes) - FRAMING_BYTES;
   }
 
-  /** The socket was given so many bytes at once. */
+  /** Records that this many bytes were passed to the socket in one write. */
   wrote(bytes: number): void {
     if (bytes <= this.#largestBytes) return;
-    // The earlier buffer stays, and is filled first. A write that is only a little larger still fits it.
+    // Node keeps the previous buffer and fills it first. A write that is only slightly larger still fits into it.
     const isOutgrown = bytes > this.#largestBytes + TLS_RECORD_BYTES;
     const keptBytes = isOutgrown
       ? bytes + this.#largestBytes - HANDSHAKE_BYTES
@@ -40,7 +41,7 @@ export class TlsWriteBuffer {
     this.#keep(keptBytes);
   }
 
-  /** When the connection has closed. */
+  /** Releases the accounted memory. Called when the connection has closed. */
   close(): void {
     this.#largestBytes = Number.POSITIVE_INFINITY;
     this.#keep(0);
@@ -49,7 +50,8 @@ export class TlsWriteBuffer {
   #keep(bytes: number): void {
     const large = (keptBytes: number): number => Math.max(0, keptBytes - TLS_RECORD_BYTES);
     this.#account.memory.addLargeTlsBuffers(large(bytes) - large(this.#keptBytes));
-    // Past the account: a large response must not use up what is set aside for the first watches.
+    // Bypass the connection's account, so that a large response does not use up the memory reserved for its first
+    // watches.
     this.#account.memory.addLasting("streams", bytes - this.#keptBytes);
     this.#keptBytes = bytes;
   }
