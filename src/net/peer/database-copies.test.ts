@@ -16,7 +16,7 @@ import type { DatabaseCopy } from "./peer-server.ts";
 
 const CHUNK = new Uint8Array(256 * 1024).fill(7);
 
-/** Member 1 serves so many chunks, and member 2 asks. */
+/** Starts member 1, which serves a database of this many chunks, and member 2, which requests it. */
 async function members(t: TestContext, chunkCount: number, failure?: Error) {
   const [source, receiver] = [await startPeerNode(1n), await startPeerNode(2n)];
   t.after(() => Promise.all([source.close(), receiver.close()]));
@@ -38,7 +38,7 @@ async function members(t: TestContext, chunkCount: number, failure?: Error) {
   return { source, local, ask, closings, opening };
 }
 
-test("a member gets the whole database, and the transaction is released", async (t) => {
+test("a member receives the whole database, and the sender releases its transaction", async (t) => {
   const { ask, closings } = await members(t, 8);
   const database = (await ask())!;
   assert.equal(database.sizeBytes, 1234);
@@ -46,7 +46,7 @@ test("a member gets the whole database, and the transaction is released", async 
   await closings[0];
 });
 
-test("the database is refused to whoever a Raft stream is refused to, and by a damaged member", async (t) => {
+test("a database request is rejected in the same cases as a Raft stream, and by a damaged member", async (t) => {
   const { ask, source, local, closings, opening } = await members(t, 1);
   await assert.rejects(ask({ local: { ...local, clusterId: 9n } }), /cluster ID mismatch/);
   await assert.rejects(ask({ local: { ...local, memberId: 3n } }), /sender not found/);
@@ -59,13 +59,13 @@ test("the database is refused to whoever a Raft stream is refused to, and by a d
   assert.equal(closings.length, 0);
 });
 
-test("a member that does not know the request is told from one that refuses it", async (t) => {
+test("a member that does not support database requests is distinguished from one that refuses", async (t) => {
   const { ask, source } = await members(t, 1);
   Object.assign(source.network, { handler: (exchange: HttpExchange) => httpError(exchange, 404, "not found") });
   assert.equal(await ask(), undefined);
 });
 
-test("the state of a disk counts only from the member that was asked", async (t) => {
+test("a disk state is accepted only from the member that was asked", async (t) => {
   const { source } = await members(t, 1);
   const parts = { dialer: source.dialer, clock: new NodeClock(), logger: SILENT_LOGGER, timeoutMs: 30_000 };
   const ask = (clusterId: bigint, memberId: bigint) =>
@@ -74,12 +74,12 @@ test("the state of a disk counts only from the member that was asked", async (t)
   assert.deepEqual(states, ["damaged", undefined, undefined]);
 });
 
-test("a transfer that meets damage does not end like a whole one", async (t) => {
+test("a transfer that hits a damaged page fails instead of ending normally", async (t) => {
   const { ask } = await members(t, 8, new Error("page 7 is damaged"));
   await assert.rejects(async () => wholeBody((await ask())!.chunks(), 1 << 30), DialError);
 });
 
-test("a transfer waits for its receiver, and ends with that member's next request or its removal", async (t) => {
+test("a transfer waits for its receiver, and is aborted by that member's next request or its removal", async (t) => {
   const { ask, source, closings } = await members(t, Number.POSITIVE_INFINITY);
   const first = (await ask())!;
   await ask();
@@ -89,7 +89,7 @@ test("a transfer waits for its receiver, and ends with that member's next reques
   await closings[1];
 });
 
-test("a transfer whose receiver takes nothing is ended", async () => {
+test("a transfer is aborted if its receiver reads nothing", async () => {
   const clock = new SimulatedClock();
   const [writing, written] = [settlement<void>(), settlement<void>()];
   let isClosed = false;

@@ -57,7 +57,7 @@ async function stream(kind: StreamKind) {
     if (fault !== undefined) abort(fault);
   };
   const encode = (message: Message): Uint8Array => encoder.encode([message]);
-  /** What a leader sends while it waits for a follower, for a minute. */
+  /** For one minute, sends what a leader sends while it waits for a follower. */
   const trickle = async (next: () => Uint8Array): Promise<void> => {
     for (let i = 0; i < 600 && seen.endedMs === undefined; i++) {
       await clock.run(100);
@@ -68,7 +68,7 @@ async function stream(kind: StreamKind) {
 }
 
 for (const kind of [MSGAPP_STREAM, MESSAGE_STREAM]) {
-  test(`${kind.name}: heartbeats do not keep a message alive whose chunk has lost its end`, async () => {
+  test(`${kind.name}: heartbeats do not keep a stream open after the end of a chunk was lost`, async () => {
     for (const keptBytes of [1, 3, 7, 9, 12, 16, 30, 1000, 150_000]) {
       const { seen, receive, encode, trickle } = await stream(kind);
       receive(chunk(encode(append(1, 200_000))).subarray(0, keptBytes));
@@ -81,7 +81,7 @@ for (const kind of [MSGAPP_STREAM, MESSAGE_STREAM]) {
     }
   });
 
-  test(`${kind.name}: nor one that has lost a whole chunk`, async () => {
+  test(`${kind.name}: heartbeats do not keep a stream open after a whole chunk was lost`, async () => {
     const { seen, receive, encode, trickle } = await stream(kind);
     receive(chunk(encode(append(1, 1_000_000)).subarray(0, 262_144)));
     await trickle(() => encode(LINK_HEARTBEAT));
@@ -122,7 +122,7 @@ test("a leader that repeats an empty append after lost frames states its index, 
   assert.deepEqual([seen.messages[6]!.index, seen.endedMs], [3, undefined]);
 });
 
-test("a stream on which etcd repeats an empty append without its index is dialled again", async () => {
+test("a stream is redialed when etcd repeats an empty append without its index", async () => {
   const { seen, receive, encode, trickle } = await stream(MSGAPP_STREAM);
   receive(chunk(encode(append(1, 10))));
   encode(append(2, 10));
@@ -132,7 +132,7 @@ test("a stream on which etcd repeats an empty append without its index is dialle
   assert.ok(seen.endedMs! <= 5200, `ended at ${seen.endedMs}`);
 });
 
-test("the pipeline goes on ten seconds after the requests on all its connections were swallowed", async () => {
+test("the pipeline recovers ten seconds after the requests on all its connections were dropped", async () => {
   const clock = new SimulatedClock();
   const postedMs: number[] = [];
   const dial = () => {
@@ -146,7 +146,7 @@ test("the pipeline goes on ten seconds after the requests on all its connections
   assert.deepEqual(postedMs, [0, 0, 0, 0, 10]);
 });
 
-test("a connection whose whole request was swallowed is closed after the time for a request's head", async (t) => {
+test("a connection whose whole request was dropped is closed after the header timeout", async (t) => {
   const clock = new SimulatedClock();
   const limits = { http1HeaderTimeoutMs: 5000 };
   const transport = new Transport({ clock, logger: SILENT_LOGGER, limits, http: () => assert.fail("no request") });

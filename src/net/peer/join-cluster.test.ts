@@ -9,7 +9,7 @@ const started = (id: bigint, name: keyof typeof URLS): Member =>
 const added = (id: bigint): Member => createMember({ id, peerURLs: [URLS.c] });
 const others = [started(1n, "a"), started(2n, "b")];
 
-/** The ID that member c takes when a and b tell these lists, or why it does not start. */
+/** The ID that member c adopts when a and b return these member lists, or the reason why it cannot start. */
 async function idOf(
   lists: Readonly<Record<string, readonly Member[] | undefined>>,
   addressOf = (host: string): string => host,
@@ -33,31 +33,31 @@ async function idOf(
   return joined.ok ? joined.localId : joined.reason;
 }
 
-test("a member that joins with the address of a removed one does not take its ID from a member that lags", async () => {
+test("a member that joins at a removed member's address does not adopt the old ID from a lagging peer", async () => {
   assert.equal(await idOf({ [URLS.a]: [...others, started(3n, "c")], [URLS.b]: [...others, added(4n)] }), 4n);
 });
 
-test("a member joins also when the first that is asked has not heard of it yet", async () => {
+test("a member joins even if the first peer that it asks does not know it yet", async () => {
   assert.equal(await idOf({ [URLS.a]: others, [URLS.b]: [...others, added(4n)] }), 4n);
   assert.equal(await idOf({ [URLS.b]: [...others, added(4n)] }), 4n);
 });
 
-test("without a better answer the first one counts", async () => {
+test("the first peer's response is used if no other peer has a better one", async () => {
   assert.equal(await idOf({ [URLS.a]: [...others, started(3n, "c")], [URLS.b]: others }), 3n);
   assert.equal(await idOf({ [URLS.a]: others }), "error validating peerURLs: member count is unequal");
   assert.match(String(await idOf({})), /^cannot fetch cluster info from peer urls/);
 });
 
-test("members whose names have one address, as behind a router that goes by the name, keep their own IDs", async () => {
+test("members whose host names resolve to one address, as behind a name-based router, keep their own IDs", async () => {
   assert.equal(await idOf({ [URLS.a]: [...others, added(4n)] }, () => "10.0.0.1"), 4n);
 });
 
-test("a member that the cluster knows by its address is found by its name", async () => {
+test("a member registered by IP address is matched by its host name", async () => {
   const byAddress = createMember({ id: 4n, peerURLs: ["http://10.0.0.3:2380"] });
   assert.equal(await idOf({ [URLS.a]: [...others, byAddress] }, (host) => (host === "c" ? "10.0.0.3" : host)), 4n);
 });
 
-test("a member does not join a cluster that leaves its release, whichever of the others tells of that", async () => {
+test("a member does not join a cluster that is downgrading from its version, whichever peer reports that", async () => {
   for (const url of [URLS.a, URLS.b])
     assert.equal(
       await idOf({ [URLS.a]: [...others, added(4n)] }, undefined, { [url]: true }),

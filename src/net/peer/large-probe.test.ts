@@ -7,7 +7,7 @@ import { DialError, type DialResponse, type PeerDialer } from "./dialer.ts";
 import { PeerCounters } from "./peer-metrics.ts";
 import { Prober } from "./prober.ts";
 
-/** The delay of a response in milliseconds, Infinity for none, or a refusal by a proxy. */
+/** A probe's outcome: the response delay in milliseconds, Infinity for no response, or a rejection by a proxy. */
 type Path = (isLarge: boolean) => number | "refused";
 
 function probing(first: Path) {
@@ -38,7 +38,7 @@ function probing(first: Path) {
   return state;
 }
 
-test("a path that drops only large packets is reported until it is fixed, or drops all", async () => {
+test("a path that drops only large packets is reported until it is fixed or drops all packets", async () => {
   for (const later of [1, Infinity]) {
     const state = probing((isLarge) => (isLarge ? Infinity : 1));
     await state.clock.run(25_000);

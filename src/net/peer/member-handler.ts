@@ -21,8 +21,8 @@ const HASH_REQUEST_BYTES_MAX = 64 * 1024;
 const JSON_TYPE = { "content-type": "application/json" };
 
 /**
- * If a `GET /members` request has this header, the response has it too, with what the member knows about its cluster's
- * initial token (`cluster-recognition.ts`). etcd neither sends nor reads the header.
+ * If a `GET /members` request has this header, the response has it too, with a digest of the member's
+ * --initial-cluster-token (`tokenClaim` in cluster-recognition.ts). etcd neither sends nor reads the header.
  */
 export const TOKEN_CLAIM_HEADER = "x-etcd-ts-token";
 

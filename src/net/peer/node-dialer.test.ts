@@ -20,7 +20,7 @@ import { Prober } from "./prober.ts";
 
 const DIAL_TIMEOUT_MS = 2000;
 
-/** Dials a peer over TLS that has taken the connection and says nothing yet; `answer` has it go on. */
+/** Dials a TLS peer that has accepted the TCP connection but is silent. `answer` lets its handshake proceed. */
 async function withSilentPeer(
   use: (dialed: Dialed, clock: HandClock, answer: () => void) => Promise<void>,
 ): Promise<void> {
@@ -37,7 +37,7 @@ async function withSilentPeer(
     const url = `https://127.0.0.1:${port}/raft/probing`;
     const dialed = dialer.dial({ method: "GET", url, headers: {}, body: undefined });
     const [socket] = (await once(server, "connection")) as [Socket];
-    // The first bytes of the handshake.
+    // Wait for the first bytes of the handshake.
     await once(socket, "readable");
     await use(dialed, clock, () => secure.emit("connection", socket));
   } finally {
@@ -47,8 +47,8 @@ async function withSilentPeer(
   }
 }
 
-describe("a peer over TLS on a machine with too much to do", () => {
-  it("is connected when its part of the handshake takes longer than a connection may", () =>
+describe("a TLS peer on an overloaded machine", () => {
+  it("is connected even if its handshake takes longer than the dial timeout", () =>
     withSilentPeer(async (dialed, clock, answer) => {
       clock.advance(DIAL_TIMEOUT_MS * 2);
       answer();
@@ -56,7 +56,7 @@ describe("a peer over TLS on a machine with too much to do", () => {
       assert.equal(Buffer.from(await response.body(100)).toString(), "late");
     }));
 
-  it("is given up after ten seconds", () =>
+  it("times out after ten seconds", () =>
     withSilentPeer(async (dialed, clock) => {
       clock.advance(10_000);
       await assert.rejects(dialed.response, { name: "DialError", message: "net/http: TLS handshake timeout" });
@@ -64,7 +64,7 @@ describe("a peer over TLS on a machine with too much to do", () => {
 });
 
 for (const isStream of [false, true])
-  it(`a slow name server has ten seconds, beside the time for ${isStream ? "a stream's" : "a request's"} connection`, async (t) => {
+  it(`a slow name lookup gets ten seconds in addition to ${isStream ? "a stream's" : "a request's"} dial timeout`, async (t) => {
     const server = createHttpServer((_, response) => response.end());
     await once(server.listen(0, "127.0.0.1"), "listening");
     const clock = new HandClock();
@@ -94,7 +94,7 @@ for (const isStream of [false, true])
   });
 
 for (const isSecure of [false, true])
-  it(`a stream ${isSecure ? "with" : "without"} TLS tells of each step towards its connection`, async (t) => {
+  it(`a stream ${isSecure ? "with" : "without"} TLS reports each step of connecting`, async (t) => {
     const server = isSecure ? createSecureServer({ cert: SERVER_CERTIFICATE, key: SERVER_KEY }) : createHttpServer();
     server.on("request", (_, response) => response.end());
     await once(server.listen(0, "127.0.0.1"), "listening");
@@ -139,13 +139,13 @@ for (const isStream of [false, true])
     dialed.abort("done");
   });
 
-describe("a peer over TLS where one side refuses the other's certificate", () => {
+describe("a TLS connection where one side rejects the other's certificate", () => {
   const peer = { cert: SERVER_CERTIFICATE, key: SERVER_KEY };
   for (const [who, server, client] of [
     ["this one", peer, {}],
     ["the peer", { ...peer, requestCert: true, ca: CA_CERTIFICATE }, { ca: CA_CERTIFICATE }],
   ] as const)
-    it(`counts as not connected when ${who} refuses, so that only one stream goes on dialling`, async () => {
+    it(`counts as not connected when ${who} rejects, so that only one stream keeps redialing`, async () => {
       const listener = createSecureServer(server);
       await once(listener.listen(0, "127.0.0.1"), "listening");
       const dialer = new NodeDialer({ clock: new NodeClock(), dialTimeoutMs: DIAL_TIMEOUT_MS, tls: () => client });
@@ -160,7 +160,7 @@ describe("a peer over TLS where one side refuses the other's certificate", () =>
     });
 });
 
-it("probes of a peer share a connection: the round trip that they measure is not that of a handshake", async () => {
+it("probes of a peer reuse one connection, so their round-trip time excludes the handshake", async () => {
   const connections = new Set<Socket>();
   const server = createHttpServer((_, response) => response.end(JSON.stringify({ OK: true, Now: new Date() })));
   server.on("connection", (socket: Socket) => connections.add(socket));
@@ -179,7 +179,7 @@ it("probes of a peer share a connection: the round trip that they measure is not
   }
 });
 
-it("a port that cannot exist fails the response like any other address, so that the peer's next URL gets its turn", async () => {
+it("an invalid port fails the request like any other dial error, so that the peer's next URL is tried", async () => {
   const dialer = new NodeDialer({ clock: new NodeClock(), dialTimeoutMs: DIAL_TIMEOUT_MS });
   for (const isStream of [false, true]) {
     const url = "http://127.0.0.1:65536/raft";
@@ -188,7 +188,7 @@ it("a port that cannot exist fails the response like any other address, so that 
   dialer.close();
 });
 
-it("a connection over TLS sends small pieces at once, not when the last one is acknowledged", async (t) => {
+it("a TLS connection sends small writes immediately, without waiting for the previous ACK", async (t) => {
   const { mock } = t.mock.method(Socket.prototype, "setNoDelay");
   await withSilentPeer(async (dialed, _, answer) => {
     answer();
@@ -236,7 +236,7 @@ for (const [fault, tls, message] of [
   ["a refused name", () => ({ ca: CA_CERTIFICATE, checkServerIdentity: () => new Error("wrong name") }), /wrong name/],
   ["unreadable TLS files", () => assert.fail("no key file"), /no key file/],
 ] as const)
-  it(`with ${fault}, a stream sends nothing and fails as a request does`, async (t) => {
+  it(`with ${fault}, a stream sends nothing and fails like a request`, async (t) => {
     const { get, onRequest } = await securePeer(t, tls);
     const expected: DialError = await get(false).catch((error) => error);
     assert.match(expected.message, message);

@@ -66,7 +66,7 @@ const PEER = {
   "X-Etcd-Cluster-ID": "abc",
 };
 
-test("requests that carry raft are refused with etcd's status and words", async () => {
+test("invalid Raft requests are rejected with etcd's status and message", async () => {
   node.server.removed.add(6n);
   const raft = Message.encode({ type: MessageType.MsgHeartbeat, from: 5n, to: 1n, term: 1 });
   const cases: [string, string, Record<string, string>, Uint8Array | string, number, string][] = [
@@ -145,7 +145,7 @@ test("requests that carry raft are refused with etcd's status and words", async 
   assert.equal(node.server.received.length, 1);
 });
 
-test("only a snapshot of this cluster, with its index, is stored", async () => {
+test("a snapshot is stored only if it belongs to this cluster and has an index", async () => {
   const send = async (headers: Record<string, string>, fields: Partial<Message> = {}): Promise<number> => {
     const snapshot = Snapshot.create({ metadata: { confState: undefined, index: 9, term: 1 } });
     const message = Message.create({ type: MessageType.MsgSnap, from: 5n, to: 1n, snapshot, ...fields });
@@ -162,7 +162,7 @@ test("only a snapshot of this cluster, with its index, is stored", async () => {
   assert.deepEqual([...node.server.databases.keys()], [9]);
 });
 
-test("strangers that name their URLs are remembered up to a limit, removed members never", async (t) => {
+test("the URLs of unknown senders are remembered up to a limit, and never those of removed members", async (t) => {
   const own = await startPeerNode(1n);
   t.after(() => own.close());
   own.server.removed.add(2n);
@@ -171,7 +171,7 @@ test("strangers that name their URLs are remembered up to a limit, removed membe
   assert.deepEqual([...own.network.metrics.peers.keys()], ids.slice(1, 65));
 });
 
-test("an answer is not gathered beyond its limit", async () => {
+test("a response body is not buffered beyond its limit", async () => {
   const asked = () =>
     node.dialer.dial({ method: "GET", url: `${node.url}/version`, headers: {}, body: undefined }).response;
   const { length } = await (await asked()).body(1000);
@@ -179,7 +179,7 @@ test("an answer is not gathered beyond its limit", async () => {
   await assert.rejects((await asked()).body(length - 1), /response body exceeds/);
 });
 
-test("a member that knows nobody yet logs that it is asked under another ID", async (t) => {
+test("a member without known peers logs requests that address it by another ID", async (t) => {
   const warned: unknown[] = [];
   const logger: Logger = {
     ...SILENT_LOGGER,
@@ -198,7 +198,7 @@ test("a member that knows nobody yet logs that it is asked under another ID", as
   ]);
 });
 
-test("the log has only the beginning of long headers from a stranger to the cluster", async (t) => {
+test("long headers from a sender outside the cluster are truncated in the log", async (t) => {
   const lengths: number[] = [];
   const logger: Logger = { ...SILENT_LOGGER, warn: (_text, fields) => lengths.push(JSON.stringify(fields).length) };
   const asked = await startPeerNode(1n, { logger });
@@ -210,7 +210,7 @@ test("the log has only the beginning of long headers from a stranger to the clus
   assert.ok(lengths.length === 1 && lengths[0]! < 5000, String(lengths));
 });
 
-test("a stream to another member than this one is refused", async () => {
+test("a stream request addressed to another member is rejected", async () => {
   node.network.addPeer(5n, ["http://127.0.0.1:9"]);
   const reply = await ask("GET", "/raft/stream/message/5", { ...PEER, "X-Raft-To": "2" });
   assert.deepEqual([reply.status, reply.body], [412, "to field mismatch\n"]);
@@ -218,7 +218,7 @@ test("a stream to another member than this one is refused", async () => {
   node.network.removePeer(5n);
 });
 
-test("peers are told members, versions and the time", async () => {
+test("peers can fetch the member list, the versions and the time", async () => {
   node.server.clusterMembers = [
     createMember({ id: 10276657743932975437n, name: "a", peerURLs: ["http://a:2380"], clientURLs: ["http://a:2379"] }),
     createMember({ id: 11n, peerURLs: ["http://b:2380"], isLearner: true }),
@@ -240,14 +240,14 @@ test("peers are told members, versions and the time", async () => {
   assert.ok(Math.abs(Date.parse(now) - Date.now()) < 60_000);
 });
 
-test("a member names itself beside its token claim, and only on request", async () => {
+test("a member returns its ID with its token claim, and only on request", async () => {
   Object.assign(node.server, { tokenClaim: () => "claim" });
   const named = async (headers: Record<string, string>) =>
     (await ask("GET", "/members", headers)).headers["x-etcd-ts-member"];
   assert.deepEqual([await named({ "x-etcd-ts-token": "?" }), await named({})], ["1", undefined]);
 });
 
-test("hashes are asked for and told in Go's JSON", async () => {
+test("hash requests and responses use Go's JSON format", async () => {
   const reply = await ask("GET", "/members/hashkv", { "X-Etcd-Cluster-ID": "abc" }, '{"revision":7}');
   assert.equal(reply.body, '{"header":{"revision":12},"hash":4000000000,"compact_revision":-1,"hash_revision":7}');
   assert.equal((await ask("GET", "/members/hashkv", {}, "{}")).status, 200);
@@ -276,7 +276,7 @@ async function statusAndBody(...args: Parameters<typeof ask>): Promise<[number, 
   return [status, body];
 }
 
-test("leases are refused with etcd's status and words", async () => {
+test("failed lease requests get etcd's status and message", async () => {
   assert.deepEqual(await statusAndBody("GET", "/leases"), [405, "Method Not Allowed\n"]);
   assert.deepEqual(await statusAndBody("POST", "/leases", {}, "\xff"), [400, "error unmarshalling request\n"]);
   assert.deepEqual(await statusAndBody("POST", "/leases/internal", {}, ""), [400, "error unmarshalling request\n"]);
@@ -296,7 +296,7 @@ test("leases are refused with etcd's status and words", async () => {
 const requests = (logger: Logger = SILENT_LOGGER): PeerRequests =>
   new PeerRequests({ dialer: node.dialer, clock: new NodeClock(), logger, timeoutMs: 5000 });
 
-test("a batch of renewals is answered; a member that refuses it is told from one that knows none", async () => {
+test("a batch of renewals is served, and a refusal is distinguished from a member without batch support", async () => {
   assert.deepEqual(await requests().renewLeases([node.url], [9n, -(2n ** 63n), 9_000_000_000n]), [9, 0, 9e9]);
   assert.equal(await requests().renewLeases([`${node.url}/elsewhere`], [9n]), undefined);
   assert.deepEqual(await statusAndBody("POST", "/leases/batch", {}, "short"), [400, "error unmarshalling request\n"]);
@@ -306,7 +306,7 @@ test("a batch of renewals is answered; a member that refuses it is told from one
   }
 });
 
-test("questions to a member are answered, from the first of its URLs that is reached", async () => {
+test("requests to a member use the first of its URLs that is reachable", async () => {
   const urls = ["http://127.0.0.1:9", node.url];
   const asking = requests();
   assert.deepEqual(await asking.versions(urls), { server: "3.7.5", cluster: "3.7.0" });
@@ -326,7 +326,7 @@ test("questions to a member are answered, from the first of its URLs that is rea
   assert.deepEqual(cluster, { clusterId: CLUSTER_ID, members: node.server.clusterMembers });
 });
 
-test("refusals of a member reach who asked as the same errors", async () => {
+test("a member's errors reach the requesting member as the same errors", async () => {
   const asking = requests();
   const kindOf = async (refusal: Error, work: () => Promise<unknown>): Promise<unknown> => {
     node.server.refusal = refusal;
@@ -354,7 +354,7 @@ test("refusals of a member reach who asked as the same errors", async () => {
   assert.equal(await asking.versions(["http://127.0.0.1:9"]), undefined);
 });
 
-test("a member that joins takes the IDs of the running cluster, and is refused when the lists differ", async () => {
+test("a joining member adopts the running cluster's IDs, and is rejected if the member lists differ", async () => {
   const own = "http://127.0.0.1:7";
   node.server.clusterMembers = [
     createMember({ id: 100n, name: "a", peerURLs: [node.url], clientURLs: ["http://c"] }),
@@ -372,7 +372,7 @@ test("a member that joins takes the IDs of the running cluster, and is refused w
     resolve: (host: string) => Promise.resolve(host === "localhost" ? "127.0.0.1" : host),
   };
   const windowed = await joinExistingCluster(requests(), options);
-  // A downgrade is under way there, so only one version above would fit.
+  // The cluster is being downgraded, so only a member one version above the target would be compatible.
   assert.deepEqual(windowed, { ok: false, reason: "incompatible with current running cluster" });
   node.server.refusal = etcdError("Timeout");
   const joined = await joinExistingCluster(requests(), options);
@@ -390,7 +390,7 @@ test("a member that joins takes the IDs of the running cluster, and is refused w
   assert.ok(!alone.ok && alone.reason.startsWith("cannot fetch cluster info from peer urls"));
 });
 
-test("broken requests on the peer port are refused or cut off, and cost nothing afterwards (seeded)", async () => {
+test("malformed requests on the peer port are rejected or disconnected, and leak nothing (seeded)", async () => {
   const seed = freshSeed();
   const random = new Prng(seed);
   const head = "Host: x\r\nX-Server-Version: 3.7.5\r\nX-Min-Cluster-Version: 3.0.0\r\nX-Etcd-Cluster-ID: abc\r\n";
@@ -408,7 +408,7 @@ test("broken requests on the peer port are refused or cut off, and cost nothing 
       .on("data", () => undefined);
     socket.write(`${method} ${random.pick(paths)} HTTP/1.1\r\n${head}Content-Length: ${announced}\r\n\r\n`);
     socket.write(body);
-    // Half of them wait for an answer, the others are gone before it.
+    // Half of the clients wait for a response, and the others disconnect first.
     if (random.chance(0.5)) socket.end();
     else setTimeout(() => socket.destroy(), random.integer(30));
   }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PeerMetrics } from "./peer-metrics.ts";
 
-test("senders that make up an ID for each message fill neither the memory nor the metrics page", () => {
+test("senders that invent an ID for each message fill neither memory nor the metrics page", () => {
   const metrics = new PeerMetrics();
   metrics.of(7n).receivedBytes += 1;
   for (let id = 1000n; id < 6000n; id++) metrics.of(id).receivedBytes += 1;

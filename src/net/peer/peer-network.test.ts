@@ -18,7 +18,7 @@ after(async () => {
   for (const node of nodes) await node.close();
 });
 
-/** Counts streams that were made, over all members of a test. */
+/** Counts the established streams of all members in a test. */
 class StreamCounter implements Logger {
   established = 0;
   info(message: string): void {
@@ -41,7 +41,7 @@ async function pair(options: Parameters<typeof startPeerNode>[1] = {}): Promise<
   return [a, b];
 }
 
-/** Until both streams each way are there: each end of each tells. */
+/** Waits until both streams in each direction are established, as logged by both of their ends. */
 function connect(a: PeerNode, b: PeerNode): Promise<void> {
   a.network.addPeer(b.id, [b.url]);
   b.network.addPeer(a.id, [a.url]);
@@ -100,19 +100,19 @@ test("two members exchange messages both ways, in order on each stream", async (
   assert.equal(counters.sentFailures, 0);
 });
 
-test("a member that the receiver does not know yet reaches it, and is answered, by single requests", async () => {
+test("a member that the receiver does not know yet exchanges messages with it through POST requests", async () => {
   const [a, b] = await pair();
   a.network.addPeer(b.id, [b.url]);
   a.network.send([app(a, b, 4)]);
   await until(() => b.server.received.length === 1, "the message arrived");
   assert.deepEqual(b.server.received, [app(a, b, 4)]);
-  // b heard of a's URL by the request.
+  // b has learned a's URL from the request.
   b.network.send([heartbeat(b, a, 1)]);
   await until(() => a.server.received.length === 1, "the answer arrived");
   assert.equal(b.network.activeSinceMs(a.id), undefined);
 });
 
-test("a lost connection is told, made again when the peer is back, and messages flow again", async () => {
+test("a lost connection is reported and re-established when the peer returns, and messages flow again", async () => {
   const [a, b] = await pair();
   await connect(a, b);
   assert.ok(!a.network.isCutOff(b.id));
@@ -124,7 +124,7 @@ test("a lost connection is told, made again when the peer is back, and messages 
   a.network.send([app(a, b, 1)]);
   await until(() => a.server.unreachable.includes(b.id), "reported");
 
-  // The same address again, with another network behind it.
+  // Restart b at the same address, with a new PeerNetwork.
   const again = await startPeerNode(b.id);
   nodes.push(again);
   a.network.updatePeer(b.id, ["http://127.0.0.1:9", again.url]);
@@ -137,7 +137,7 @@ test("a lost connection is told, made again when the peer is back, and messages 
   }, "messages arrive");
 });
 
-test("of the streams that a peer asked for while this member stood still, only the last is opened", async () => {
+test("only the last stream that a peer requested while this member was frozen is opened", async () => {
   streams = new StreamCounter();
   const node = await startPeerNode(1n, { logger: streams });
   nodes.push(node);
@@ -152,7 +152,7 @@ test("of the streams that a peer asked for while this member stood still, only t
     "X-Raft-To: 1",
     "\r\n",
   ].join("\r\n");
-  // The loop stands until the child has hung up.
+  // Block the event loop until the child process has disconnected.
   const askAndLeave = `for (let i = 0; i < 5; i++) {
     const socket = require("net").connect(${node.port}, "127.0.0.1", () => socket.write(${JSON.stringify(request)}, () => socket.destroy()));
   }`;
@@ -163,7 +163,7 @@ test("of the streams that a peer asked for while this member stood still, only t
   last.destroy();
 });
 
-test("a removed member learns of it from either stream and from single requests", async () => {
+test("a removed member learns of its removal from either stream and from POST requests", async () => {
   const [a, b] = await pair();
   b.server.removed.add(a.id);
   a.network.addPeer(b.id, [b.url]);
@@ -174,7 +174,7 @@ test("a removed member learns of it from either stream and from single requests"
   assert.deepEqual(b.server.received, []);
 });
 
-test("a member that passes on what a removed one proposed is not told that it was removed itself", async () => {
+test("a member that forwards a removed member's proposal does not consider itself removed", async () => {
   const [a, b] = await pair();
   b.server.removed.add(5n);
   a.network.addPeer(b.id, [b.url]);
@@ -188,7 +188,7 @@ for (const [reason, body] of Object.entries({
     '{"message":"cannot process message to mismatch member"}',
   "it is that of a proxy": "RBAC: access denied",
 })) {
-  test(`a 403 ends nobody if ${reason}`, async () => {
+  test(`a 403 does not stop the member if ${reason}`, async () => {
     const [a, b] = await pair();
     const successor = createHttpServer((_request, response) => {
       response.writeHead(403, { "Content-Type": "application/json" });
@@ -237,7 +237,7 @@ function snapshotMessage(from: PeerNode, to: PeerNode, index: number): Message {
   });
 }
 
-test("a snapshot arrives with its database, and its sender hears whether it was stored", async () => {
+test("a snapshot arrives with its database, and its sender learns whether it was stored", async () => {
   const [a, b] = await pair();
   await connect(a, b);
   const message = snapshotMessage(a, b, 77);
@@ -275,8 +275,8 @@ test("a snapshot arrives with its database, and its sender hears whether it was 
   assert.equal(await a.network.sendSnapshot({ ...message, to: 5n }, { totalBytes: 0, pieces: pieces(0, 0) }), false);
 });
 
-test("messages to a peer that takes nothing are dropped beyond a bound, and the sender goes on", async () => {
-  // Accepts connections and never reads nor answers.
+test("messages to a peer that reads nothing are dropped beyond a limit, and the sender continues", async () => {
+  // Accepts connections, but never reads or responds.
   const deaf = createServer(() => undefined);
   await new Promise<void>((resolve) => deaf.listen(0, "127.0.0.1", resolve));
   const { port } = deaf.address() as { port: number };
@@ -292,7 +292,7 @@ test("messages to a peer that takes nothing are dropped beyond a bound, and the 
   deaf.close();
 });
 
-test("members connect with TLS, and refuse certificates that nobody vouches for", async () => {
+test("members connect with TLS, and reject untrusted certificates", async () => {
   const material = { key: SERVER_KEY, cert: SERVER_CERTIFICATE, ca: CA_CERTIFICATE };
   const tls = { material: () => material, requestCert: true, rejectUnauthorized: true };
   const [a, b] = await pair({ tls, dial: () => material });
@@ -311,7 +311,7 @@ test("members connect with TLS, and refuse certificates that nobody vouches for"
   assert.deepEqual(d.server.received, []);
 });
 
-test("after a stop nothing is sent, received or dialled", async () => {
+test("after stop(), nothing is sent, received or dialed", async () => {
   const [a, b] = await pair();
   await connect(a, b);
   a.network.stop();
@@ -324,7 +324,7 @@ test("after a stop nothing is sent, received or dialled", async () => {
   assert.deepEqual(b.server.received, []);
 });
 
-test("a member that stops does not wait for the rest of a snapshot that it receives", async () => {
+test("a stopping member does not wait for the rest of an incoming snapshot", async () => {
   const [a, b] = await pair();
   await connect(a, b);
   const pieces = (async function* () {
@@ -338,7 +338,7 @@ test("a member that stops does not wait for the rest of a snapshot that it recei
   await until(() => b.network.metrics.of(a.id).snapshotReceivesInFlight === 0, "it has ended");
 });
 
-test("a member that has stopped receives no snapshot whose message was still on its way", async () => {
+test("a stopped member does not accept a snapshot whose message was still in flight", async () => {
   const [a, b] = await pair();
   const { port } = new URL(b.url);
   const socket = createConnection({ host: "127.0.0.1", port: Number(port) });
@@ -362,7 +362,7 @@ test("a member that has stopped receives no snapshot whose message was still on 
   assert.equal(b.server.databases.size, 0);
 });
 
-test("a member that is removed still hears what was sent to it right before: that its removal is committed", async () => {
+test("a removed member still receives the last messages sent to it, which commit its removal", async () => {
   const [a, b] = await pair();
   await connect(a, b);
   for (const index of [4, 5]) a.network.send([app(a, b, index), heartbeat(a, b, index)]);

@@ -15,7 +15,7 @@ import { LeaseKeepAliveResponse } from "../../proto/generated/rpc.ts";
 import { NodeDialer } from "./node-dialer.ts";
 import { PeerRequests } from "./peer-requests.ts";
 
-test("a peer that is stopping is logged with its refusal, not as one whose answer cannot be read", async (t) => {
+test("a stopping peer's error is logged as such, not as an unreadable response", async (t) => {
   const node = await startPeerNode(1n);
   t.after(() => node.close());
   node.network.stop();
@@ -32,7 +32,7 @@ test("a peer that is stopping is logged with its refusal, not as one whose answe
   ]);
 });
 
-/** The URL of a server that is no member. */
+/** The URL of a server that is not a member. */
 async function stranger(t: TestContext, listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, "127.0.0.1");
   t.after(() => server.close().closeAllConnections());
@@ -49,7 +49,7 @@ async function assertAnswered(requests: PeerRequests, urls: readonly string[]): 
   assert.equal((await requests.versions(urls))?.cluster, "3.7.0");
 }
 
-test("a URL that answers with an error or with nonsense is left for the member's next one", async (t) => {
+test("after an error or an invalid response from one URL, the member's next URL is tried", async (t) => {
   const node = await startPeerNode(1n);
   const foreign = await startPeerNode(1n, { clusterId: 5n });
   t.after(() => Promise.all([node.close(), foreign.close()]));
@@ -65,7 +65,7 @@ test("a URL that answers with an error or with nonsense is left for the member's
   assert.equal((await requests.hashKv([foreign.url, node.url], CLUSTER_ID, 5)).hashRevision, 5);
 });
 
-test("a member is asked where its stream comes from, and what it refuses there is asked nowhere else", async (t) => {
+test("requests go first to the URL of the member's stream, and an error from there is final", async (t) => {
   const [asker, node] = [await startPeerNode(1n), await startPeerNode(2n)];
   t.after(() => Promise.all([asker.close(), node.close()]));
   const strays: unknown[] = [];
@@ -88,7 +88,7 @@ test("a member is asked where its stream comes from, and what it refuses there i
   await until(() => !isStreaming(node.url), "the stream is gone");
 });
 
-/** Requests, and a member's only URL, at which a proxy gives this answer to everything. */
+/** Returns a PeerRequests and a member's only URL, at which a proxy returns this response to every request. */
 async function behindProxy(
   t: TestContext,
   status: number,
@@ -101,19 +101,19 @@ async function behindProxy(
   return [new PeerRequests({ dialer, clock, logger: SILENT_LOGGER, timeoutMs: 5000 }), [url]];
 }
 
-test("the 404 of a proxy does not say that a lease or a member is gone", async (t) => {
+test("a proxy's 404 does not mean that a lease or a member is gone", async (t) => {
   const [requests, urls] = await behindProxy(t, 404, "404 page not found\n");
   await assert.rejects(requests.renewLease(urls, 9n), { status: 404 });
   await assert.rejects(requests.leaseTimeToLive(urls, 9n, false), { status: 404 });
   await assert.rejects(requests.promoteMember(urls, 9n), { status: 404 });
 });
 
-test("the JSON of a proxy is not taken for a hash", async (t) => {
+test("a proxy's JSON is not mistaken for a hash", async (t) => {
   const [requests, urls] = await behindProxy(t, 200, '{"status":"ok"}');
   await assert.rejects(requests.hashKv(urls, CLUSTER_ID, 5), { status: 200 });
 });
 
-test("the JSON of a proxy is not taken for versions: the member's next URL is asked", async (t) => {
+test("a proxy's JSON is not mistaken for versions, and the member's next URL is tried", async (t) => {
   const [requests, urls] = await behindProxy(t, 200, '{"status":"ok"}');
   const member = await stranger(t, (_request, response) =>
     response.end('{"etcdserver":"3.7.1","etcdcluster":"3.7.0"}'),
@@ -121,19 +121,19 @@ test("the JSON of a proxy is not taken for versions: the member's next URL is as
   assert.deepEqual(await requests.versions([...urls, member]), { server: "3.7.1", cluster: "3.7.0" });
 });
 
-test("a proxy's text of eight bytes is not taken for the TTL of a lease", async (t) => {
+test("a proxy's eight-byte text is not mistaken for a lease's TTL", async (t) => {
   const [requests, urls] = await behindProxy(t, 200, "healthy\n");
   assert.equal(await requests.renewLeases(urls, [9n]), undefined);
 });
 
-test("a batch is not answered by more or fewer TTLs than it has leases, nor by a negative one", async (t) => {
+test("a batch response is rejected if it has the wrong number of TTLs, or a negative one", async (t) => {
   for (const ttls of [[], [5n, 5n], [-1n]]) {
     const [requests, urls] = await behindProxy(t, 200, encodeLeaseBatch(ttls));
     assert.equal(await requests.renewLeases(urls, [9n]), undefined, `${ttls.join()}`);
   }
 });
 
-test("what is said of another lease is no answer", async (t) => {
+test("a response about a different lease is rejected", async (t) => {
   const [requests, renewing] = await behindProxy(t, 200, LeaseKeepAliveResponse.encode({ id: 8n, ttl: 60 }));
   await assert.rejects(requests.renewLease(renewing, 9n), /renew id mismatch/);
   const [, telling] = await behindProxy(
@@ -144,7 +144,7 @@ test("what is said of another lease is no answer", async (t) => {
   await assert.rejects(requests.leaseTimeToLive(telling, 9n, false), /TTL id mismatch/);
 });
 
-test("that a lease is gone is final, and another refusal is told rather than a lost connection", async (t) => {
+test("LeaseNotFound is final, and another error response is reported in preference to a lost connection", async (t) => {
   const [requests, gone] = await behindProxy(t, 404, "lease not found\n");
   const [, refusing] = await behindProxy(t, 400, "not a primary lessor\n");
   const lost = await stranger(t, ({ socket }) => socket.destroy());
@@ -152,20 +152,20 @@ test("that a lease is gone is final, and another refusal is told rather than a l
   await assert.rejects(requests.renewLease([...refusing, lost], 9n), { status: 400 });
 });
 
-test("the leader's refusal of a list of keys that does not fit arrives as it was made", async (t) => {
+test("the leader's error for a key list that is too large arrives unchanged", async (t) => {
   const { code, message } = refuseRead(2, 1)!;
   const [requests, urls] = await behindProxy(t, 500, `${message}\n`);
   await assert.rejects(requests.leaseTimeToLive(urls, 9n, true), { code, message });
 });
 
-test("a hash at another revision, as a cache between members gives it, is no answer", async (t) => {
+test("a hash at another revision, as an HTTP cache may return, is rejected", async (t) => {
   const cached = '{"header":{"revision":4},"hash":7,"compact_revision":-1,"hash_revision":4}';
   const [requests, urls] = await behindProxy(t, 200, cached);
   await assert.rejects(requests.hashKv(urls, CLUSTER_ID, 5), { status: 200 });
   for (const revision of [4, 0]) assert.equal((await requests.hashKv(urls, CLUSTER_ID, revision)).hash, 7);
 });
 
-test("the hash of an older etcd, which does not name its revision, is taken", async (t) => {
+test("a hash from an older etcd, which reports no revision, is accepted", async (t) => {
   const [requests, urls] = await behindProxy(t, 200, '{"header":{"revision":9},"hash":7,"compact_revision":-1}');
   assert.equal((await requests.hashKv(urls, CLUSTER_ID, 5)).hash, 7);
 });

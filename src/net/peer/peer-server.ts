@@ -13,7 +13,7 @@ export interface PeerServer {
   /** True for the ID of a removed member. Such an ID can never rejoin. */
   isRemoved(id: bigint): boolean;
   members(): readonly Member[];
-  /** What this member knows about its cluster's initial token. See `cluster-recognition.ts`. */
+  /** A digest of this member's --initial-cluster-token. See `cluster-recognition.ts`. */
   tokenClaim?(): string;
   /**
    * Durably stores the database of the snapshot at `index`, and resolves to its size in bytes. Stores nothing if

@@ -24,7 +24,7 @@ import { MESSAGE_STREAM, MSGAPP_STREAM } from "./stream-kind.ts";
 import { StreamReader } from "./stream-reader.ts";
 import { UrlPicker } from "./url-picker.ts";
 
-/** Keeps what is said. */
+/** A logger that records its entries. */
 function logLines(): { lines: string[]; logger: Logger } {
   const lines: string[] = [];
   const add = (message: string, fields?: LogFields): void => void lines.push(`${message} ${JSON.stringify(fields)}`);
@@ -34,7 +34,7 @@ function logLines(): { lines: string[]; logger: Logger } {
 const beat = (commit: number): Message =>
   Message.create({ type: MessageType.MsgHeartbeat, from: 1n, to: 2n, term: 1, commit });
 
-/** Answers requests as the test says. */
+/** A dialer whose responses the test controls. */
 class ScriptedDialer implements PeerDialer {
   readonly asked: { url: string; atMs: number }[] = [];
   readonly #clock: SimulatedClock;
@@ -123,7 +123,7 @@ function readerFixture(answer: (request: DialRequest) => ScriptedResponse | unde
 
 const STREAMS = { "x-server-version": "3.7.1" };
 
-test("a refused stream is dialled again every 100 ms, at one URL after the other", async () => {
+test("a refused stream is redialed every 100 ms, rotating through the URLs", async () => {
   const { clock, dialer, reader, status } = readerFixture(() => new ScriptedResponse(404, STREAMS));
   await clock.run(350);
   reader.stop();
@@ -137,7 +137,7 @@ test("a refused stream is dialled again every 100 ms, at one URL after the other
   assert.equal(status.isActive, false);
 });
 
-test("a dial without an answer, and a stream without a byte, end after five seconds", async () => {
+test("a dial without a response and a silent stream both time out after five seconds", async () => {
   const responses = [undefined, new ScriptedResponse(200, STREAMS)];
   const { clock, dialer, reader, status, messages, counters } = readerFixture(() => responses.shift());
   await clock.run(4900);
@@ -161,13 +161,13 @@ test("a dial without an answer, and a stream without a byte, end after five seco
   await clock.run(200);
 });
 
-test("far away, each step towards a connection has the time anew: for a stream, a post and a probe", async () => {
+test("each step of connecting to a distant peer restarts the timeout of a stream, a post and a probe", async () => {
   const clock = new SimulatedClock();
   const givenUpAfterMs = new Map<string, number>();
   const dialer: PeerDialer = {
     dial({ url, onStep }) {
       const startMs = clock.now();
-      // The connection, then the TLS handshake.
+      // Report two steps: the TCP connection, then the TLS handshake.
       for (const ms of [4000, 8000]) clock.setTimer(ms, () => onStep?.());
       const { promise, reject } = settlement<DialResponse>();
       const abort = (reason: string): void => {
@@ -191,7 +191,7 @@ test("far away, each step towards a connection has the time anew: for a stream, 
   );
 });
 
-test("a stream that is none is given up and dialled again; one of an old version is not used", async () => {
+test("a malformed stream is aborted and redialed, and a stream from an old version is not used", async () => {
   const open = new ScriptedResponse(200, STREAMS);
   const responses = [
     open,
@@ -212,7 +212,7 @@ test("a stream that is none is given up and dialled again; one of an old version
   await clock.run(6000);
 });
 
-test("of a peer's streams one dials while connections are refused; the other follows at once, and messages are given up", async () => {
+test("while connections are refused, only one stream redials and messages are dropped; the other stream follows on success", async () => {
   const clock = new SimulatedClock();
   const refused = new DialError("connect ECONNREFUSED", {
     cause: Object.assign(new Error("refused"), { syscall: "connect" }),
@@ -246,7 +246,7 @@ test("of a peer's streams one dials while connections are refused; the other fol
   await clock.run(6000);
 });
 
-test("a request that fails late does not make a peer inactive whose streams work by then", async () => {
+test("a late request failure does not deactivate a peer whose streams work by then", async () => {
   const clock = new SimulatedClock();
   const counters = new PeerCounters();
   const dialer = new ScriptedDialer(clock, ({ url }) => {
@@ -276,7 +276,7 @@ test("a request that fails late does not make a peer inactive whose streams work
   await clock.run(6000);
 });
 
-test("a posted message has ten seconds, and a long one the time that a slow way takes for it too", async () => {
+test("a posted message times out after ten seconds plus the time that its size needs on a slow link", async () => {
   const clock = new SimulatedClock();
   const lostAtSeconds: number[] = [];
   const dialer = new ScriptedDialer(clock, () => undefined);
@@ -288,7 +288,7 @@ test("a posted message has ten seconds, and a long one the time that a slow way 
   assert.deepEqual(lostAtSeconds, [10, 135]);
 });
 
-test("probes measure the round trip, complain about clocks that differ and move on from a dead URL", async () => {
+test("probes measure the round-trip time, warn of clock drift, and move on from a dead URL", async () => {
   const clock = new SimulatedClock();
   const { lines, logger } = logLines();
   const counters = new PeerCounters();
@@ -315,7 +315,7 @@ test("probes measure the round trip, complain about clocks that differ and move 
   assert.equal(dialer.asked.length, asked);
 });
 
-test("only a probe's answer is taken for one", () => {
+test("only a well-formed probe response is accepted", () => {
   assert.equal(
     probedTimeMs('{"OK":true,"Now":"2026-01-02T03:04:05.123456789+02:00"}\n'),
     Date.UTC(2026, 0, 2, 1, 4, 5, 123),
@@ -332,7 +332,7 @@ test("only a probe's answer is taken for one", () => {
     assert.equal(probedTimeMs(text), undefined, text);
 });
 
-test("the failure of a post has the peer's own reason, cut to a bounded length", async () => {
+test("a failed post reports the peer's own reason, truncated", async () => {
   const reason = async (body: string): Promise<string | undefined> =>
     (await postFailure(new ScriptedResponse(500, {}, body), peerLink(new SimulatedClock(), {})))?.message;
   assert.equal(await reason(""), "unexpected http status 500 while posting");
@@ -344,7 +344,7 @@ for (const [path, limitMs] of [
   ["/raft", 5000],
   ["/raft/snapshot", 60_000],
 ] as const) {
-  test(`a request to ${path} whose body stands still is ended after ${limitMs} ms`, async () => {
+  test(`a request to ${path} whose body stalls is aborted after ${limitMs} ms`, async () => {
     const clock = new SimulatedClock();
     const local = { memberId: 1n, clusterId: 2n, peerUrls: [] };
     const parts = { clock, local, logger: SILENT_LOGGER, timeouts: DEFAULT_TIMEOUTS };

@@ -9,7 +9,7 @@ import { UrlPicker } from "./url-picker.ts";
 
 const silent = (): void => undefined;
 
-/** Sends a database to a receiver that takes all of it and then says nothing until `answer`. */
+/** Sends a database to a receiver that reads all of it, and then does not respond until `answer` is called. */
 function sending() {
   const clock = new SimulatedClock();
   let answer: () => void = silent;
@@ -44,7 +44,7 @@ function sending() {
   return { clock, status, picker, outcome, answer: () => answer() };
 }
 
-test("a follower may take minutes to write a snapshot that it has received, as long as it is heard of", async () => {
+test("a follower may take minutes to write a received snapshot, as long as it stays active", async () => {
   const { clock, outcome, answer } = sending();
   await clock.run(600_000);
   assert.deepEqual(outcome, []);
@@ -53,7 +53,7 @@ test("a follower may take minutes to write a snapshot that it has received, as l
   assert.deepEqual(outcome, [true]);
 });
 
-test("a follower that goes away after it has received a snapshot is given up after a minute", async () => {
+test("a snapshot fails after a minute if the follower disappears after receiving it", async () => {
   const { clock, status, outcome } = sending();
   await clock.run(90_000);
   status.forget();
@@ -61,7 +61,7 @@ test("a follower that goes away after it has received a snapshot is given up aft
   assert.deepEqual(outcome, [false]);
 });
 
-test("a snapshot that a silent URL has swallowed is given up when the follower is heard of at another one", async () => {
+test("a snapshot sent to a silent URL fails when the follower streams from another URL", async () => {
   const { clock, picker, outcome } = sending();
   picker.streaming = "http://one";
   await clock.run(600_000);

@@ -22,13 +22,13 @@ const MESSAGE = Message.create({
 });
 
 interface Conditions {
-  /** The sender's disk takes this long for each piece, and for the end. */
+  /** The time that the sender's disk takes for each chunk, and for the end of the file. */
   readonly readMs?: number;
-  /** The receiver's disk takes this long for each write, and for the sync. */
+  /** The time that the receiver's disk takes for each write, and for the fsync. */
   readonly writeMs?: number;
-  /** The network stands still for this long before the third write. */
+  /** The network pauses for this long before the third write. */
   readonly pauseMs?: number;
-  /** Of the writes to the connection by number, of which Infinity is the end of the body. */
+  /** Whether the network drops the write with this number. Infinity stands for the end of the body. */
   readonly isDropped?: (write: number) => boolean;
 }
 
@@ -105,7 +105,7 @@ test("a transfer that loses its end, or all but its beginning, fails after five 
   }
 });
 
-test("a database that has lost a chunk on its way is not stored", async () => {
+test("a database that has lost a chunk in transit is not stored", async () => {
   for (const lost of [0, 1, 2, 3, 7]) {
     const { server, transfer } = members();
     assert.deepEqual(await transfer({ isDropped: (write) => write === lost }), { isSent: false, seconds: 0 });
@@ -113,7 +113,7 @@ test("a database that has lost a chunk on its way is not stored", async () => {
   }
 });
 
-test("slow disks on either side break no transfer", async () => {
+test("a slow disk on either side does not break a transfer", async () => {
   for (const conditions of [{}, { readMs: 2500 }, { readMs: 55_000 }, { writeMs: 300_000 }]) {
     const { server, transfer } = members();
     assert.equal((await transfer(conditions)).isSent, true, JSON.stringify(conditions));
@@ -126,7 +126,7 @@ test("a sender whose disk hangs does not keep the transfer open", async () => {
   assert.deepEqual({ isSent, isBounded: seconds <= 70 }, { isSent: false, isBounded: true });
 });
 
-test("over a network that stands still, each attempt may wait twice as long, until one succeeds", async () => {
+test("on a network that pauses, the stall timeout doubles with each attempt until one succeeds", async () => {
   const { transfer } = members();
   const attempts = [];
   for (let i = 0; i < 4; i++) attempts.push(await transfer({ pauseMs: 15_000 }));

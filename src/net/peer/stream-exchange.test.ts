@@ -31,7 +31,7 @@ async function withServer(listener: RequestListener, use: (dialed: Dialed) => Pr
   }
 }
 
-/** What a response streams, and how it ends. */
+/** Collects a response's streamed body and its final error. */
 async function streamed(dialed: Dialed, onText?: (text: string) => void): Promise<[string, DialError | undefined]> {
   const response = await dialed.response;
   let text = "";
@@ -46,8 +46,8 @@ async function streamed(dialed: Dialed, onText?: (text: string) => void): Promis
   );
 }
 
-describe("a stream that is dialled without TLS", () => {
-  it("hands on each piece as it arrives, to the end", () =>
+describe("a stream dialed without TLS", () => {
+  it("delivers each chunk as it arrives, until the end", () =>
     withServer(
       (request, response) => {
         assert.deepEqual([request.url, request.headers["x-server-from"]], ["/raft/stream/x", "1"]);
@@ -62,7 +62,7 @@ describe("a stream that is dialled without TLS", () => {
       },
     ));
 
-  it("gives the whole body of a refusal, up to a limit", () =>
+  it("returns the whole body of an error response, up to a limit", () =>
     withServer(
       (_request, response) => response.writeHead(412, { "Content-Length": "4" }).end("why?"),
       async (dialed) => {
@@ -72,7 +72,7 @@ describe("a stream that is dialled without TLS", () => {
       },
     ));
 
-  it("ends with the reason for which it was given up, or with the connection", async () => {
+  it("ends with the abort reason, or when the connection closes", async () => {
     const endless: RequestListener = (_request, response) => void response.write("on");
     await withServer(endless, async (dialed) => {
       const [text, error] = await streamed(dialed, () => dialed.abort("read deadline exceeded"));
@@ -90,7 +90,7 @@ describe("a stream that is dialled without TLS", () => {
     );
   });
 
-  it("fails when nobody listens, when there is no answer and when it is none of HTTP", async () => {
+  it("fails if nothing listens, if there is no response, and if the response is not HTTP", async () => {
     const silent = createTcpServer(
       (socket) =>
         void socket

@@ -58,7 +58,7 @@ for (const isTls of [false, true]) {
       const entries = [Entry.create({ data: dataOf(index) })];
       assert.ok(writer.queue(Message.create({ type: MessageType.MsgApp, from: 1n, to: 2n, index, entries })));
       writer.flush();
-      // Several writes in one turn find the previous one still in a TLS socket.
+      // With several writes in one event-loop iteration, the previous write is still buffered in a TLS socket.
       await (index % SIZES.length === 0 ? nextTurn() : Promise.resolve());
     }
 

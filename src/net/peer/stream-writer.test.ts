@@ -1,4 +1,4 @@
-/** What a stream to a peer writes, and when, on a simulated clock. */
+/** Tests what a stream writer sends to a peer, and when, on a simulated clock. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimulatedClock } from "../../../test/sim/clock.ts";
@@ -10,7 +10,7 @@ import { ClientGoneError, type HttpExchange } from "../transport/http/http-excha
 import { MESSAGE_STREAM } from "./stream-kind.ts";
 import { STREAM_QUEUE_BYTES_MAX, STREAM_QUEUE_MAX, StreamWriter } from "./stream-writer.ts";
 
-/** A response whose client takes bytes when the test says so. */
+/** An HTTP response whose client reads only when the test allows it. */
 class HeldExchange {
   readonly written: Uint8Array[] = [];
   takes = true;
@@ -81,7 +81,7 @@ test("an idle stream carries a link heartbeat every five thirds of a second", as
   assert.ok(held.ended);
 });
 
-test("a write that the connection does not take ends it after --raft-write-timeout", async () => {
+test("a stalled write closes the connection after --raft-write-timeout", async () => {
   const clock = new SimulatedClock();
   const link = peerLink(clock, { timeouts: { readMs: 5000, writeMs: 30_000 } });
   const writer = new StreamWriter({ ...link, kind: MESSAGE_STREAM });
@@ -95,7 +95,7 @@ test("a write that the connection does not take ends it after --raft-write-timeo
   writer.stop();
 });
 
-test("what is queued while a write is under way leaves with the next one, in order", async () => {
+test("messages queued during a write are sent with the next write, in order", async () => {
   const { clock, writer, counters } = writerFixture();
   const held = new HeldExchange();
   held.takes = false;
@@ -116,7 +116,7 @@ test("what is queued while a write is under way leaves with the next one, in ord
   writer.stop();
 });
 
-test("entries that raft sends again while they wait for a slow connection leave once", async () => {
+test("entries that Raft resends while they are queued for a slow connection are sent only once", async () => {
   const { clock, writer } = writerFixture();
   const held = new HeldExchange();
   held.takes = false;
@@ -159,7 +159,7 @@ test("the queue of a stream is bounded in messages and in bytes", async () => {
   await clock.run(1);
 });
 
-test("a connection that takes nothing for five seconds is cut off, and its messages are told as lost", async () => {
+test("a connection that reads nothing for five seconds is aborted, and its messages are reported as lost", async () => {
   const { clock, writer, status, counters, unreachable } = writerFixture();
   const held = new HeldExchange();
   held.takes = false;
@@ -179,7 +179,7 @@ test("a connection that takes nothing for five seconds is cut off, and its messa
   writer.stop();
 });
 
-test("a long write goes on while a slow connection takes parts of it, and is whole when the writer stops meanwhile", async () => {
+test("a long write continues while a slow connection makes progress, and completes if the writer stops meanwhile", async () => {
   const { clock, writer } = writerFixture();
   const held = new HeldExchange();
   writer.attach(held.exchange);
@@ -207,7 +207,7 @@ test("a long write goes on while a slow connection takes parts of it, and is who
   );
 });
 
-test("a newer connection takes the place of the older one, whose end does not matter any more", async () => {
+test("a newer connection replaces the older one, whose closing is then ignored", async () => {
   const { clock, writer, status } = writerFixture();
   const [first, second] = [new HeldExchange(), new HeldExchange()];
   writer.attach(first.exchange);
@@ -226,14 +226,14 @@ test("a newer connection takes the place of the older one, whose end does not ma
   writer.stop();
 });
 
-test("a long queue takes several turns, also to a peer that reads as fast as it is written to", async () => {
+test("a long queue is sent over several event-loop iterations, even to a peer that keeps up", async () => {
   const { clock, writer } = writerFixture();
   const held = new HeldExchange();
   writer.attach(held.exchange);
   const messages = Array.from({ length: 20 }, (_, i) => append(i, 1 << 20));
   for (const message of messages) writer.queue(message);
   writer.flush();
-  // Promises settle, but the simulated loop does not turn.
+  // Let promises settle without advancing the simulated event loop.
   await new Promise((resolve) => setImmediate(resolve));
   assert.equal(held.messages().length, 4);
   await clock.run(100);

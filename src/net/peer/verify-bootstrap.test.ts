@@ -28,7 +28,7 @@ function refusal(peers: string, cluster: string): Promise<string | undefined> {
   );
 }
 
-test("a member that its cluster names with its URLs may begin it", async () => {
+test("a member listed with its URLs in the initial cluster may bootstrap it", async () => {
   assert.equal(
     await refusal("http://192.0.2.1:1,http://192.0.2.1:2", "n=http://192.0.2.1:2,n=http://192.0.2.1:1,m=http://x:1"),
     undefined,
@@ -45,7 +45,7 @@ test("an IPv6 address is the same URL in each of its spellings", async () => {
   assert.match((await refusal("http://[2001:db8::1]:1", "n=http://[2001:db8::2]:1"))!, /resolved urls/);
 });
 
-test("refusals have etcd's texts", async () => {
+test("configuration errors have etcd's messages", async () => {
   assert.equal(
     await refusal("http://192.0.2.1:1", "m=http://192.0.2.1:1"),
     `couldn't find local name "n" in the initial cluster configuration`,
@@ -68,7 +68,7 @@ test("refusals have etcd's texts", async () => {
   );
 });
 
-test("a member that joins must be named and must not use discovery", () => {
+test("a joining member must be in the initial cluster and must not use discovery", () => {
   const urls = members("n=http://192.0.2.9:1");
   assert.equal(joinRefusal(config("http://192.0.2.1:1"), urls), undefined);
   assert.equal(

@@ -6,7 +6,7 @@ import { normalTraceState, parseTraceparent } from "./trace-context.ts";
 const TRACE = "4bf92f3577b34da6a3ce929d0e0e4736";
 const SPAN = "00f067aa0ba902b7";
 
-test("parseTraceparent() takes the parent apart and keeps the flags that are known", () => {
+test("parseTraceparent() parses the parent and keeps the known flags", () => {
   const parent = parseTraceparent(`00-${TRACE}-${SPAN}-01`, "a=1, b@c=2,,d=3 ");
   assert.deepEqual(parent, { traceId: TRACE, spanId: SPAN, flags: 1, state: "a=1,b@c=2,d=3" });
   assert.equal(parseTraceparent(`00-${TRACE}-${SPAN}-00`, undefined)?.flags, 0);
@@ -14,7 +14,7 @@ test("parseTraceparent() takes the parent apart and keeps the flags that are kno
   assert.equal(parseTraceparent(`42-${TRACE}-${SPAN}-ff-more`, undefined)?.flags, 3);
 });
 
-test("parseTraceparent() refuses what Go refuses", () => {
+test("parseTraceparent() rejects what Go rejects", () => {
   const bad = [
     "",
     "00",
@@ -35,7 +35,7 @@ test("parseTraceparent() refuses what Go refuses", () => {
   for (const header of bad) assert.equal(parseTraceparent(header, undefined), undefined, header);
 });
 
-test("normalTraceState() drops a list with a fault as a whole", () => {
+test("normalTraceState() drops the whole list if one entry is invalid", () => {
   const long = "x".repeat(256);
   for (const good of ["a=1", "a1_-*/=~!", `${long}=1`, `a=${long}`, "1a@b=x", `${"t".repeat(241)}@${"s".repeat(14)}=1`])
     assert.equal(normalTraceState(good), good);
@@ -58,7 +58,7 @@ test("normalTraceState() drops a list with a fault as a whole", () => {
   assert.equal(normalTraceState(many.join(",")), "");
 });
 
-test("a tracestate with fifty thousand spaces is read at once", () => {
+test("a tracestate with fifty thousand spaces is parsed quickly", () => {
   const spaces = " ".repeat(50_000);
   const startMs = cpuMs();
   assert.equal(normalTraceState(`a=${spaces}x`), "");

@@ -1,4 +1,4 @@
-/** Spans to a collector on our own gRPC server, and to collectors that are away, slow or refuse. */
+/** Exports spans to a collector on our own gRPC server, and to collectors that are down, slow or reject them. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
@@ -95,14 +95,14 @@ test("spans arrive with their times, events, attributes of every kind and status
   assert.deepEqual(server!.status, { code: 2, message: "no leader" });
   assert.deepEqual(server!.resource.attributes, ['service.name="etcd"']);
   const after = BigInt(Date.now() + 1) * 1_000_000n;
-  // The wall clock has whole milliseconds.
+  // The wall clock has a resolution of one millisecond.
   const slack = 2_000_000n;
   for (const nano of [server!.startNano, put!.startNano, put!.events[0]!.nano, put!.endNano, server!.endNano])
     assert.ok(nano >= before - slack && nano <= after + slack, `${nano} is not between ${before} and ${after}`);
   assert.ok(server!.startNano <= put!.startNano && put!.startNano <= put!.endNano && put!.endNano <= server!.endNano);
 });
 
-test("a remote parent decides whether a call is sampled, a root is sampled by its share", () => {
+test("a remote parent decides whether a call is sampled, and root spans are sampled at the configured rate", () => {
   const tracer = (perMillion: number): Tracer =>
     new Tracer({ clock, random, samplingRatePerMillion: perMillion, onEnd: () => undefined });
   const parent = (flags: string) => (key: string) =>
@@ -123,7 +123,7 @@ test("a remote parent decides whether a call is sampled, a root is sampled by it
   assert.equal(new Set(sampled.map((span) => span.trace.traceId)).size, sampled.length);
 });
 
-test("the address of a call's server is taken apart", () => {
+test("a call's server address is split into host and port", () => {
   const tracer = new Tracer({ clock, random, samplingRatePerMillion: 1_000_000, onEnd: () => undefined });
   const attributes = (localAddress: string): unknown =>
     tracer.call("/a/b", { ...CONNECTION, localAddress }, () => undefined)!.attributes.slice(4);
@@ -131,7 +131,7 @@ test("the address of a call's server is taken apart", () => {
   assert.deepEqual(attributes("@"), ["server.address", "@"]);
 });
 
-test("batches are full ones at once and the rest after the delay, never more than fits", async (t) => {
+test("full batches are sent immediately and the rest after the delay, within the batch limits", async (t) => {
   const to = await collector(t);
   const { tracer, exporter } = setup(t, to.address, { batchMax: 10, delayMs: 50 });
   for (let at = 0; at < 25; at++) tracer.root(`s${at}`, [])!.end();
@@ -147,7 +147,7 @@ test("batches are full ones at once and the rest after the delay, never more tha
   assert.equal(exporter.dropped, 0);
 });
 
-test("a collector that never answers costs the queue and nothing more", async (t) => {
+test("a collector that never responds costs no more than a full queue", async (t) => {
   const to = await collector(t);
   to.answer = () => undefined;
   const { tracer, exporter } = setup(t, to.address, { queueMax: 100, batchMax: 10 });
@@ -161,7 +161,7 @@ test("a collector that never answers costs the queue and nothing more", async (t
   assert.equal(to.exports.length, 1);
 });
 
-test("an absent collector is told once in the log, spans go on when it comes back", async (t) => {
+test("an unreachable collector is logged once, and exports resume when it returns", async (t) => {
   const first = await TraceCollector.start();
   const { port } = first;
   await first.close();
@@ -171,13 +171,13 @@ test("an absent collector is told once in the log, spans go on when it comes bac
   await new Promise((resolve) => setTimeout(resolve, 200));
   const second = await TraceCollector.start(port);
   t.after(() => second.close());
-  // The batch under way is tried again after a pause of up to 7.5 seconds.
+  // The current batch is retried after a delay of up to 7.5 seconds.
   await second.until("what was kept", (spans) => spans.length >= 2, 30_000);
   assert.ok(warnings.length <= 1, JSON.stringify(warnings));
   assert.ok(exporter.dropped <= 1);
 });
 
-test("a batch that is refused is dropped and told", async (t) => {
+test("a rejected batch is dropped and logged", async (t) => {
   const to = await collector(t);
   to.answer = (call) => call.fail({ code: GrpcCode.Unauthenticated, message: "no key" });
   const { tracer, exporter, warnings } = setup(t, to.address);
@@ -189,7 +189,7 @@ test("a batch that is refused is dropped and told", async (t) => {
   ]);
 });
 
-test("texts of any length and bytes that are no text make a message that collectors take", async (t) => {
+test("very long texts and invalid UTF-8 still produce a message that collectors accept", async (t) => {
   const to = await collector(t);
   const { tracer, exporter } = setup(t, to.address, { batchMax: 2000, queueMax: 2000, delayMs: 100 });
   for (let at = 0; at < 600; at++) tracer.root("long", ["key", "\u20ac".repeat(1_000_000)])!.end();
@@ -203,7 +203,7 @@ test("texts of any length and bytes that are no text make a message that collect
   if (lone !== undefined) assert.deepEqual(lone.attributes, ['key="a\ufffdb"']);
 });
 
-test("closing sends what waits, and gives up after three seconds", async (t) => {
+test("close() sends the queued spans, and gives up after three seconds", async (t) => {
   const to = await collector(t);
   const waiting = setup(t, to.address, { delayMs: 60_000 });
   waiting.tracer.root("last", [])!.end();
@@ -227,7 +227,7 @@ test("closing sends what waits, and gives up after three seconds", async (t) => 
   await closed;
 });
 
-test("a collector that answers when the exporter is closed already is not kept connected", async () => {
+test("a connection that completes after the exporter has closed is closed too", async () => {
   const late = createServer().listen(0, "127.0.0.1");
   await once(late, "listening");
   const hurried = new (class extends NodeClock {

@@ -1,4 +1,4 @@
-/** The connection below a channel: how it is made and ends, and calls that wait for a stream or are given up. */
+/** The connection under a gRPC channel: dialing, closing, and calls that wait for a stream or are cancelled. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -21,7 +21,7 @@ import { MACHINE_SOURCES } from "../socket/host-lookup.ts";
 import { GrpcChannel } from "./grpc-channel.ts";
 import type { CallListener, GrpcClientCall } from "./grpc-client-call.ts";
 
-test("calls beyond the server's limit of streams wait for their turn", async () => {
+test("calls beyond the server's stream limit wait for a free stream", async () => {
   const target = await grpcJsServer({ "grpc.max_concurrent_streams": 5 });
   const channel = await dial(target.port);
   const replies = await Promise.all(
@@ -42,7 +42,7 @@ test("calls beyond the server's limit of streams wait for their turn", async () 
   await target.stop();
 });
 
-test("calls that wait for a stream are sent in the order in which they came, but for those that were given up", async () => {
+test("calls that wait for a stream are sent in order, except the cancelled ones", async () => {
   const server = await echoTransport({ limits: { concurrentStreamsMax: 1 } });
   const channel = await dial(server.port);
   const answered: string[] = [];
@@ -66,7 +66,7 @@ test("calls that wait for a stream are sent in the order in which they came, but
   assert.equal(answered.join(" "), "a0 a1 a3 a5 a16 b0 b1 b3 b5 b16");
 });
 
-test("a channel does not keep long metadata: clients of a proxy could fill its memory with theirs", async () => {
+test("a channel does not cache long metadata, with which a proxy's clients could fill its memory", async () => {
   const server = await echoTransport();
   const channel = await dial(server.port);
   const kept = (): number => queryObjects(PreparedBlock, { format: "count" });
@@ -81,7 +81,7 @@ test("a channel does not keep long metadata: clients of a proxy could fill its m
   server.transport.destroy();
 });
 
-test("trailers of a failure are at hand", async () => {
+test("the trailers of a failed call are available", async () => {
   const target = await grpcJsServer();
   const channel = await dial(target.port);
   const error = await failure(channel.unary("/test.Echo/Fail", Buffer.from("5 gone")));
@@ -91,7 +91,7 @@ test("trailers of a failure are at hand", async () => {
   await target.stop();
 });
 
-test("a server that shuts down lets open calls finish and refuses new ones as unprocessed", async () => {
+test("a server that shuts down lets open calls finish, and new calls fail as unprocessed", async () => {
   const server = await echoTransport();
   const reasons: string[] = [];
   const channel = await dial(server.port, { onDraining: (reason) => reasons.push(reason) });
@@ -112,7 +112,7 @@ test("a server that shuts down lets open calls finish and refuses new ones as un
   assert.match(reasons[0]!, /GOAWAY/);
 });
 
-test("a shutdown cuts off what does not finish within its grace", async () => {
+test("a shutdown aborts calls that do not finish within the grace period", async () => {
   const server = await echoTransport();
   const channel = await dial(server.port);
   const hanging = failure(channel.unary("/test.Echo/Hang", Buffer.from("x")));
@@ -134,7 +134,7 @@ test("calls in flight end with Unavailable when the connection is lost", async (
   await until(() => reasons.length === 1);
 });
 
-test("a connection that is reset ends its calls in grpc-go's words", async () => {
+test("a reset connection fails its calls with grpc-go's message", async () => {
   const server = await echoTransport();
   const proxy = await CutProxy.start(server.port);
   const channel = await dial(proxy.port);
@@ -146,7 +146,7 @@ test("a connection that is reset ends its calls in grpc-go's words", async () =>
   await server.transport.close(0);
 });
 
-test("the window of a call that takes what comes grows from 4 MiB to grpc-go's 16, and no further", async (t) => {
+test("the window of a call that keeps reading grows from 4 MiB to grpc-go's 16 MiB, and no further", async (t) => {
   const server = await echoTransport();
   const channel = await dial(server.port);
   t.after(() => {
@@ -163,24 +163,24 @@ test("the window of a call that takes what comes grows from 4 MiB to grpc-go's 1
   assert.deepEqual([mebibytes[0], mebibytes[15], mebibytes.at(-1)], [4, 16, 16]);
 });
 
-test("a call given up while thousands of small messages are on their way costs the others nothing", async () => {
+test("cancelling a call with thousands of small messages in flight does not affect other calls", async () => {
   const server = await echoTransport();
   const channel = await dial(server.port);
   const call = channel.open("/test.Echo/ServerStream", { onMessage: () => call.cancel(), onEnd() {} });
   call.sendLast(Buffer.from("60000 1"));
-  // Its reply comes behind all of them.
+  // This call's response arrives after all those messages.
   assert.equal(text(await channel.unary("/test.Echo/Unary", Buffer.from("x"))), "x");
   channel.close();
   await server.transport.close(200);
 });
 
-test("nor do hundreds of such calls at once, more than a connection remembers having reset", async () => {
+test("cancelling more calls than a connection remembers, all with messages in flight, does not affect other calls", async () => {
   const server = await echoTransport();
   const channel = await dial(server.port);
   const calls = Array.from({ length: 600 }, () => channel.open("/test.Echo/Bidi", new Collector()));
   for (const call of calls) call.send(Buffer.from("x"));
   await until(() => server.open.size === calls.length);
-  // In one turn, so that the server hears of no reset before it has sent them.
+  // Do both in one event-loop iteration, so that the server sends the messages before it sees any reset.
   for (const open of server.open) for (let i = 0; i < 150; i++) open.send(Uint8Array.of(1));
   for (const call of calls) call.cancel();
   assert.equal(text(await channel.unary("/test.Echo/Unary", Buffer.from("x"))), "x");
@@ -188,7 +188,7 @@ test("nor do hundreds of such calls at once, more than a connection remembers ha
   await server.transport.close(200);
 });
 
-test("thousands of calls given up while their replies are on their way cost the others nothing", async () => {
+test("cancelling thousands of calls with responses in flight does not affect other calls", async () => {
   const server = await echoTransport();
   const channel = await dial(server.port);
   const calls: GrpcClientCall[] = [];
@@ -205,7 +205,7 @@ test("thousands of calls given up while their replies are on their way cost the 
   await server.transport.close(100);
 });
 
-test("calls that are given up together, some of which still wait for a stream, are not sent any more", async () => {
+test("when calls are cancelled together, those still waiting for a stream are never sent", async () => {
   const server = await echoTransport({ limits: { concurrentStreamsMax: 2 } });
   const channel = await dial(server.port);
   const listener: CallListener = { onMessage() {}, onEnd() {} };
@@ -219,7 +219,7 @@ test("calls that are given up together, some of which still wait for a stream, a
   await server.transport.close(200);
 });
 
-test("a call that waits for a stream ends with the connection, whatever others do when theirs end", async () => {
+test("a call that waits for a stream fails with the connection, whatever other calls' listeners do", async () => {
   const server = await echoTransport({ limits: { concurrentStreamsMax: 2 } });
   const channel = await dial(server.port);
   const calls: GrpcClientCall[] = [];
@@ -239,7 +239,7 @@ test("a call that waits for a stream ends with the connection, whatever others d
   await waiting;
 });
 
-test("dialling nobody, and somebody who does not speak HTTP/2, fails as Unavailable", async () => {
+test("dialing a closed port, or a server without HTTP/2, fails as Unavailable", async () => {
   const server = await echoTransport({ http: undefined });
   await server.transport.close(0);
   const nobody = await failure(dial(server.port));
@@ -252,13 +252,13 @@ test("dialling nobody, and somebody who does not speak HTTP/2, fails as Unavaila
   mute.close();
 });
 
-test("of a name with several addresses the first says why none was reached", async (t) => {
+test("if all addresses of a host fail, the first address's error is reported", async (t) => {
   t.mock.method(MACHINE_SOURCES, "file", async () => "127.0.0.2 two.example\n127.0.0.3 two.example");
   const dialling = GrpcChannel.dial({ clock: new NodeClock(), address: { host: "two.example", port: 1 } });
   await assert.rejects(dialling, { details: "connection error: connect ECONNREFUSED 127.0.0.2:1" });
 });
 
-test("a connection that was never made is not told as closed: the reason of the failure would be lost", async () => {
+test("a failed dial does not call onClosed, which would hide the reason for the failure", async () => {
   const refusing = createTcpServer((socket) => socket.once("data", () => socket.resetAndDestroy()));
   await new Promise<void>((resolve) => void refusing.listen(0, "127.0.0.1", resolve));
   const closed: string[] = [];
@@ -283,8 +283,8 @@ test("a Unix socket works as well as a port", async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("keepalive pings find a server that has gone silent", async () => {
-  // Speaks just enough HTTP/2 to be dialled, then nothing more.
+test("keepalive pings detect a server that has gone silent", async () => {
+  // Speaks just enough HTTP/2 for the dial to succeed, and then stays silent.
   const mute = createTcpServer((socket) => {
     socket.on("error", () => {});
     socket.write(Buffer.from("000000040000000000", "hex"));
@@ -298,7 +298,7 @@ test("keepalive pings find a server that has gone silent", async () => {
   mute.close();
 });
 
-test("they also find it when each call is given up long before a ping would be due", async (t) => {
+test("keepalive pings detect a silent server even if each call is cancelled long before a ping is due", async (t) => {
   const server = await echoTransport();
   const proxy = await CutProxy.start(server.port);
   const clock = new HandClock();
@@ -317,7 +317,7 @@ test("they also find it when each call is given up long before a ping would be d
   await until(() => !channel.usable, "the end of the connection");
 });
 
-test("the system asks whether an idle server still lives", { skip: process.platform !== "linux" }, async (t) => {
+test("an idle connection has TCP keepalive enabled", { skip: process.platform !== "linux" }, async (t) => {
   const server = await echoTransport();
   const channel = await dial(server.port);
   t.after(() => {
@@ -325,12 +325,12 @@ test("the system asks whether an idle server still lives", { skip: process.platf
     server.transport.destroy();
   });
   const port = server.port.toString(16).toUpperCase().padStart(4, "0");
-  // The timer of the connection, which is 02 for this.
+  // Matches the connection's timer field in /proc/net/tcp, where 02 means keepalive.
   const row = new RegExp(`\\w+:\\w+ 0100007F:${port} 01 \\w+:\\w+ (\\w+):`);
   await until(() => row.exec(readFileSync("/proc/net/tcp", "utf8"))?.[1] === "02", "a timer for the idle connection");
 });
 
-test("a stream that the server cancels at the deadline has exceeded it, one cancelled earlier has not", async () => {
+test("a stream that the server cancels at the deadline fails with DeadlineExceeded, and one cancelled earlier does not", async () => {
   const clock = new (class extends NodeClock {
     aheadMs = 0;
     override now(): number {
@@ -339,7 +339,7 @@ test("a stream that the server cancels at the deadline has exceeded it, one canc
   })();
   const server = createServer();
   server.on("stream", (stream, headers) => {
-    // The time is over, and the client's timer has not fired.
+    // The deadline has passed, but the client's timer has not fired.
     if (headers[":path"] === "/test.Echo/Late") clock.aheadMs = 60_000;
     stream.on("error", () => undefined);
     stream.close(constants.NGHTTP2_CANCEL);
@@ -358,7 +358,7 @@ test("a stream that the server cancels at the deadline has exceeded it, one canc
   }
 });
 
-/** A channel whose socket is full and has no calls: its server gives all the window there is, and does not read. */
+/** A channel with a full socket and no calls. Its server grants the maximum window, and does not read. */
 async function fullChannel(t: TestContext) {
   const clock = new HandClock();
   const keepalive = { intervalMs: 30_000, timeoutMs: 10_000 };
@@ -384,7 +384,7 @@ async function fullChannel(t: TestContext) {
   return { channel, socket, clock };
 }
 
-test("a call is not begun while the socket is full, so one that is given up leaves nothing in it", async (t) => {
+test("a call is not started while the socket is full, so cancelling it leaves nothing buffered", async (t) => {
   const { channel, socket } = await fullChannel(t);
   const collector = new Collector();
   channel.open("/gone", collector).cancel();
@@ -395,7 +395,7 @@ test("a call is not begun while the socket is full, so one that is given up leav
 });
 
 for (const givesUp of [false, true])
-  test(`keepalive pings go on for calls that ${givesUp ? "give up" : "wait"} before a full socket`, async (t) => {
+  test(`keepalive pings continue while calls ${givesUp ? "are cancelled" : "wait"} because the socket is full`, async (t) => {
     const { channel, clock } = await fullChannel(t);
     if (!givesUp) channel.open("/stays", new Collector());
     for (let second = 0; second < 60; second++) {

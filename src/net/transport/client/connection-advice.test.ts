@@ -84,12 +84,12 @@ test("a failure at an HTTP proxy is not blamed on the endpoint", async (t) => {
     assert.match(await adviceFor(port, { proxyPort }), new RegExp(`HTTPS_PROXY\\), which ${advice}.*NO_PROXY`));
 });
 
-test("without evidence, a closed connection gets guesses that say so", () => {
+test("without evidence, the advice for a closed connection is marked as a guess", () => {
   const advice = connectionAdvice({ endpoint: "a:1", reason: "error reading from server: EOF", usesTls: false });
   assert.match(advice, /^closed the connection.* may expect TLS.* may have reached its limit on open files/);
 });
 
-test("a member that dials a peer is told of the peer flags", () => {
+test("the advice for a member that dials a peer names the peer flags", () => {
   const cases: [string, RegExp][] = [
     ["connect ECONNREFUSED 10.0.0.2:2380", /not listening.*--listen-peer-urls/],
     ["connect EHOSTUNREACH 10.0.0.2:2380", /no route/],

@@ -1,4 +1,4 @@
-/** The client against the servers of @grpc/grpc-js (the independent implementation) and against our own. */
+/** Tests the client against a server of @grpc/grpc-js, an independent implementation, and against our own. */
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import {
@@ -44,12 +44,12 @@ for (const [name, start] of [
         const message = Buffer.alloc(size, "abc");
         assert.ok(message.equals(await channel.unary("/test.Echo/Unary", message)), `${size} bytes`);
       }
-      // The client's window has 4 MiB, which is more than a request may have.
+      // The client's window is 4 MiB, above the request size limit, so a small request asks for a larger response.
       const reply = await channel.unary("/test.Echo/ServerStream", Buffer.from("1 9000000"));
       assert.ok(Buffer.alloc(9_000_000).equals(reply));
     });
 
-    test("messages stay as they are while later ones arrive, whether they came in one frame or in several", async () => {
+    test("received messages are not overwritten by later ones, whether they came in one frame or in several", async () => {
       for (const size of [700, 12_000, 40_000]) {
         const collector = new Collector();
         channel.open("/test.Echo/ServerStream", collector).sendLast(Buffer.from(`200 ${size}`));
@@ -90,7 +90,7 @@ for (const [name, start] of [
       assert.equal(text(await channel.unary("/test.Echo/Metadata", Buffer.from("token"))), "new");
     });
 
-    test("a deadline ends a call in grpc-go's words", async () => {
+    test("a deadline fails a call with grpc-go's message", async () => {
       const error = await failure(channel.unary("/test.Echo/Hang", Buffer.from("x"), { timeoutMs: 40 }));
       assert.equal(error.code, GrpcCode.DeadlineExceeded);
       assert.equal(channel.activeCalls, 0);

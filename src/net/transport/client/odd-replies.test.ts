@@ -1,6 +1,6 @@
 /**
- * What stands at the address may be a web server, a proxy or a broken gRPC server: its answer ends the call with a
- * reason, and never with success.
+ * The address may belong to a web server, a proxy or a broken gRPC server. Its response must fail the call with a
+ * reason, and never count as success.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -46,7 +46,7 @@ const FAILURES: [reply: Reply, code: GrpcCode, message: RegExp][] = [
   [replying(GRPC, [...MESSAGE, ...MESSAGE], OK), GrpcCode.Internal, /cardinality/],
 ];
 
-test("a reply that is not gRPC's ends its call with the reason, and the connection goes on", async () => {
+test("a non-gRPC response fails its call with a reason, and the connection stays usable", async () => {
   let reply: Reply;
   const server = createServer().on("stream", (stream) => reply(stream.on("error", () => undefined).resume()));
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -69,7 +69,7 @@ test("a reply that is not gRPC's ends its call with the reason, and the connecti
   }
 });
 
-/** A channel to a server that has sent its settings; the test sends the rest. */
+/** A channel to a server that has sent only its SETTINGS. The test sends all further frames. */
 async function played(t: TestContext): Promise<{ ask: () => Promise<Uint8Array>; socket: Socket }> {
   const server = createTcpServer((socket) =>
     socket
@@ -90,7 +90,7 @@ async function played(t: TestContext): Promise<{ ask: () => Promise<Uint8Array>;
   return { ask: () => channel.unary("/test.Echo/Unary", new Uint8Array(0)), socket };
 }
 
-test("of the calls under way only those behind the last stream of a GOAWAY may be repeated (RFC 9113 section 6.8)", async (t) => {
+test("only calls after a GOAWAY's last stream ID may be retried (RFC 9113 section 6.8)", async (t) => {
   const { ask, socket } = await played(t);
   const [taken, passedOver] = [ask(), ask()];
   socket.write(goAwayFrame(1, Http2ErrorCode.NoError, new Uint8Array(0)));
@@ -99,14 +99,14 @@ test("of the calls under way only those behind the last stream of a GOAWAY may b
   await assert.rejects(taken, { code: GrpcCode.Unavailable, unprocessed: false });
 });
 
-test("a call whose connection the server ends for a fault says which", async (t) => {
+test("a call reports the error for which the server closed its connection", async (t) => {
   const { ask, socket } = await played(t);
   const asked = ask();
   socket.end(goAwayFrame(1, Http2ErrorCode.EnhanceYourCalm, Buffer.from("too_many_pings")));
   await assert.rejects(asked, { code: GrpcCode.Unavailable, message: /too_many_pings/, unprocessed: false });
 });
 
-test("frames that break the protocol end the call with the reason, as one that may have been done", async (t) => {
+test("frames that violate the protocol fail the call with a reason, as possibly processed", async (t) => {
   for (const [odd, message] of [
     [frame(FrameType.Data, 0, 1, Uint8Array.from(MESSAGE)), /DATA before headers/],
     [frame(FrameType.Headers, FrameFlag.EndHeaders, 1, Uint8Array.of(0x80)), /connection error: header block/],
@@ -119,7 +119,7 @@ test("frames that break the protocol end the call with the reason, as one that m
   }
 });
 
-test("a call that fails in the middle of its message is reset, and the connection goes on", async (t) => {
+test("a call that fails in the middle of its message is reset, and the connection stays usable", async (t) => {
   const handle = (call: ServerCall, message: Uint8Array): void => {
     call.beginMessage(2);
     call.continueMessage(message.slice());
@@ -135,7 +135,7 @@ test("a call that fails in the middle of its message is reset, and the connectio
   channel.close();
 });
 
-test("a message that its listener cannot decode ends the call, and not the program", async (t) => {
+test("a message that its listener cannot decode fails the call without crashing the process", async (t) => {
   const router = new Map<string, GrpcMethod>([
     ["/test.Odd/Call", { kind: "stream", open: (call) => void call.send(Uint8Array.of(0x0a, 0x7f)) }],
   ]);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { proxyFromEnvironment } from "./proxy-from-environment.ts";
 
-test("HTTPS_PROXY names a proxy as for Go's clients", () => {
+test("HTTPS_PROXY is parsed as by Go's clients", () => {
   const proxyOf = (env: Record<string, string>): unknown => proxyFromEnvironment(env)?.("db.example", 2379);
   const proxy = { host: "proxy", port: 3128 };
   for (const value of ["http://proxy:3128", "proxy:3128", "https://proxy:3128/", "socks5://proxy:3128"]) {
@@ -18,7 +18,7 @@ test("HTTPS_PROXY names a proxy as for Go's clients", () => {
     assert.equal(proxyOf(env), undefined);
 });
 
-test("NO_PROXY and this machine are reached directly", () => {
+test("hosts in NO_PROXY and localhost bypass the proxy", () => {
   const isDirect = (noProxy: string, host: string, port = 2379): boolean =>
     proxyFromEnvironment({ HTTPS_PROXY: "proxy:1", NO_PROXY: noProxy })!(host, port) === undefined;
   for (const host of ["localhost", "127.0.0.1", "127.3.2.1", "::1"]) assert.ok(isDirect("", host), host);
@@ -33,15 +33,15 @@ test("NO_PROXY and this machine are reached directly", () => {
   assert.ok(isDirect("a,*", "anything"));
 });
 
-test("a mistyped network in NO_PROXY is passed over", () => {
+test("a mistyped network in NO_PROXY is ignored", () => {
   for (const network of ["10.0.0.0/", "10.0.0.0/-1", "10.0.0.0/8.5", "10.0.0.0/33"]) {
     const proxyFor = proxyFromEnvironment({ HTTPS_PROXY: "proxy:1", NO_PROXY: network })!;
     assert.notEqual(proxyFor("10.0.0.1", 2379), undefined, network);
   }
 });
 
-test("a network of IPv6 in NO_PROXY holds no address of IPv4, however that is written", () => {
-  // As Go's net.IPNet.Contains answers.
+test("an IPv6 network in NO_PROXY matches no IPv4 address, in any notation", () => {
+  // The expected results are those of Go's net.IPNet.Contains.
   for (const [network, direct] of [
     ["::/0", ["fd00::1"]],
     ["::ffff:0:0/95", []],

@@ -7,8 +7,8 @@ import { NodeClock } from "../../../io/node/clock.ts";
 import { GrpcChannel } from "./grpc-channel.ts";
 
 /**
- * Answers the first request with `status`, in two pieces, and then carries what comes. A server that speaks first is
- * heard in the same piece as the answer.
+ * A proxy that responds to the first request with `status`, in two chunks, and then forwards all bytes. If the server
+ * speaks first, its bytes arrive in the same chunk as the response.
  */
 async function startProxy(status: string): Promise<{ port: number; requests: string[]; close: () => void }> {
   const requests: string[] = [];
@@ -57,7 +57,7 @@ for (const isSecure of [false, true]) {
   });
 }
 
-test("a proxy that refuses is named as the cause", async () => {
+test("a proxy that refuses the tunnel is reported as the cause", async () => {
   const proxy = await startProxy("407 Proxy Authentication Required");
   const address = { host: "127.0.0.1", port: proxy.port };
   await assert.rejects(GrpcChannel.dial({ clock: new NodeClock(), address, proxy: address }), {

@@ -1,4 +1,4 @@
-/** Dialling a name that has several addresses, such as one of each family. */
+/** Dialing a host name with several addresses, such as one IPv4 and one IPv6 address. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
@@ -8,11 +8,11 @@ import { GrpcChannel } from "./grpc-channel.ts";
 
 const ROUND_TRIP_MS = 300;
 
-test("an address as far away as another continent is not given up for one where nobody listens", async (t) => {
+test("an address with intercontinental latency is not abandoned for one where nothing listens", async (t) => {
   const server = await echoTransport({});
   t.after(() => server.transport.destroy());
   t.mock.method(HostLookup.prototype, "find", async () => {
-    // The loop stands still instead: its timers come before it hears of the connection.
+    // Simulate the latency by blocking the event loop, so that timers run before the connection is noticed.
     setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ROUND_TRIP_MS));
     return [
       { address: "127.0.0.1", family: 4 },

@@ -5,7 +5,9 @@ import { onlyAttemptTimeoutMs, SnapshotAttempts } from "./snapshot-limits.ts";
 
 const STEP_MS = 500;
 
-/** Downloads until an attempt succeeds. `bytesPerSecond` gets the milliseconds and the number of the attempt. */
+/**
+ * Downloads until an attempt succeeds. `bytesPerSecond` is called with the time in milliseconds and the attempt number.
+ */
 async function attemptsFor(sizeBytes: number, bytesPerSecond: (ms: number, attempt: number) => number, isDisk = false) {
   const clock = new SimulatedClock();
   const limits = new SnapshotAttempts(clock, sizeBytes);
@@ -52,11 +54,11 @@ test("a stall ends an attempt after 30 s, and does not count as a slow link", as
   assert.deepEqual([first!.tookMs, second!.timeoutMs], [32_000, first!.timeoutMs]);
 });
 
-test("a disk that stands still for 45 s in every attempt still gets the snapshot", async () => {
+test("a disk that stalls for 45 s in every attempt still gets the snapshot", async () => {
   assert.ok((await attemptsFor(100e6, (ms) => (ms > 1000 && ms < 46_000 ? 0 : 50e6), true)).length <= 7);
 });
 
-test("a slow disk gets more time only after three attempts, and what the fastest of them needs", async () => {
+test("a slow disk gets a longer timeout only after three attempts, based on the fastest of them", async () => {
   const attempts = await attemptsFor(100e6, (_ms, attempt) => (attempt === 1 ? 1e6 : 100e3), true);
   assert.deepEqual(
     attempts.slice(0, 3).map(({ timeoutMs }) => timeoutMs),
@@ -65,12 +67,12 @@ test("a slow disk gets more time only after three attempts, and what the fastest
   assert.ok(attempts[3]!.timeoutMs > 100_000 && attempts[3]!.timeoutMs <= 125_000);
 });
 
-test("a failure within the limits is not repeated", () => {
+test("a failure within the time limits is not retried", () => {
   const limits = new SnapshotAttempts(new SimulatedClock(), 1e6);
   limits.begin(() => assert.fail());
   assert.equal(limits.end(), false);
 });
 
-test("the deadline of an only attempt fits a timer", () => {
+test("the timeout for a download that cannot be restarted never exceeds the longest timer", () => {
   assert.deepEqual([20e6, 1e12].map(onlyAttemptTimeoutMs), [1_600_000, 2 ** 31 - 1]);
 });

@@ -1,4 +1,4 @@
-/** Which route a snapshot takes, and when it warns. */
+/** Tests whether a snapshot is downloaded over gRPC or the JSON gateway, and when a warning is logged. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
@@ -31,7 +31,7 @@ class Downloads {
   }
 }
 
-test("without the gateway it takes gRPC and warns once, but not if that fails too", async () => {
+test("without the gateway, a snapshot uses gRPC and warns once, but does not warn if gRPC fails too", async () => {
   const downloads = new Downloads();
   assert.equal(await downloads.take([LINE.slice(0, 9), LINE.slice(9)]), "gateway");
   await assert.rejects(downloads.take([NOT_FOUND], new Error("denied")), /denied/);
@@ -41,7 +41,7 @@ test("without the gateway it takes gRPC and warns once, but not if that fails to
   assert.match(downloads.warnings[0]!, /--listen-client-http-urls/);
 });
 
-test("a broken response sends the next snapshot over gRPC, and a deadline or a lost connection does not", async () => {
+test("a broken gateway response switches the next snapshot to gRPC, but a deadline or a lost connection does not", async () => {
   for (const [end, next] of [
     ["<html>\n", "grpc"],
     ['{"error":{"code":4}}\n', "gateway"],

@@ -24,7 +24,7 @@ class Entry implements DeadlineEntry {
   }
 }
 
-test("deadlines fire once, not early and at most one slot late, as a naive list says", (t) => {
+test("deadlines fire once, never early and at most one slot late, compared with a naive list", (t) => {
   const prng = new Prng(freshSeed());
   t.diagnostic(`SEED=${prng.seed}`);
   for (let round = 0; round < 30; round++) {

@@ -13,7 +13,7 @@ import { type InflateOwner, InflateQueue } from "./inflate-queue.ts";
 import { Inflater } from "./inflater.ts";
 import type { GrpcMethod, ServerCall } from "./server-call.ts";
 
-test("what a window holds of empty messages behind a compressed one is handed over in no time", async () => {
+test("a full window of empty messages after a compressed one is delivered quickly", async () => {
   let taken = 0;
   let inflatedMs = 0;
   // Large enough to be inflated on another thread.
@@ -37,11 +37,11 @@ test("what a window holds of empty messages behind a compressed one is handed ov
     for (let i = 0; i < 200_000; i++) queue.push(0, new Uint8Array(0));
   });
   assert.equal(taken, 200_001);
-  // To shift each off the array took seconds.
+  // A queue based on Array.shift() would take seconds.
   assert.ok(cpuMs() - inflatedMs < 1000);
 });
 
-test("a stream whose next message is always there before the last one is inflated keeps none of those taken", async () => {
+test("a stream whose queue never empties does not retain the messages that it has delivered", async () => {
   const compressed = new Uint8Array(gzipSync(randomBytes(200_000)));
   let left = 500;
   const heldBytes = await new Promise<number>((resolve) => {
@@ -57,7 +57,7 @@ test("a stream whose next message is always there before the last one is inflate
       onInflating: () => {
         if (left !== 0) return;
         collectGarbage();
-        // What the first one found is given back at the latest when the next one begins.
+        // Collect again, because memory found by one collection is freed at the latest when the next one starts.
         collectGarbage();
         resolve(process.memoryUsage().arrayBuffers);
       },
@@ -70,9 +70,9 @@ test("a stream whose next message is always there before the last one is inflate
   assert.ok(heldBytes < 50_000_000, `${heldBytes} bytes`);
 });
 
-test("messages that wait behind a compressed one are held up to the connection's limit, and forgotten once they are taken", async () => {
+test("messages queued after a compressed one count against the connection's limit until they are delivered", async () => {
   const server = await echoTransport({ limits: { gatheredBytesMax: 40_000 } });
-  // Too large to be inflated at once: what follows in the same piece waits.
+  // Too large for synchronous decompression, so the following messages in the same chunk must wait.
   const compressed = gzipSync(randomBytes(10_000));
   const call = (raw: RawHttp2, id: number, followers: readonly Uint8Array[]): void => {
     const first = Buffer.from(raw.message(id, compressed, false));
@@ -101,9 +101,9 @@ test("messages that wait behind a compressed one are held up to the connection's
   await server.transport.close(100);
 });
 
-test("a message that was taken at once is not counted as held when the one behind it waits for a turn", async () => {
+test("a message that was delivered immediately is not counted as buffered while the next one waits", async () => {
   let heldBytes = 0;
-  // Inflated on another thread, so that the second one is there when it is taken.
+  // Decompressed in the thread pool, so that the second message has arrived by the time it is delivered.
   const first = new Uint8Array(100_000);
   await new Promise<void>((resolve) => {
     const owner: InflateOwner = {
@@ -125,7 +125,7 @@ test("a message that was taken at once is not counted as held when the one behin
   assert.equal(heldBytes, 0);
 });
 
-test("a message that waits for a turn is counted as held, and its call lets no more come", () => {
+test("a message that waits to be scheduled counts as buffered, and its call grants no more window", () => {
   let handOver: (() => void) | undefined;
   const call = { heldBytes: 0, isOpen: true };
   const owner: InflateOwner = {
@@ -144,7 +144,7 @@ test("a message that waits for a turn is counted as held, and its call lets no m
   assert.deepEqual(call, { heldBytes: 0, isOpen: true });
 });
 
-test("messages stay compressed while their call takes none", () => {
+test("messages stay compressed while their call is paused", () => {
   const seen: string[] = [];
   const owner = {
     finished: false,
@@ -168,7 +168,7 @@ test("messages stay compressed while their call takes none", () => {
   }
 });
 
-test("a call that pauses again and again opens its window only when no compressed message waits", async (t) => {
+test("a call that pauses repeatedly opens its window only when no compressed message is waiting", async (t) => {
   const paused: ServerCall[] = [];
   const open = (call: ServerCall): void => {
     call.onMessage = () => {

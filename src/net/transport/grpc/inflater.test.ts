@@ -5,7 +5,7 @@ import { gzipSync } from "node:zlib";
 import { until } from "../../../../test/support/until.ts";
 import { Inflater } from "./inflater.ts";
 
-test("only a few large messages are inflated at a time, and those that are cancelled before their turn never are", async () => {
+test("only a few large messages are inflated at a time, and those cancelled while queued are never inflated", async () => {
   const inflater = new Inflater(1 << 20);
   const bomb = gzipSync(new Uint8Array(1_000_000));
   const inflated: number[] = [];
@@ -19,7 +19,7 @@ test("only a few large messages are inflated at a time, and those that are cance
   );
 });
 
-test("a small message is inflated at once, unless it stands for many times its size", async () => {
+test("a small message is inflated synchronously, unless it expands to many times its size", async () => {
   const inflater = new Inflater(1 << 20);
   const sizes: number[] = [];
   for (const message of [new Uint8Array(60_000), new Uint8Array(1000), randomBytes(8000)])
@@ -29,10 +29,10 @@ test("a small message is inflated at once, unless it stands for many times its s
   assert.equal(sizes[2], 60_000);
 });
 
-test("what is inflated at once keeps to the limit of a message, and to 64 KiB", async () => {
+test("synchronous inflation respects the message size limit and the 64 KiB limit", async () => {
   const results: boolean[] = [];
   new Inflater(500).inflate(gzipSync(new Uint8Array(501)), ({ ok }) => void results.push(ok));
-  // Less than sixteen times its compressed size.
+  // The output is less than sixteen times the compressed size.
   const large = gzipSync(Buffer.concat([randomBytes(7000)], 70_000));
   new Inflater(1 << 20).inflate(large, ({ ok }) => void results.push(ok));
   assert.deepEqual(results, [false]);

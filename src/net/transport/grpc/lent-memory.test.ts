@@ -1,4 +1,4 @@
-/** Memory that is used again must not change what is still to be sent, however slowly the client takes it. */
+/** Reusing pooled buffers must not change bytes that are still to be sent, however slowly the client reads. */
 import assert from "node:assert/strict";
 import { after, before, type TestContext, test } from "node:test";
 import { type EchoTransport, echoTransport } from "../../../../test/support/echo-transport.ts";
@@ -32,7 +32,7 @@ function expectPieces(message: Buffer): void {
   }
 }
 
-test("lent memory is used again and every piece arrives as it was, with windows wide open", async () => {
+test("with large windows, lent buffers are reused and every chunk arrives intact", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 100_000_000]]);
   raw.openWindow(0, 100_000_000);
   raw.send(raw.callHeaders(1, "/test.Echo/Lent"), raw.message(1, Buffer.from(`${PIECES} ${PIECE_BYTES}`)));
@@ -43,7 +43,7 @@ test("lent memory is used again and every piece arrives as it was, with windows 
   raw.destroy();
 });
 
-test("lent memory stays untouched while a client stops reading, and while its window is shut", async () => {
+test("lent buffers are not reused while a client stops reading or its window is closed", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 100_000_000]]);
   raw.send(raw.callHeaders(1, "/test.Echo/Lent"), raw.message(1, Buffer.from(`${PIECES} ${PIECE_BYTES}`)));
   for (let round = 0; round < 5; round++) {
@@ -58,7 +58,7 @@ test("lent memory stays untouched while a client stops reading, and while its wi
   raw.destroy();
 });
 
-/** A transport whose calls the test answers. `open` makes one, on a connection of its own with windows wide open. */
+/** A transport whose calls the test responds to. `open` starts a call on a new connection with large windows. */
 async function callsByHand(t: TestContext): Promise<() => Promise<{ raw: RawHttp2; call: ServerCall }>> {
   const calls: ServerCall[] = [];
   const method: GrpcMethod = { kind: "unary", handle: (call) => void calls.push(call) };
@@ -74,7 +74,7 @@ async function callsByHand(t: TestContext): Promise<() => Promise<{ raw: RawHttp
   };
 }
 
-test("the memory of a reply serves later calls, also on other connections", async (t) => {
+test("a response's buffers are reused by later calls, also on other connections", async (t) => {
   const open = await callsByHand(t);
   const memories = new Set<ArrayBufferLike>();
   for (let i = 0; i < 20; i++) {
@@ -84,11 +84,11 @@ test("the memory of a reply serves later calls, also on other connections", asyn
     call.reply(piece);
     assert.ok((await reply(raw)).equals(Buffer.alloc(PIECE_BYTES, i)));
   }
-  // A collection of the heap may come in between.
+  // Allow a few more buffers, because a garbage collection may run in between.
   assert.ok(memories.size <= 5, `${memories.size} memories`);
 });
 
-test("a short part keeps less than twice the bytes that it counts for while it waits, also if longer memory is spare", async (t) => {
+test("a short queued part retains less than twice its accounted size, even if larger buffers are free", async (t) => {
   const open = await callsByHand(t);
   for (const bytes of [PIECE_BYTES, 32_768, 16_385, 16_384, 4096, 2049, 2048, 100]) {
     const { raw, call } = await open();
@@ -99,7 +99,7 @@ test("a short part keeps less than twice the bytes that it counts for while it w
   }
 });
 
-test("short parts of changing lengths use memory again too, and arrive as they were", async (t) => {
+test("short parts of varying length also reuse buffers, and arrive intact", async (t) => {
   const { raw, call } = await (await callsByHand(t))();
   const parts = Array.from({ length: 200 }, (_, i) => Buffer.alloc(3000 + ((i * 7919) % 28_000), i));
   const message = Buffer.concat(parts);
@@ -117,7 +117,7 @@ test("short parts of changing lengths use memory again too, and arrive as they w
   assert.ok(memories.size < parts.length / 2, `${memories.size} memories`);
 });
 
-test("the memory of a call that failed goes to no other: its handler may still be filling it", async (t) => {
+test("a failed call's buffers are not reused, because its handler may still be filling them", async (t) => {
   const open = await callsByHand(t);
   const failing = await open();
   failing.call.send(failing.call.lend(PIECE_BYTES).fill(1));
@@ -128,10 +128,10 @@ test("the memory of a call that failed goes to no other: its handler may still b
   for (let i = 0; i < 3; i++) assert.notEqual(call.lend(PIECE_BYTES).buffer, buffer);
 });
 
-test("the memory of a reply that has ended goes to no other call while the socket has it", async (t) => {
+test("a finished response's buffers are not reused while the socket still holds them", async (t) => {
   const open = await callsByHand(t);
   const [first, second] = [await open(), await open()];
-  // As if the kernel took nothing.
+  // Simulate a kernel that accepts no bytes.
   const { server } = first.call as GrpcServerCall;
   server.socket.cork();
   first.call.reply(first.call.lend(PIECE_BYTES).fill(1));

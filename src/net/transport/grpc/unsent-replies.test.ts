@@ -8,7 +8,7 @@ import { TurnBudget } from "../../../io/turn-budget.ts";
 import type { GrpcMethod, ServerCall } from "./server-call.ts";
 import { type RepliedCall, UnsentReplies } from "./unsent-replies.ts";
 
-test("calls go on in order and one at a time as replies leave; one that ends goes on at once", () => {
+test("waiting calls resume in order, one at a time, as responses are sent; a closed call resumes immediately", () => {
   const clock = new HandClock();
   const replies = new UnsentReplies(100, clock, new TurnBudget(clock));
   const [first, ...later] = [100, 100, 10, 100, 100].map((queuedBytes) => ({ queuedBytes, sendWindow: 0 }));
@@ -30,7 +30,7 @@ test("calls go on in order and one at a time as replies leave; one that ends goe
   assert.equal(replies.isFull, false);
 });
 
-test("a reply whose own window stays closed ceases to hold up others; one that moves, or waits for the connection, does not", () => {
+test("a response whose stream window stays closed stops blocking others, unlike one that progresses or waits for the connection", () => {
   for (const [sendWindow, takenBytes, expected] of [
     [0, 0, true],
     [0, 1, false],
@@ -53,7 +53,7 @@ test("a reply whose own window stays closed ceases to hold up others; one that m
   }
 });
 
-test("unread replies of unary calls congest their connection, and streams that nobody reads do not", async (t) => {
+test("unread unary responses congest their connection, but unread streams do not", async (t) => {
   const seen: boolean[] = [];
   const large = new Uint8Array(3 << 20);
   const router = new Map<string, GrpcMethod>([
@@ -69,7 +69,7 @@ test("unread replies of unary calls congest their connection, and streams that n
   assert.deepEqual(seen, [false, true]);
 });
 
-test("more replies are under way at once where only their streams' windows are small", async (t) => {
+test("more responses are sent concurrently if only the stream windows are small", async (t) => {
   const large = new Uint8Array(1 << 20);
   let served = 0;
   const handle = (call: ServerCall): void => {

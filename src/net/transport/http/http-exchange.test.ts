@@ -8,7 +8,7 @@ test("splitTarget decodes the path and leaves the query as it is", () => {
   assert.deepEqual(splitTarget("*"), { path: "*", query: "" });
 });
 
-test("splitTarget takes the path of a target that names the server too", () => {
+test("splitTarget extracts the path from an absolute-form target", () => {
   assert.deepEqual(splitTarget("http://127.0.0.1:2379/version?x"), { path: "/version", query: "x" });
   assert.deepEqual(splitTarget("/http://a/b"), { path: "/http://a/b", query: "" });
 });

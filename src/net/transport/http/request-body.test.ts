@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestBody } from "./request-body.ts";
 
-test("a body that came in single bytes before anybody read it is read in no time, whole and in order", async () => {
+test("a body buffered as single bytes is read quickly, complete and in order", async () => {
   let taken = 0;
   const body = new RequestBody((bytes) => {
     taken += bytes;

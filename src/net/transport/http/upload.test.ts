@@ -20,10 +20,10 @@ const transport = new Transport({
 const { port } = await transport.listen({ host: "127.0.0.1", port: 0 });
 after(() => transport.destroy());
 
-/** Byte `at` of every body. */
+/** The byte at offset `at` of every test body. */
 const byteAt = (at: number): number => (at * 7 + (at >> 10)) & 255;
 
-test("an upload arrives as it was sent, in chunks of any size, though its reader is slow and its memory is lent", async () => {
+test("an upload arrives intact in chunks of any size, despite a slow reader and reused buffers", async () => {
   let bytes = 0;
   let wrong = 0;
   let slowest = 0;
@@ -49,7 +49,7 @@ test("an upload arrives as it was sent, in chunks of any size, though its reader
   assert.deepEqual([bytes, wrong], [at, 0]);
 });
 
-test("who is refused in the middle of an upload hears why", async () => {
+test("a client that is rejected in the middle of an upload receives the error response", async () => {
   handle = async (exchange) => {
     for await (const piece of exchange.bodyStream()) if (piece.length > 0) break;
     exchange.respond(400, {}, "no room");
@@ -63,7 +63,7 @@ test("who is refused in the middle of an upload hears why", async () => {
   sent.destroy();
 });
 
-test("an upload that breaks off, or is none, fails for its reader", async () => {
+test("a truncated or malformed upload fails its reader", async () => {
   for (const [rest, reason] of [
     ["5\r\nhe", "the client went away"],
     ["nonsense\r\n", "malformed chunk size"],

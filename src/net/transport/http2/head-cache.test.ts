@@ -6,10 +6,10 @@ import { HeadCache, type KeptHead } from "./head-cache.ts";
 
 type Head = { readonly fields: readonly string[] };
 
-test("headCache: connections share a head that recurs when block, table and list are equal", () => {
+test("headCache: connections share recurring headers if the block, the table generation and the fields are equal", () => {
   const shared = new Interned<KeptHead<Head>>();
   const block = Uint8Array.of(0x83, 0xbe);
-  // The same bytes mean what the connection's table says.
+  // The meaning of the same bytes depends on the connection's dynamic table.
   const [one, equal, otherList, otherTable] = (
     [
       [1, "a"],
@@ -30,7 +30,7 @@ test("headCache: connections share a head that recurs when block, table and list
   assert.notEqual(otherTable, one);
 });
 
-test("headCache: a head that comes once is not shared: those with a time limit may all differ", () => {
+test("headCache: headers seen only once are not shared, because those with a timeout may all differ", () => {
   const shared = new Interned<KeptHead<Head>>();
   const cache = new HeadCache<Head>(shared, (fields) => ({ fields }));
   shared.get = () => assert.fail("a head was shared");
@@ -45,7 +45,7 @@ test("headCache: a list that is too long to be shared is kept by its connection"
   assert.equal(cache.find(1, block, 0, 1), head);
 });
 
-test("headCache: a block is not taken for a longer one that begins with it: it would get that one's token", () => {
+test("headCache: a block does not match a longer block with the same prefix, whose auth token it would get", () => {
   const cache = new HeadCache<Head>(new Interned(), (fields) => ({ fields }));
   const block = Uint8Array.of(0x83, 0xbe);
   cache.keep(1, block, [":method", "POST", "token", "a"]);
@@ -62,7 +62,7 @@ test("headCache: only a few short blocks are kept", () => {
   );
 });
 
-test("headCache: a block that is read into the memory of an earlier one is not taken for it", () => {
+test("headCache: a new block in a reused read buffer is not mistaken for the earlier block", () => {
   const cache = new HeadCache<Head>(new Interned(), (fields) => ({ fields }));
   const decoder = new HpackDecoder(4096);
   const memory = new Uint8Array(1);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { HandClock } from "../../../../test/support/fake-call.ts";
 import { HeldPing, HeldPings, measuresPath } from "./held-pings.ts";
 
-test("held pings wait one period at least and two at most, and the timer rests when nobody waits", () => {
+test("held pings wait one to two periods, and the timer stops when none is waiting", () => {
   const clock = new HandClock();
   const held = new HeldPings(clock);
   const released: string[] = [];
@@ -26,7 +26,7 @@ test("held pings wait one period at least and two at most, and the timer rests w
   assert.deepEqual(released, ["a", "b", "c", "d"]);
 });
 
-test("a held ping may go along after one to two periods, and leaves alone after as long again", () => {
+test("a held ping may be sent with other frames after one to two periods, and is sent alone after as long again", () => {
   const clock = new HandClock();
   const periods = (count: number): void => {
     for (let i = 0; i < count; i++) clock.advance(250);
@@ -48,7 +48,7 @@ test("a held ping may go along after one to two periods, and leaves alone after 
   assert.deepEqual([sent.length, clock.timers], [4, 0]);
 });
 
-test("what Go and Java send to measure the path is known, and their keepalive is no such thing", () => {
+test("Go's and Java's BDP probes are recognized, and their keepalive pings are not mistaken for probes", () => {
   const isMeasuring = (hex: string): boolean => measuresPath(Buffer.from(hex, "hex"));
   assert.deepEqual(["02041010090e0707", "00000000000004d2"].map(isMeasuring), [true, true]);
   assert.deepEqual(["0000000000000000", "000000000000dead", "02041010090e0708"].map(isMeasuring), [

@@ -19,14 +19,14 @@ class Target implements KeepaliveTarget {
   }
 }
 
-/** In steps of a millisecond: a timer may set the next one. */
+/** Advances the clock one millisecond at a time, because a timer may set the next timer. */
 function pass(clock: HandClock, ms: number): void {
   for (let step = 0; step < ms; step++) clock.advance(1);
 }
 
 const OPTIONS = { ...DEFAULT_KEEPALIVE, intervalMs: 1000, timeoutMs: 200 };
 
-test("a silent peer is pinged once and given up after the timeout", () => {
+test("a silent peer is pinged once and considered dead after the timeout", () => {
   const clock = new HandClock();
   const target = new Target();
   new Pinger(clock, target, OPTIONS);
@@ -42,7 +42,7 @@ test("a silent peer is pinged once and given up after the timeout", () => {
   assert.equal(target.pings, 1);
 });
 
-test("without a timeout a pinged peer has twenty seconds, not none", () => {
+test("a timeout of zero gives a pinged peer twenty seconds", () => {
   const clock = new HandClock();
   const target = new Target();
   new Pinger(clock, target, { ...OPTIONS, timeoutMs: 0 });
@@ -52,7 +52,7 @@ test("without a timeout a pinged peer has twenty seconds, not none", () => {
   assert.equal(target.timeouts, 1);
 });
 
-test("a peer that falls silent is pinged after the interval, and a quarter of it at most", () => {
+test("a peer that falls silent is pinged after the interval, and at most a quarter of it later", () => {
   for (const lastByteMs of [1, 249, 250, 600, 999]) {
     const clock = new HandClock();
     const target = new Target();
@@ -67,7 +67,7 @@ test("a peer that falls silent is pinged after the interval, and a quarter of it
   }
 });
 
-test("a peer that answers a ping and falls silent then is pinged as soon, however long it has to answer", () => {
+test("a peer that falls silent after responding to a ping is pinged again on time, however long the timeout is", () => {
   const clock = new HandClock();
   const target = new Target();
   new Pinger(clock, target, { ...OPTIONS, timeoutMs: 5000 });
@@ -83,7 +83,7 @@ test("a peer that answers a ping and falls silent then is pinged as soon, howeve
   assert.deepEqual([target.pings, target.timeouts], [2, 1]);
 });
 
-test("any byte counts as an answer, and a peer that sends by itself is not pinged", () => {
+test("any received byte counts as a response, and an active peer is not pinged", () => {
   const clock = new HandClock();
   const target = new Target();
   new Pinger(clock, target, OPTIONS);
@@ -98,7 +98,7 @@ test("any byte counts as an answer, and a peer that sends by itself is not pinge
   assert.equal(target.pings, 1);
 });
 
-test("a client without calls is not pinged, nor one whose interval is zero", () => {
+test("a client sends no pings without calls, or if its interval is zero", () => {
   const clock = new HandClock();
   const target = new Target();
   target.wants = false;
@@ -110,7 +110,7 @@ test("a client without calls is not pinged, nor one whose interval is zero", () 
   assert.equal(clock.timers, 1);
 });
 
-test("a ping that was put off goes with the next call, and its answer is awaited when that call has ended", () => {
+test("a postponed ping is sent with the next call, and its response is awaited even after that call has ended", () => {
   const clock = new HandClock();
   const target = new Target();
   target.wants = false;
@@ -128,7 +128,7 @@ test("a ping that was put off goes with the next call, and its answer is awaited
   assert.deepEqual([target.timeouts, clock.timers], [1, 0]);
 });
 
-test("a peer is not given up for an answer that waited while the loop was held up", () => {
+test("a peer is not considered dead if its response arrived while the event loop was blocked", () => {
   const clock = new HandClock();
   const target = new Target();
   new Pinger(clock, target, OPTIONS);
@@ -139,7 +139,7 @@ test("a peer is not given up for an answer that waited while the loop was held u
   assert.deepEqual([target.pings, target.timeouts], [1, 0]);
 });
 
-test("pings at the agreed distance are allowed; the third that comes too early is too many", () => {
+test("pings at the minimum interval are allowed, and the third early ping is too many", () => {
   const police = new PingPolice(DEFAULT_KEEPALIVE);
   let now = 0;
   for (let i = 0; i < 10; i++) assert.ok(police.allows((now += 5000), 1, false));

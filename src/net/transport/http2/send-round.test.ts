@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Http2Stream } from "./http2-stream.ts";
 import { SendRound } from "./send-round.ts";
 
-test("streams keep their order when the round grows, wherever in its ring it is", () => {
+test("streams keep their order when the ring grows, at any position of its head", () => {
   const round = new SendRound();
   const taken: number[] = [];
   for (let id = 0; id < 100; id++) {
@@ -14,7 +14,7 @@ test("streams keep their order when the round grows, wherever in its ring it is"
   assert.deepEqual(taken, [...Array(100).keys()]);
 });
 
-test("closed streams do not pile up in a round that stands still, and the others keep their order", () => {
+test("closed streams do not accumulate in a stalled queue, and open streams keep their order", () => {
   const round = new SendRound();
   for (let id = 0; id < 10_000; id++) {
     const stream = { id, scheduled: false, closed: false } as Http2Stream;

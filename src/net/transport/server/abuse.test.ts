@@ -1,6 +1,6 @@
 /**
- * What hostile or broken peers do: each is refused within bounds and cleanly (GOAWAY, RST_STREAM or a closed socket),
- * and another client on the same transport never notices.
+ * Hostile or broken clients. Each must be rejected cleanly (GOAWAY, RST_STREAM or a closed socket) and with bounded
+ * resources, without affecting another client of the same transport.
  */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
@@ -36,7 +36,7 @@ const stoppedClock = Object.assign(new NodeClock(), { now: () => 0 });
 
 const HELLO = Buffer.from("hello");
 
-test("rapid reset: going around a limit of open calls without end is ended with ENHANCE_YOUR_CALM", async () => {
+test("rapid reset: a client that keeps evading the stream limit gets ENHANCE_YOUR_CALM", async () => {
   const own = await startOwn({ limits: { concurrentStreamsMax: 100, resetBurst: 2000, resetsPerSecond: 200 } });
   const raw = await RawHttp2.connect(own.port);
   for (let id = 1; id < 20_000 && !raw.isClosed; id += 2) {
@@ -47,7 +47,7 @@ test("rapid reset: going around a limit of open calls without end is ended with 
   assert.equal(own.open.size, 0);
 });
 
-test("so is a client that has the server reset its calls, by frames that break their streams", async () => {
+test("a client that provokes resets with invalid frames gets ENHANCE_YOUR_CALM", async () => {
   const limits = { concurrentStreamsMax: 100, resetBurst: 20, resetsPerSecond: 1 };
   const own = await startOwn({ clock: stoppedClock, limits });
   for (const breaking of [
@@ -60,14 +60,14 @@ test("so is a client that has the server reset its calls, by frames that break t
     const raw = await RawHttp2.connect(own.port);
     for (let id = 1; id < 100; id += 2)
       raw.send(raw.callHeaders(id, "/test.Echo/Hang"), raw.message(id, HELLO), breaking(id));
-    // Ends the connection with another code, if it has come so far.
+    // If the connection is still open, this frame closes it with a different error code.
     raw.send(windowUpdateFrame(0, 0));
     assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
   }
   assert.equal(own.open.size, 0);
 });
 
-test("so is a client that has the server end its calls, by a message that is refused or a short deadline", async () => {
+test("a client that keeps failing its calls with rejected messages or short deadlines gets ENHANCE_YOUR_CALM", async () => {
   const limits = { concurrentStreamsMax: 100, resetBurst: 20, resetsPerSecond: 0 };
   const own = await startOwn({ limits });
   const oversized = Uint8Array.of(0, 0x7f, 0, 0, 0);
@@ -87,7 +87,7 @@ test("so is a client that has the server end its calls, by a message that is ref
   assert.equal(own.open.size, 0);
 });
 
-test("so is a client whose calls run out of time while it leaves their replies waiting", async () => {
+test("a client whose calls keep expiring with unread responses gets ENHANCE_YOUR_CALM", async () => {
   const own = await startOwn({ limits: { concurrentStreamsMax: 100, resetBurst: 20, resetsPerSecond: 0 } });
   const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 0]]);
   for (let id = 1; id < 100; id += 2)
@@ -97,7 +97,7 @@ test("so is a client whose calls run out of time while it leaves their replies w
   assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
 });
 
-test("no call begins behind the reset that was one too many, also in the same read", async () => {
+test("no call starts after the reset that exceeds the budget, even in the same read", async () => {
   let begun = 0;
   const router = new Map<string, GrpcMethod>([["/t.T/Stream", { kind: "stream", open: () => void begun++ }]]);
   const own = await startOwn({ router, limits: { concurrentStreamsMax: 100, resetBurst: 2, resetsPerSecond: 0 } });
@@ -111,7 +111,7 @@ test("no call begins behind the reset that was one too many, also in the same re
   assert.deepEqual([await raw.goAwayCode(), begun], [Http2ErrorCode.EnhanceYourCalm, 3]);
 });
 
-test("calls that their methods fail are not taken for resets", async () => {
+test("calls that their handlers fail do not count as resets", async () => {
   const own = await startOwn({ limits: { concurrentStreamsMax: 100, resetBurst: 20, resetsPerSecond: 0 } });
   const raw = await RawHttp2.connect(own.port);
   for (let id = 1; id < 100; id += 2)
@@ -120,7 +120,7 @@ test("calls that their methods fail are not taken for resets", async () => {
   raw.destroy();
 });
 
-test("a client that gives up thousands of calls at once is not taken for a flood", async () => {
+test("cancelling thousands of calls at once does not count as a flood", async () => {
   const raw = await RawHttp2.connect(server.port);
   const ids = Array.from({ length: 30_000 }, (_, i) => 2 * i + 1);
   for (const id of ids) raw.send(raw.callHeaders(id, "/test.Echo/Hang"), raw.message(id, HELLO));
@@ -130,20 +130,20 @@ test("a client that gives up thousands of calls at once is not taken for a flood
   raw.destroy();
 });
 
-test("a client that still sends to a call when it is refused is not taken for a flood", async () => {
+test("frames still in flight for a rejected call do not count as a flood", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(raw.callHeaders(1, "/nobody/Here"), ...Array.from({ length: 60_000 }, () => raw.message(1, HELLO, false)));
   await raw.settle();
   raw.destroy();
 });
 
-test("a stream number may not come again, nor one that was left out; headers for a stream that we reset are ignored", async () => {
+test("a used or skipped stream ID is rejected, and headers for a stream that we reset are ignored", async () => {
   for (const [again, code] of [
     [5, Http2ErrorCode.StreamClosed],
     [3, Http2ErrorCode.ProtocolError],
   ] as const) {
     const raw = await RawHttp2.connect(server.port);
-    // Refused while the client still sends.
+    // The server rejects this call while the client is still sending.
     raw.send(raw.callHeaders(1, "/nobody/Here"));
     await raw.resetCode(1);
     for (let id = 5; id < 1000; id += 2) raw.send(raw.callHeaders(id, "/test.Echo/Unary"), raw.message(id, HELLO));
@@ -155,14 +155,14 @@ test("a stream number may not come again, nor one that was left out; headers for
   }
 });
 
-test("CONTINUATION flood: a header block in endless pieces is ended", async () => {
+test("CONTINUATION flood: a header block in endless frames closes the connection", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(raw.callHeaders(1, "/test.Echo/Unary", [], 0));
   for (let i = 0; i < 1000; i++) raw.send(frame(FrameType.Continuation, 0, 1, new Uint8Array(0)));
   assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
 });
 
-test("CONTINUATION flood: large pieces are ended by their bytes", async () => {
+test("CONTINUATION flood: large frames hit the byte limit", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(raw.callHeaders(1, "/test.Echo/Unary", [], 0));
   for (let i = 0; i < 300; i++) raw.send(frame(FrameType.Continuation, 0, 1, new Uint8Array(16384)));
@@ -181,7 +181,7 @@ function callWithMetadata(raw: RawHttp2, id: number, path: string, bytes: number
   return Buffer.concat(frames);
 }
 
-test("large metadata is taken, too large metadata costs its own call only", async () => {
+test("large metadata is accepted, and oversized metadata fails only its own call", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(callWithMetadata(raw, 1, "/test.Echo/Metadata", 900_000), raw.message(1, Buffer.from("x-last")));
   const reply = await raw.next((f) => f.streamId === 1 && f.type === FrameType.Data);
@@ -193,7 +193,7 @@ test("large metadata is taken, too large metadata costs its own call only", asyn
   raw.destroy();
 });
 
-test("large metadata of open calls is held up to the connection's limit, and forgotten with its call", async () => {
+test("large metadata counts against the connection's limit while its call is open", async () => {
   const raw = await RawHttp2.connect(server.port);
   const isRefusal = (f: { type: number; flags: number }) => f.type === FrameType.Headers;
   for (let id = 1; id < 19; id += 2)
@@ -208,11 +208,11 @@ test("large metadata of open calls is held up to the connection's limit, and for
   raw.destroy();
 });
 
-test("HPACK bomb: a list that grows beyond the limit is refused, and the connection stays in step", async () => {
+test("HPACK bomb: a header list beyond the limit is rejected, and the dynamic table stays in sync", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(raw.callHeaders(1, "/test.Echo/Unary", ["x-big", "v".repeat(900)]), raw.message(1, HELLO));
   await raw.next((f) => f.streamId === 1 && (f.flags & FrameFlag.EndStream) !== 0);
-  // Index 62 is the big field now: one byte each.
+  // Index 62 is the large field, so each byte repeats it.
   raw.send(frame(FrameType.Headers, FrameFlag.EndHeaders, 3, new Uint8Array(16000).fill(0xbe)));
   assert.equal(await raw.resetCode(3), Http2ErrorCode.EnhanceYourCalm);
   raw.send(raw.callHeaders(5, "/test.Echo/Unary"), raw.message(5, HELLO));
@@ -220,7 +220,7 @@ test("HPACK bomb: a list that grows beyond the limit is refused, and the connect
   raw.destroy();
 });
 
-test("HPACK bomb: lists that stay within the limit, but repeat a large field, count as the work that they are", async () => {
+test("HPACK bomb: header lists within the limit that repeat a large field are charged to the flood budget", async () => {
   const own = await startOwn({ clock: stoppedClock });
   const big = ["x-big", "v".repeat(900)];
   const send = async (calls: number, repeats: number): Promise<number> => {
@@ -228,7 +228,7 @@ test("HPACK bomb: lists that stay within the limit, but repeat a large field, co
     const fields = Array.from({ length: repeats }, () => big).flat();
     for (let id = 1; id < 2 * calls; id += 2)
       raw.send(raw.callHeaders(id, "/test.Echo/Unary", fields), raw.message(id, HELLO));
-    // Ends the connection with another code, if it has come so far.
+    // If the connection is still open, this frame closes it with a different error code.
     raw.send(windowUpdateFrame(0, 0));
     return await raw.goAwayCode();
   };
@@ -238,7 +238,7 @@ test("HPACK bomb: lists that stay within the limit, but repeat a large field, co
   assert.equal(await send(1000, 4), Http2ErrorCode.ProtocolError);
 });
 
-test("HPACK bomb: trailers that repeat a large field count too", async () => {
+test("HPACK bomb: trailers that repeat a large field are charged too", async () => {
   const own = await startOwn({ clock: stoppedClock });
   const raw = await RawHttp2.connect(own.port);
   const fields = Array.from({ length: 1000 }, () => ["x-big", "v".repeat(900)]).flat();
@@ -250,14 +250,15 @@ test("HPACK bomb: trailers that repeat a large field count too", async () => {
   assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
 });
 
-test("HPACK bomb: a long field that answers quote counts each time it is repeated, and a long token does not", async () => {
+test("HPACK bomb: a long field that responses quote is charged on each repetition, but a long token is not", async () => {
   const own = await startOwn({ clock: stoppedClock });
   const send = async (name: string, isRepeated = true): Promise<number> => {
     const raw = await RawHttp2.connect(own.port);
     const value = `application/grpc+${"~".repeat(3000)}`;
     const usual = { ":method": "POST", ":scheme": "http", ":path": "/test.Echo/Unary", ":authority": "test" };
     const fields = Object.entries({ ...usual, "content-type": "application/grpc", [name]: value });
-    // By hand: our encoder puts no field of this size into the table. Later blocks name the entries of the first.
+    // Encoded manually, because our encoder does not index fields of this size. Later blocks refer to the first block's
+    // table entries.
     const literals = Buffer.concat(
       fields.map(([each, text]) => {
         const length =
@@ -300,7 +301,7 @@ for (const [name, make] of [
   ["unknown frame", () => frame(0x77, 0, 0, new Uint8Array(3))],
   ["RST_STREAM of a closed stream", () => rstStreamFrame(1, Http2ErrorCode.Cancel)],
 ] as const) {
-  test(`a flood of ${name} frames is ended with ENHANCE_YOUR_CALM`, async () => {
+  test(`a flood of ${name} frames closes the connection with ENHANCE_YOUR_CALM`, async () => {
     const raw = await RawHttp2.connect(server.port);
     raw.send(raw.callHeaders(1, name.startsWith("RST") ? "/nobody/Here" : "/test.Echo/Bidi"));
     const chunk = Buffer.concat(Array.from({ length: 1000 }, make));
@@ -318,7 +319,7 @@ function headers(raw: RawHttp2, id: number, fields: readonly string[], flags = 0
   return frame(FrameType.Headers, FrameFlag.EndHeaders | flags, id, raw.encoder.encode(fields));
 }
 
-/** Each makes the frames for one stream number. */
+/** Each function builds the frames for one stream ID. */
 const IN_VAIN: Readonly<Record<string, (raw: RawHttp2, id: number) => Uint8Array[]>> = {
   "malformed requests": (raw, id) => [headers(raw, id, [":method", "POST"])],
   "requests beyond the limit of streams": (raw, id) => [headers(raw, id, PLAIN), headers(raw, id + 2, PLAIN)],
@@ -337,13 +338,13 @@ const IN_VAIN: Readonly<Record<string, (raw: RawHttp2, id: number) => Uint8Array
 };
 
 for (const [name, make] of Object.entries(IN_VAIN)) {
-  test(`a flood of ${name} is ended with ENHANCE_YOUR_CALM`, async () => {
-    // Its time stands still: nothing is forgiven meanwhile, however slow the machine.
+  test(`a flood of ${name} closes the connection with ENHANCE_YOUR_CALM`, async () => {
+    // This server's clock is stopped, so the flood budget never refills, however slow the machine is.
     const own = await startOwn({ clock: stoppedClock, limits: { concurrentStreamsMax: 1, headerListBytesMax: 500 } });
     const raw = await RawHttp2.connect(own.port);
     raw.send(headers(raw, 1, []));
     raw.send(...Array.from({ length: 3000 }, (_, i) => make(raw, 3 + 4 * i)).flat(), windowUpdateFrame(0, 0));
-    // Without the bound, the last frame ends the connection with another code.
+    // Without the flood limit, the last frame would close the connection with a different error code.
     assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
   });
 }
@@ -381,7 +382,7 @@ test("frames that are too short for their fields, or out of place, end the conne
   }
 });
 
-test("a request that ends before the length that it announced, or with trailers that are none, is reset", async () => {
+test("a request that is shorter than its content-length, or has invalid trailers, is reset", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(headers(raw, 1, [...PLAIN, "content-length", "1"]), headers(raw, 1, [], FrameFlag.EndStream));
   raw.send(headers(raw, 3, PLAIN), headers(raw, 3, [":path", "/other"], FrameFlag.EndStream));
@@ -393,7 +394,7 @@ test("a request that ends before the length that it announced, or with trailers 
   raw.destroy();
 });
 
-test("a header with a line break or a zero, or two lengths that differ, costs its request", async () => {
+test("a header with a line break or a NUL, or two different content-lengths, fails its request", async () => {
   const raw = await RawHttp2.connect(server.port);
   const faults = [
     ...["\r", "\n", "\0"].map((character) => ["origin", `a${character}b`]),
@@ -413,7 +414,7 @@ function resetsOf(raw: RawHttp2): [streamId: number, code: number][] {
   return raw.frames.filter(({ type }) => type === FrameType.RstStream).map((f) => [f.streamId, readU32(f.payload, 0)]);
 }
 
-test("large headers of plain requests are held up to the connection's limit too, and trailers to that of a list", async () => {
+test("large headers of plain requests count against the connection's limit, and trailers against the header list limit", async () => {
   const own = await startOwn({ limits: { gatheredBytesMax: 100_000, headerListBytesMax: 100_000 } });
   const raw = await RawHttp2.connect(own.port);
   const many = (count: number): string[] => Array.from({ length: count }, () => ["x-big", "v".repeat(900)]).flat();
@@ -428,7 +429,7 @@ test("large headers of plain requests are held up to the connection's limit too,
   raw.destroy();
 });
 
-test("a small limit for messages also holds for one that comes whole in a frame, compressed or not", async () => {
+test("a small message limit also applies to a message in a single frame, compressed or not", async () => {
   const own = await startOwn({ limits: { messageBytesMax: 1000 } });
   const raw = await RawHttp2.connect(own.port);
   let id = 1;
@@ -448,7 +449,7 @@ test("a small limit for messages also holds for one that comes whole in a frame,
   raw.destroy();
 });
 
-test("a method that takes one request and streams its answer hears no second one, and its request counts", async () => {
+test("a server-streaming method gets no second request, and its request counts as buffered", async () => {
   let requests = 0;
   const open = (call: ServerCall): void => {
     call.onMessage = () => void requests++;
@@ -472,7 +473,7 @@ test("a method that takes one request and streams its answer hears no second one
   raw.destroy();
 });
 
-test("a change of window for thousands of open calls counts as the work that it is", async () => {
+test("changing the initial window with thousands of open calls is charged to the flood budget", async () => {
   const raw = await RawHttp2.connect(server.port);
   for (let id = 1; id < 10_000; id += 2) raw.send(raw.callHeaders(id, "/test.Echo/Hang"));
   await raw.settle();
@@ -480,7 +481,7 @@ test("a change of window for thousands of open calls counts as the work that it 
   assert.equal(await raw.goAwayCode(), Http2ErrorCode.EnhanceYourCalm);
 });
 
-test("too many pings are answered with GOAWAY too_many_pings", async () => {
+test("too many pings cause GOAWAY too_many_pings", async () => {
   const raw = await RawHttp2.connect(server.port);
   for (let i = 0; i < 4; i++) raw.send(pingFrame(new Uint8Array(8), false));
   const goAway = await raw.next((f) => f.type === FrameType.GoAway);
@@ -505,7 +506,7 @@ test("frames and messages beyond the limits are refused", async () => {
 test("a client that ignores the windows is stopped with FLOW_CONTROL_ERROR", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(raw.callHeaders(1, "/test.Echo/Hang"));
-  // The handler takes a unary request whole, so its window is given back; a plain request that nobody reads is not.
+  // A unary request is consumed whole, so its window is replenished. Use a plain request whose body is never read.
   const fields = [":method", "POST", ":scheme", "http", ":path", "/hang", ":authority", "test"];
   raw.send(frame(FrameType.Headers, FrameFlag.EndHeaders, 3, raw.encoder.encode(fields)));
   for (let i = 0; i < 70; i++) raw.send(frame(FrameType.Data, 0, 3, new Uint8Array(16384)));
@@ -513,7 +514,7 @@ test("a client that ignores the windows is stopped with FLOW_CONTROL_ERROR", asy
   raw.destroy();
 });
 
-test("half-sent messages on many streams are held up to the connection's limit", async () => {
+test("incomplete messages on many streams are buffered up to the connection's limit", async () => {
   const raw = await RawHttp2.connect(server.port);
   const begun = Buffer.alloc(16384);
   begun.writeUInt32BE(2_000_000, 1);
@@ -527,7 +528,7 @@ test("half-sent messages on many streams are held up to the connection's limit",
   raw.destroy();
 });
 
-test("what comes behind a message that was refused for the connection's limit is not held against later calls", async () => {
+test("bytes after a message that was rejected for the connection's limit do not count against later calls", async () => {
   const own = await startOwn({ limits: { gatheredBytesMax: 1000 } });
   const raw = await RawHttp2.connect(own.port);
   const messages = [1100, 900].map((bytes) => raw.message(1, new Uint8Array(bytes)).subarray(FRAME_HEADER_BYTES));
@@ -540,7 +541,7 @@ test("what comes behind a message that was refused for the connection's limit is
   raw.destroy();
 });
 
-test("when memory gets tight, a stream of small messages goes on beside the large requests of its connection", async () => {
+test("when memory is tight, a stream of small messages continues alongside its connection's large requests", async () => {
   const clientMemory = new ClientMemory(
     { ...UNLIMITED, transitBytesMax: () => 1_000_000 },
     { clock, logger: SILENT_LOGGER },
@@ -567,7 +568,7 @@ test("when memory gets tight, a stream of small messages goes on beside the larg
   raw.destroy();
 });
 
-test("half-sent requests that exceed the bound for responses are handled, and leave no allowance behind", async () => {
+test("incomplete requests that exceed the limit for responses are handled, and leave no extra allowance afterwards", async () => {
   const clientMemory = new ClientMemory(
     { ...UNLIMITED, transitBytesMax: () => 400_000, arrivingBytesMax: () => 4_000_000 },
     { clock, logger: SILENT_LOGGER },
@@ -604,7 +605,7 @@ test("streams beyond the announced limit are refused with REFUSED_STREAM", async
   raw.destroy();
 });
 
-test("garbage of any kind ends its own connection, and never the server", async (t) => {
+test("garbage of any kind closes only its own connection, and never crashes the server", async (t) => {
   const prng = new Prng(freshSeed());
   t.diagnostic(`SEED=${prng.seed}`);
   for (let round = 0; round < fuzzRounds(150); round++) {

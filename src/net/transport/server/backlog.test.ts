@@ -1,4 +1,4 @@
-/** Clients that come all at once, after a restart say, are let in although the event loop is busy. */
+/** Clients that connect all at once, as after a restart, get into the accept queue although the event loop is busy. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -7,7 +7,9 @@ import { echoTransport } from "../../../../test/support/echo-transport.ts";
 
 const CONNECTIONS = 1000;
 
-/** Prints how many of its connections were made; those that the system did not let wait never are. */
+/**
+ * A script that prints how many of its connections were established. Those that overflow the accept queue never are.
+ */
 const CLIENT = `
   let made = 0;
   const end = () => { console.log(made); process.exit(); };
@@ -24,7 +26,7 @@ function queueMax(): number {
   }
 }
 
-test("a thousand connections wait to be accepted while the server does something else", {
+test("a thousand connections wait in the accept queue while the server is busy", {
   skip: queueMax() < CONNECTIONS && "the system lets fewer wait",
 }, async () => {
   const { transport, port } = await echoTransport();

@@ -1,6 +1,4 @@
-/**
- * Connections beyond the limit are closed as they come; the others are served, and there is room again when one ends.
- */
+/** Connections beyond the limit are closed on arrival. The others are served, and closing one frees a slot. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
@@ -16,7 +14,7 @@ async function open(port: number): Promise<Socket> {
   return socket;
 }
 
-/** True when the server closes it before it answers. */
+/** True if the server closes the connection before responding. */
 function isRefused(socket: Socket): Promise<boolean> {
   return new Promise((resolve) => {
     if (socket.closed) resolve(true);
@@ -26,13 +24,13 @@ function isRefused(socket: Socket): Promise<boolean> {
   });
 }
 
-test("connections beyond the limit are refused, over all listeners together, until others end", async () => {
+test("connections beyond the limit over all listeners are refused until others close", async () => {
   const options = { metrics: new TransportMetrics(), limits: { connectionsMax: 3 } };
   const servers = [await echoTransport(options), await echoTransport(options)] as const;
   const [first, second] = servers;
   const held = [await open(first.port), await open(first.port), await open(second.port)];
   for (const socket of held) assert.equal(await isRefused(socket), false);
-  // A transport learns of what the others have with its next connection.
+  // A transport notices the other transports' connections only when it gets its next connection.
   const extra = await open(first.port);
   await isRefused(extra);
   assert.equal(await isRefused(await open(first.port)), true);
@@ -41,7 +39,7 @@ test("connections beyond the limit are refused, over all listeners together, unt
   extra.destroy();
   held[2]!.destroy();
   while (options.metrics.connections > 2) await new Promise((resolve) => setImmediate(resolve));
-  // The first that comes after another transport made room may still be refused.
+  // The first connection after another transport has freed a slot may still be refused.
   const later = [await open(first.port), await open(first.port)];
   const refusals = [await isRefused(later[0]!), await isRefused(later[1]!)];
   assert.ok(refusals.includes(false), "there is room again");
@@ -49,7 +47,7 @@ test("connections beyond the limit are refused, over all listeners together, unt
   for (const { transport } of servers) await transport.close(100);
 });
 
-test("a TLS listener refuses them before the handshake", async () => {
+test("a TLS listener refuses excess connections before the handshake", async () => {
   const material = { cert: SERVER_CERTIFICATE, key: SERVER_KEY, ca: CA_CERTIFICATE };
   const server = await echoTransport({ limits: { connectionsMax: 1 } }, { material: () => material });
   const held = await open(server.port);

@@ -1,4 +1,4 @@
-/** A server that shuts down beside clients that do not know it yet. */
+/** Graceful shutdown of a server whose clients have not noticed it yet. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -22,7 +22,7 @@ import type { Timer } from "../../../io/clock.ts";
 import { NodeClock } from "../../../io/node/clock.ts";
 import type { HttpExchange } from "../http/http-exchange.ts";
 
-test("a call that crosses the last GOAWAY is passed over, and those before it go on", async () => {
+test("a call that races with the final GOAWAY is ignored, and earlier calls continue", async () => {
   const server = await echoTransport();
   const raw = await RawHttp2.connect(server.port);
   const echoed = (text: string) =>
@@ -43,11 +43,11 @@ test("a call that crosses the last GOAWAY is passed over, and those before it go
   await closed;
 });
 
-test("a client that has not finished its preface is not waited for", async () => {
+test("shutdown does not wait for a client that has not finished its preface", async () => {
   const server = await echoTransport();
   const socket = connect(server.port, "127.0.0.1");
   socket.write(CONNECTION_PREFACE);
-  // The server's own preface.
+  // Wait for the server's preface.
   await once(socket, "data");
   let isWaitedFor = false;
   const patience = setTimeout(() => {
@@ -60,14 +60,14 @@ test("a client that has not finished its preface is not waited for", async () =>
 
 test("a client that reads slowly gets the whole of its last reply", async () => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-drain-"));
-  // What the system does not take of a Unix socket's bytes waits in the process, even when they are few.
+  // Use a Unix socket: its kernel buffer is small, so even a few bytes stay buffered in the process.
   const socketPath = join(folder, "socket");
   const clock = new (class extends NodeClock {
     override setTimer(delayMs: number, callback: () => void): Timer {
       return super.setTimer(delayMs / 20, callback);
     }
   })();
-  // It is silent for longer than that, but a connection that is ending sends no PING.
+  // The client is silent for longer than the keepalive interval, but a closing connection sends no PING.
   const server = await echoTransport({ clock, keepalive: { intervalMs: 2000 } }, undefined, { socketPath });
   const raw = await RawHttp2.connect(socketPath, [[SettingId.InitialWindowSize, 1_000_000]]);
   raw.openWindow(0, 1_000_000);
@@ -83,7 +83,7 @@ test("a client that reads slowly gets the whole of its last reply", async () => 
   rmSync(folder, { recursive: true });
 });
 
-/** All that a client of HTTP/1.1 gets which begins to read only when the server drains. */
+/** Returns everything received by an HTTP/1.1 client that starts reading only once the server is shutting down. */
 async function readDuringDrain(http: (exchange: HttpExchange) => void): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-drain-"));
   const socketPath = join(folder, "socket");
@@ -98,13 +98,13 @@ async function readDuringDrain(http: (exchange: HttpExchange) => void): Promise<
   return received;
 }
 
-test("a client of HTTP/1.1 that reads slowly gets the whole of its last response", async () => {
+test("an HTTP/1.1 client that reads slowly gets the whole of its last response", async () => {
   const body = "x".repeat(1_000_000);
   const received = await readDuringDrain((exchange) => exchange.respond(200, {}, body));
   assert.equal(received.split("\r\n\r\n")[1]!.length, body.length);
 });
 
-test("a client of HTTP/1.1 that reads slowly gets the end of a response that comes in pieces", async () => {
+test("an HTTP/1.1 client that reads slowly gets the end of a chunked response", async () => {
   const piece = new Uint8Array(60_000).fill(0x78);
   const received = await readDuringDrain((exchange) => {
     exchange.start(200, {});
@@ -114,7 +114,7 @@ test("a client of HTTP/1.1 that reads slowly gets the end of a response that com
   assert.equal(received.slice(-8), "x\r\n0\r\n\r\n");
 });
 
-test("a client of HTTP/1.1 gets a small response that found the kernel's buffer full", async () => {
+test("an HTTP/1.1 client gets a small response that was written while the kernel's buffer was full", async () => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-drain-"));
   const socketPath = join(folder, "socket");
   const body = "x".repeat(10_000);
@@ -125,7 +125,7 @@ test("a client of HTTP/1.1 gets a small response that found the kernel's buffer 
   };
   const server = await echoTransport({ http }, undefined, { socketPath });
   const socket = connect(socketPath);
-  // Until one is not served, because the response before it has not left.
+  // Send requests until one is not served because the previous response is still unsent.
   for (let asked = 0; answered === asked; asked++) {
     socket.write("GET / HTTP/1.1\r\nHost: test\r\n\r\n");
     for (let i = 0; i < 50 && answered === asked; i++) await delay(2);

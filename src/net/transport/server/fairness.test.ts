@@ -1,4 +1,4 @@
-/** Clients beside one that asks for more than the server does in a while. */
+/** Fairness to other clients while one client sends more work than the server can do quickly. */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
@@ -11,8 +11,8 @@ const CALLS = 20_000;
 const CALL_MS = 0.02;
 
 /**
- * How many lists have been handled when another client's call of `bytes` is, which it sends during list number
- * `askedAt`.
+ * Returns how many list calls were handled before another client's call of `bytes`, which is sent during list call
+ * number `askedAt`.
  */
 async function listsBeforeCall(load: {
   sockets: number;
@@ -52,12 +52,12 @@ async function listsBeforeCall(load: {
   return handledBefore;
 }
 
-test("a client that asks for thousands of lists at once is read on in turns: who asks then does not wait for all of them", async () => {
+test("a client that sends thousands of list calls at once is read in time slices, so other clients do not wait for them all", async () => {
   const handledBefore = await listsBeforeCall({ sockets: 1, listsEach: CALLS, askedAt: 1, bytes: 0 });
   assert.ok(handledBefore < CALLS / 4, `${handledBefore} others were served first`);
 });
 
-test("sockets that all have thousands of calls are read from over many turns, each in the order of its bytes", async () => {
+test("sockets with thousands of calls each are read over many event-loop iterations, each in order", async () => {
   const SOCKETS = 12;
   const CALLS_EACH = 1000;
   const order: number[][] = Array.from({ length: SOCKETS }, () => []);
@@ -103,15 +103,15 @@ for (const [bytes, waitsFor, listsMax] of [
   [6000, "a piece or two of each socket", 7000],
 ] as const) {
   test(`beside many sockets with thousands of calls, a call of ${bytes} bytes waits for ${waitsFor}`, async () => {
-    // By then each socket has been read from.
+    // By this list call, every socket has been read at least once.
     const askedAt = 2500;
     const waitedFor = (await listsBeforeCall({ sockets: 16, listsEach: 2000, askedAt, bytes })) - askedAt;
     assert.ok(waitedFor <= listsMax, `${waitedFor} others were served first`);
   });
 }
 
-test("requests that come at once over HTTP/1.1 are served one after another, however many they are", async () => {
-  // More than is read at once.
+test("pipelined HTTP/1.1 requests are served one after another, however many there are", async () => {
+  // More requests than fit into one read.
   const REQUESTS = 5000;
   let open = 0;
   let openMax = 0;
@@ -140,7 +140,7 @@ test("requests that come at once over HTTP/1.1 are served one after another, how
   assert.equal(openMax, 1);
 });
 
-test("a request over HTTP/1.1 whose body comes in pieces is read to its end, also behind many others", {
+test("an HTTP/1.1 request whose body arrives in chunks is read completely, even after many pipelined requests", {
   timeout: 60_000,
 }, async () => {
   const REQUESTS = 200;

@@ -1,4 +1,4 @@
-/** The windows of RFC 9113 section 5.2, seen frame by frame, and the fairness of the sender within them. */
+/** Tests flow control (RFC 9113 section 5.2) frame by frame, and the sender's fairness between streams. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -19,7 +19,7 @@ import { ServerConnection } from "./server-connection.ts";
 
 let server: EchoTransport;
 before(async () => {
-  // The tests ping to see that no more comes.
+  // Allow frequent pings, because the tests use them to check that no more data arrives.
   server = await echoTransport({ keepalive: { minTimeMs: 0 } });
 });
 after(() => server.transport.close(100));
@@ -30,7 +30,7 @@ function dataBytes(raw: RawHttp2, streamId: number): number {
     .reduce((sum, f) => sum + f.payload.length, 0);
 }
 
-/** Waits for that many DATA bytes, and looks a little later that no more came. */
+/** Waits for this many DATA bytes, and then checks that no more arrive. */
 async function expectExactly(raw: RawHttp2, streamId: number, bytes: number): Promise<void> {
   await raw.settle();
   for (let i = 0; i < 200 && dataBytes(raw, streamId) < bytes; i++) await new Promise((r) => setTimeout(r, 5));
@@ -38,7 +38,7 @@ async function expectExactly(raw: RawHttp2, streamId: number, bytes: number): Pr
   assert.equal(dataBytes(raw, streamId), bytes);
 }
 
-test("the server sends exactly what a stream's window allows, and goes on when it is opened", async () => {
+test("the server sends exactly what a stream's window allows, and continues when the window opens", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 10]]);
   raw.send(raw.callHeaders(1, "/test.Echo/Unary"), raw.message(1, Buffer.alloc(100, "x")));
   await expectExactly(raw, 1, 10);
@@ -50,7 +50,7 @@ test("the server sends exactly what a stream's window allows, and goes on when i
   raw.destroy();
 });
 
-test("the largest request fits into the window that a stream begins with, up to grpc-go's 16 MiB", async (t) => {
+test("the largest request fits into a stream's initial window, up to grpc-go's 16 MiB", async (t) => {
   for (const [requestMiB, windowMiB] of [
     [0.5, 1],
     [2, 2],
@@ -88,7 +88,7 @@ test("the connection's window holds all streams, and is shared fairly: a huge re
   for (const id of [3, 5, 7]) {
     raw.send(raw.callHeaders(id, "/test.Echo/Big"), raw.message(id, Buffer.from("30000 30000")));
   }
-  // Eight frames' worth: each small reply needs two of them.
+  // Open the window for ten frames. Each small response needs two.
   raw.openWindow(0, 10 * 16384);
   for (const id of [3, 5, 7]) {
     await raw.next((f) => f.streamId === id && f.type === FrameType.Headers && (f.flags & FrameFlag.EndStream) !== 0);
@@ -129,7 +129,7 @@ test("DATA frames are no larger than 16 KiB and a reply's bytes are in order", a
   raw.destroy();
 });
 
-test("a client that pings for every message it gets, as Go's path measurement does, is no flood", async () => {
+test("a client that pings for every message, as Go's BDP probing does, does not count as a flood", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(raw.callHeaders(1, "/test.Echo/Bidi"));
   for (let i = 0; i < 5000; i++) {
@@ -145,7 +145,7 @@ test("a client that pings for every message it gets, as Go's path measurement do
   raw.destroy();
 });
 
-test("a status larger than the client takes resets the stream", async () => {
+test("a status larger than the client's header limit resets the stream", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.MaxHeaderListSize, 500]]);
   raw.send(raw.callHeaders(1, "/test.Echo/Fail"), raw.message(1, Buffer.from(`9 ${"x".repeat(600)}`)));
   assert.equal(await raw.resetCode(1), 2);
@@ -158,7 +158,7 @@ const isAck = (f: { type: number; flags: number }): boolean => f.type === FrameT
 const isEnd = (id: number) => (f: { type: number; flags: number; streamId: number }) =>
   f.streamId === id && f.type === FrameType.Headers && (f.flags & FrameFlag.EndStream) !== 0;
 
-/** What grpc-go and grpc-java measure the path with, and a keepalive. */
+/** The payloads of grpc-go's and grpc-java's bandwidth-delay probes, and of a keepalive ping. */
 const PINGS = {
   go: Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7),
   java: Uint8Array.of(0, 0, 0, 0, 0, 0, 4, 210),
@@ -176,7 +176,7 @@ async function bigReply(raw: RawHttp2, id: number): Promise<void> {
   await raw.next(isEnd(id));
 }
 
-/** The pings that are acknowledged before the reply to a call behind them, in order. */
+/** Makes a call, and returns the pings that were acknowledged before its response, in order. */
 async function answered(raw: RawHttp2, id: number, ...pings: PingName[]): Promise<PingName[]> {
   raw.frames.length = 0;
   raw.send(...pings.map((name) => pingFrame(PINGS[name], false)));
@@ -185,7 +185,7 @@ async function answered(raw: RawHttp2, id: number, ...pings: PingName[]): Promis
   return raw.frames.filter(isAck).map((f) => names.find((name) => f.payload.equals(PINGS[name]))!);
 }
 
-test("a ping that measures small replies is acknowledged a moment later, so that the client sends no other meanwhile", async () => {
+test("a BDP probe after small responses is acknowledged late, so that the client sends no other meanwhile", async () => {
   const raw = await RawHttp2.connect(server.port);
   await smallCall(raw, 1);
   assert.deepEqual(await answered(raw, 3, "go"), [], "not with the next reply");
@@ -193,7 +193,7 @@ test("a ping that measures small replies is acknowledged a moment later, so that
   raw.destroy();
 });
 
-test("a ping that was held for a while is acknowledged with the next reply, and with none is acknowledged too", async () => {
+test("a delayed ping is acknowledged with the next response, or alone if there is none", async () => {
   const raw = await RawHttp2.connect(server.port);
   await smallCall(raw, 1);
   for (const id of [3, 5]) {
@@ -209,7 +209,7 @@ test("a ping that was held for a while is acknowledged with the next reply, and 
   raw.destroy();
 });
 
-test("a ping is acknowledged at once when nothing was sent before it, when much was, when another one follows, and when it is a keepalive", async () => {
+test("a ping is acknowledged immediately if nothing or much was sent before it, if another follows, or if it is a keepalive", async () => {
   const raw = await RawHttp2.connect(server.port);
   assert.deepEqual(await answered(raw, 1, "go"), ["go"]);
   await bigReply(raw, 3);
@@ -219,7 +219,7 @@ test("a ping is acknowledged at once when nothing was sent before it, when much 
   raw.destroy();
 });
 
-test("a held ping is acknowledged with the next reply once much was sent: the client needs larger windows now", async () => {
+test("a delayed ping is acknowledged with the next response once much was sent, because the client needs larger windows", async () => {
   const raw = await RawHttp2.connect(server.port);
   await smallCall(raw, 1);
   assert.deepEqual(await answered(raw, 3, "go"), []);
@@ -229,7 +229,7 @@ test("a held ping is acknowledged with the next reply once much was sent: the cl
   raw.destroy();
 });
 
-test("a ping that measures a small window is acknowledged after the data that the same read releases, and no later", async () => {
+test("a BDP probe from a client with a small window is acknowledged right after the data that the same read unblocks", async () => {
   for (const [windowBytes, dataBefore] of [
     [65_535, 65_535],
     [300_000, 0],
@@ -250,7 +250,7 @@ test("a ping that measures a small window is acknowledged after the data that th
   }
 });
 
-test("a deadline in the middle of a message resets the stream: trailers would pass for the end of its bytes", async () => {
+test("a deadline in the middle of a message resets the stream, because trailers would look like the message's end", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 10]]);
   raw.send(raw.callHeaders(1, "/test.Echo/Big", ["grpc-timeout", "200m"]), raw.message(1, Buffer.from("5000000 1000")));
   assert.equal(await raw.resetCode(1), Http2ErrorCode.Cancel);
@@ -258,14 +258,14 @@ test("a deadline in the middle of a message resets the stream: trailers would pa
   raw.destroy();
 });
 
-test("a client that was read no further because it took no replies is served again once it does", async (t) => {
+test("a client that was paused for not reading its responses is served again once it reads", async (t) => {
   const { mock } = t.mock.method(ServerConnection.prototype, "flush");
   const raw = await RawHttp2.connect(server.port);
   const connection = mock.calls.at(-1)!.this as { readonly readPaused: boolean };
   mock.restore();
   raw.socket.pause();
   let id = -1;
-  // Failures know no windows.
+  // Error statuses are not subject to flow control.
   const ask = (): void =>
     raw.send(raw.callHeaders((id += 2), "/test.Echo/Fail"), raw.message(id, Buffer.from(`9 ${"~".repeat(10_000)}`)));
   await until(() => {
@@ -279,7 +279,7 @@ test("a client that was read no further because it took no replies is served aga
   raw.destroy();
 });
 
-test("the text of a failure that is longer than a frame arrives whole (section 6.10)", async () => {
+test("an error message longer than a frame arrives whole (section 6.10)", async () => {
   const raw = await RawHttp2.connect(server.port);
   const text = "0123456789".repeat(5000);
   const request = raw.message(1, Buffer.from(`9 ${text}`)).subarray(FRAME_HEADER_BYTES);

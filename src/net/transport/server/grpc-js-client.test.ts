@@ -1,4 +1,4 @@
-/** The server under the clients of @grpc/grpc-js: an independent implementation says what is right. */
+/** Tests the server with the client of @grpc/grpc-js, an independent implementation that serves as the reference. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import * as grpc from "@grpc/grpc-js";
@@ -46,7 +46,7 @@ function unary(
   });
 }
 
-test("a unary call is answered, at once and later", async () => {
+test("a unary call gets its response, whether the handler responds immediately or later", async () => {
   for (const method of ["Unary", "Later"]) {
     const { error, reply } = await unary(method, "hello");
     assert.equal(error, null);
@@ -54,7 +54,7 @@ test("a unary call is answered, at once and later", async () => {
   }
 });
 
-test("an empty message is a message", async () => {
+test("an empty message is delivered", async () => {
   const { error, reply } = await unary("Unary", "");
   assert.equal(error, null);
   assert.equal(reply!.length, 0);
@@ -79,13 +79,13 @@ test("messages larger than windows and frames pass both ways", async () => {
   }
 });
 
-test("a message beyond the limit is refused in grpc-go's words", async () => {
+test("a message beyond the limit is rejected with grpc-go's error", async () => {
   const { error } = await unary("Unary", Buffer.alloc(2 * 1024 * 1024 + 1));
   assert.equal(error?.code, grpc.status.RESOURCE_EXHAUSTED);
   assert.equal(error?.details, "grpc: received message larger than max (2097153 vs. 2097152)");
 });
 
-test("a reply sent in pieces comes as one message, whatever the size of the pieces", async () => {
+test("a response sent in chunks of any size arrives as one message", async () => {
   for (const request of ["0 1", "1 1", "100000 77", "20000000 1000000"]) {
     const { error, reply } = await unary("Big", request);
     assert.equal(error, null);
@@ -94,7 +94,7 @@ test("a reply sent in pieces comes as one message, whatever the size of the piec
   }
 });
 
-test("unknown services, methods and malformed names are told apart as grpc-go does", async () => {
+test("unknown services, unknown methods and malformed names get grpc-go's distinct errors", async () => {
   const details = async (path: string): Promise<unknown> => {
     const { error } = await unary("", "x", {}, path);
     return [error?.code, error?.details];
@@ -105,7 +105,7 @@ test("unknown services, methods and malformed names are told apart as grpc-go do
   assert.deepEqual(await details("/nonsense"), [UNIMPLEMENTED, 'malformed method name: "/nonsense"']);
 });
 
-test("metadata reaches the handler, and its header the client", async () => {
+test("request metadata reaches the handler, and response metadata reaches the client", async () => {
   const metadata = new grpc.Metadata();
   metadata.set("token", "abc.1");
   metadata.set("raw-bin", Buffer.from([0, 255, 1]));
@@ -135,7 +135,7 @@ test("an EtcdError thrown by a handler is the call's status; any other error is 
   assert.match(server.errors.at(-1)!, /a bug/);
 });
 
-test("a deadline ends a call and the handler hears of it", async () => {
+test("a deadline ends a call and notifies the handler", async () => {
   const before = server.cancelled.length;
   // Long enough for the call to reach the server on a busy machine.
   const { error } = await unary("Hang", "x", { deadline: Date.now() + 500 });
@@ -144,7 +144,7 @@ test("a deadline ends a call and the handler hears of it", async () => {
 });
 
 test("the server ends a call at its deadline by itself", async () => {
-  // The interceptor sends a timeout that the client itself does not watch.
+  // Send a grpc-timeout header that the client itself does not enforce.
   const metadata = new grpc.Metadata();
   metadata.set("grpc-timeout", "50m");
   const { error } = await unary("Hang", "x", { metadata });
@@ -159,7 +159,7 @@ test("a malformed timeout is refused", async () => {
   assert.equal(error?.code, grpc.status.INTERNAL);
 });
 
-test("a cancelled call is gone for the handler", async () => {
+test("a cancelled call is reported to the handler", async () => {
   const before = server.cancelled.length;
   const call = client.makeUnaryRequest("/test.Echo/Hang", same, same, Buffer.from("x"), () => {});
   await until(() => server.open.size === 1);
@@ -185,7 +185,7 @@ test("gzip requests are read, small and large, one after another in order", asyn
   zipping.close();
 });
 
-test("a gzip bomb costs its limit and is refused", async () => {
+test("a gzip bomb is inflated only up to the limit, and is rejected", async () => {
   const options = { "grpc.default_compression_algorithm": 2, "grpc.max_send_message_length": -1 };
   const zipping = new grpc.Client(`127.0.0.1:${server.port}`, grpc.credentials.createInsecure(), options);
   const error = await new Promise<grpc.ServiceError | null>((resolve) => {
@@ -207,7 +207,7 @@ function clientStream(of: grpc.Client): { promise: Promise<string>; call: grpc.C
   return { promise, call };
 }
 
-test("a client stream is gathered and answered after its end", async () => {
+test("a client stream is collected and gets its response after the half-close", async () => {
   const { promise, call } = clientStream(client);
   for (let i = 0; i < 300; i++) call.write(Buffer.alloc(10_000));
   call.end();
@@ -255,7 +255,7 @@ test("a stream can fail after messages; what was sent before arrives", async () 
   assert.deepEqual(received, ["first"]);
 });
 
-test("a reader that stops reading holds its own stream only", async () => {
+test("a client that stops reading a stream blocks only that stream", async () => {
   const slow = client.makeServerStreamRequest("/test.Echo/ServerStream", same, same, Buffer.from("1000 100000"));
   slow.on("data", () => slow.pause());
   await until(() => [...server.open].some((call) => call.bufferedBytes > 0));
@@ -276,7 +276,7 @@ test("methods, codes and bytes are counted", () => {
   assert.equal(stats.started, 16);
   assert.deepEqual(stats.handledByCode, [0, ...Array.from({ length: 16 }, () => 1)]);
   assert.equal(metrics.methods.get("/test.Echo/ServerStream")!.messagesSent > 2000, true);
-  // The ends of two streams of requests count as messages, as in go-grpc-middleware.
+  // The half-closes of two client streams count as messages, as in go-grpc-middleware.
   assert.equal(metrics.methods.get("/test.Echo/ClientStream")!.messagesReceived, 310 + 2);
   assert.ok(metrics.grpcReceivedBytes > 5_000_000);
   assert.ok(metrics.grpcSentBytes > 20_000_000);

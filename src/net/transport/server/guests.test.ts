@@ -9,7 +9,7 @@ import { type Guest, Guests, looksLikeGrpc } from "./guests.ts";
 
 const MIB = 2 ** 20;
 
-/** With room for four guests. */
+/** Creates a reserve with space for four guests (connections beyond the memory budget). */
 function world(): { clock: HandClock; guests: Guests; ended: string[]; enter(host: string): Guest | undefined } {
   const clock = new HandClock();
   const guests = new Guests(clock, { lastingBytesMax: 128 * MIB });
@@ -24,7 +24,7 @@ test("gRPC clients leave half of the reserve to probes", () => {
   assert.deepEqual([enter("probe")?.host, enter("late")], ["probe", undefined]);
 });
 
-test("a guest stays until its place is needed, and for at least two seconds", () => {
+test("a guest stays for at least two seconds, and until its space is needed", () => {
   const { clock, ended, enter } = world();
   for (const host of ["a", "b", "c", "d"]) enter(host);
   clock.advance(1999);
@@ -34,7 +34,7 @@ test("a guest stays until its place is needed, and for at least two seconds", ()
   assert.deepEqual([enter("e")?.host, enter("f")?.host, ended], ["e", "f", ["a", "b"]]);
 });
 
-test("of the dials that follow when a client is sent away, only the first from its host fails", () => {
+test("after a client is disconnected, only the first redial from its host fails", () => {
   const { clock, guests, enter } = world();
   const dial = (host: string, isSentAway = false): boolean => {
     const guest = enter(host)!;
@@ -48,7 +48,7 @@ test("of the dials that follow when a client is sent away, only the first from i
   assert.equal(dial("a"), true);
 });
 
-test("the first bytes tell gRPC from probes, also with TLS", async (t) => {
+test("the first bytes distinguish gRPC from HTTP probes, also with TLS", async (t) => {
   const server = createServer().listen(0, "127.0.0.1");
   t.after(() => server.close());
   await once(server, "listening");

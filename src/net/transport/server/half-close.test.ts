@@ -1,4 +1,4 @@
-/** HTTP/1.1 clients that close their half of the connection, as `nc -N` does. */
+/** HTTP/1.1 clients that half-close the connection, as `nc -N` does. */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
@@ -7,7 +7,7 @@ import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { until } from "../../../../test/support/until.ts";
 import type { HttpExchange } from "../http/http-exchange.ts";
 
-/** The client sends so many requests and closes its half. Resolves when the first one is cancelled. */
+/** Sends this many requests and half-closes the connection. Resolves when the first request is cancelled. */
 async function halfClosed(t: TestContext, requests: number) {
   const exchanges: HttpExchange[] = [];
   const { port, transport } = await echoTransport({ http: (exchange) => void exchanges.push(exchange) });
@@ -17,13 +17,13 @@ async function halfClosed(t: TestContext, requests: number) {
   return { exchanges, reply };
 }
 
-test("the request of a client that has closed its half is cancelled, and can still be answered", async (t) => {
+test("the request of a half-closed client is cancelled, and can still get a response", async (t) => {
   const { exchanges, reply } = await halfClosed(t, 1);
   exchanges[0]!.respond(200, {}, "late");
   assert.match(await reply, /^HTTP.1.1 200.*late$/s);
 });
 
-test("a half-closed connection ends if no answer comes", async (t) => {
+test("a half-closed connection is closed if no response comes", async (t) => {
   const { reply } = await halfClosed(t, 1);
   assert.equal(await reply, "");
 });

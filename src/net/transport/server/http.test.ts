@@ -1,4 +1,4 @@
-/** Plain HTTP on the port that also speaks gRPC: HTTP/1.1 and HTTP/2, by Node's own clients and by hand. */
+/** Plain HTTP/1.1 and HTTP/2 on the port that also serves gRPC, tested with Node's clients and with raw bytes. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Agent, type IncomingMessage, request } from "node:http";
@@ -41,7 +41,7 @@ async function http2(headers: OutgoingHttpHeaders, ...pieces: Buffer[]): Promise
 
 async function rawReply(bytes: string, { pauseMs = 0, port = server.port } = {}): Promise<string> {
   const socket = connect(port, "127.0.0.1");
-  // It may be closed before everything is written.
+  // The server may close the socket before everything is written.
   const closed = closedSocket(socket);
   let reply = "";
   socket.on("data", (chunk: Buffer) => {
@@ -55,7 +55,7 @@ async function rawReply(bytes: string, { pauseMs = 0, port = server.port } = {})
   return reply;
 }
 
-test("HTTP/1.1 requests are answered", async () => {
+test("HTTP/1.1 requests are served", async () => {
   const response = await fetch(url("/hello?x=1"));
   assert.equal(response.status, 200);
   assert.equal(await response.text(), `hello x=1 1.1 127.0.0.1:${server.port}\n`);
@@ -69,13 +69,13 @@ test("HTTP/1.1 requests are answered", async () => {
   assert.equal(await head.text(), "");
 });
 
-test("headers go out over HTTP/1.1 under the names that Go writes", async () => {
+test("HTTP/1.1 header names are capitalized as in Go", async () => {
   const reply = await rawReply("GET /hello HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n");
   assert.match(reply, /\r\nContent-Type: text\/plain\r\n/);
   assert.match(reply, /\r\nContent-Length: \d+\r\n/);
 });
 
-test("HTTP/2 requests are answered", async () => {
+test("HTTP/2 requests are served", async () => {
   const reply = await http2({ ":path": "/hello?x=1" });
   assert.equal(reply.status, 200);
   assert.equal(reply.body.toString(), `hello x=1 2 127.0.0.1:${server.port}\n`);
@@ -86,7 +86,7 @@ test("HTTP/2 requests are answered", async () => {
   assert.ok(Number(head.headers["content-length"]) > 10);
 });
 
-test("the last DATA of an HTTP/2 reply ends its stream: grpc-go tells a reply of the wrong port only then", async () => {
+test("an HTTP/2 response's last DATA frame ends its stream, which grpc-go needs to report a wrong port", async () => {
   const raw = await RawHttp2.connect(server.port);
   const fields = [":method", "GET", ":scheme", "http", ":path", "/nowhere", ":authority", "test"];
   raw.send(frame(FrameType.Headers, FrameFlag.EndHeaders | FrameFlag.EndStream, 1, raw.encoder.encode(fields)));
@@ -96,7 +96,7 @@ test("the last DATA of an HTTP/2 reply ends its stream: grpc-go tells a reply of
   raw.destroy();
 });
 
-test("bodies are gathered up to the handler's limit", async () => {
+test("bodies are buffered up to the handler's limit", async () => {
   const large = Buffer.alloc(1_000_001);
   const counted = await fetch(url("/size"), { method: "POST", body: large.subarray(1) });
   assert.equal(await counted.text(), "1000000");
@@ -120,7 +120,7 @@ test("bodies are streamed both ways, larger than all windows", async () => {
   assert.ok(over2.body.equals(body));
 });
 
-test("a handler that throws answers 500 and the port goes on", async () => {
+test("a handler that throws causes a 500, and the port keeps serving", async () => {
   assert.equal((await fetch(url("/throw"))).status, 500);
   assert.equal((await http2({ ":path": "/throw" })).status, 500);
   assert.equal((await fetch(url("/hello"))).status, 200);
@@ -146,19 +146,19 @@ test("an HTTP/1.1 request that comes byte by byte is understood", async () => {
   assert.match(reply, /^HTTP\/1\.1 404 /);
 });
 
-test("POST and PRI are told apart although both start with P", async () => {
+test("POST and PRI are distinguished although both start with P", async () => {
   const reply = await rawReply("POST /size HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 3\r\n\r\nabc");
   assert.match(reply, /^HTTP\/1\.1 200 [\s\S]*\r\n\r\n3$/);
 });
 
-test("bytes that are neither are closed without an answer", async () => {
+test("a connection that speaks neither HTTP/1.1 nor HTTP/2 is closed without a response", async () => {
   assert.equal(await rawReply("INVALID PREFACE\r\n\r\n"), "");
   assert.equal(await rawReply("PRI * HTTP/2.0\r\n\r\nXX"), "");
   assert.equal(await rawReply("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"), "");
 });
 
-test("a request whose head or body is never finished is ended", async (t) => {
-  // With these limits of its own: on a busy machine whole requests take longer.
+test("a request whose headers or body never finish times out", async (t) => {
+  // Use a separate transport for these short timeouts, because complete requests may exceed them on a busy machine.
   const { transport, port } = await echoTransport({
     limits: { http1HeaderTimeoutMs: 150, http1RequestTimeoutMs: 300 },
   });
@@ -171,7 +171,7 @@ test("a request whose head or body is never finished is ended", async (t) => {
   assert.match(body, /^(HTTP\/1\.1 408 |$)/);
 });
 
-test("without a limit for whole requests a body may stay open; heads are limited all the same", async () => {
+test("without a request timeout a body may stay open, but the header timeout still applies", async () => {
   const patient = await echoTransport({ limits: { http1HeaderTimeoutMs: 100, http1RequestTimeoutMs: 0 } });
   const call = request(`http://127.0.0.1:${patient.port}/size`, { method: "POST", agent: false });
   const answered = once(call, "response") as Promise<[IncomingMessage]>;
@@ -187,12 +187,12 @@ test("without a limit for whole requests a body may stay open; heads are limited
   await patient.transport.close(100);
 });
 
-test("a request head that is too large is refused", async () => {
+test("request headers that are too large are rejected", async () => {
   const reply = await rawReply(`GET /hello HTTP/1.1\r\nHost: x\r\nX-Big: ${"x".repeat(1_100_000)}\r\n\r\n`);
   assert.match(reply, /^HTTP\/1\.1 431 /);
 });
 
-test("malformed HTTP/1.1 is refused with 400, an unknown method with 405: both say so in the body", async () => {
+test("malformed HTTP/1.1 gets 400 and an unknown method 405, with the status in the body", async () => {
   const reply = await rawReply("GET /hello HTTP/1.1\r\nHost : x\r\n\r\n");
   assert.match(reply, /^HTTP\/1\.1 400 [\s\S]*\r\n\r\n400 Bad Request$/);
   assert.match(
@@ -201,12 +201,12 @@ test("malformed HTTP/1.1 is refused with 400, an unknown method with 405: both s
   );
 });
 
-test("a whole request is answered, whatever follows it", async () => {
+test("a complete request gets its response, whatever bytes follow it", async () => {
   const reply = await rawReply("POST /size HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabcd");
   assert.match(reply, /^HTTP\/1\.1 200 [\s\S]*\r\n\r\n3$/);
 });
 
-test("requests that come at once and ask for a protocol that is not spoken are answered, one after another", async () => {
+test("pipelined requests for an unsupported upgrade are served one after another", async () => {
   const { transport, port } = await echoTransport({ upgrade: () => false });
   const asking = (n: number): string =>
     `GET /hello?${n} HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n`;
@@ -222,7 +222,7 @@ const H2C = "Connection: Upgrade\r\nUpgrade: h2c\r\n";
 const LAST = "GET /hello HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
 const statusesOf = (reply: string): string[] => reply.match(/(?<=HTTP\/1\.1 )\d{3}/g) ?? [];
 
-test("a body is not taken for a request when its length stands behind a thousand fields (CVE-2026-58044)", async (t) => {
+test("a body is not parsed as a request when its Content-Length follows a thousand fields (CVE-2026-58044)", async (t) => {
   const { transport, port } = await echoTransport({ upgrade: () => false });
   t.after(() => transport.destroy());
   const rest = `${"a: b\r\n".repeat(1100)}Content-Length: ${LAST.length}\r\n\r\n${LAST}`;
@@ -232,7 +232,7 @@ test("a body is not taken for a request when its length stands behind a thousand
   }
 });
 
-test("a head that a proxy may have read differently is refused, and ends its connection", async (t) => {
+test("headers that a proxy may have parsed differently are rejected, and the connection is closed", async (t) => {
   const { transport, port } = await echoTransport({ upgrade: () => false });
   t.after(() => transport.destroy());
   for (const [rest, ...statuses] of [
@@ -247,7 +247,7 @@ test("a head that a proxy may have read differently is refused, and ends its con
   }
 });
 
-test("such a head does not get another protocol either", async (t) => {
+test("an upgrade request with ambiguous headers is rejected too", async (t) => {
   const upgrade = t.mock.fn(() => false);
   const { transport, port } = await echoTransport({ upgrade });
   t.after(() => transport.destroy());
@@ -255,7 +255,7 @@ test("such a head does not get another protocol either", async (t) => {
   assert.deepEqual([statusesOf(reply), upgrade.mock.callCount()], [["400"], 0]);
 });
 
-test("a broken chunk is refused only where that cannot be taken for another answer, or a part of one", async () => {
+test("a malformed chunk gets an error response only if that cannot be mistaken for another response or a part of one", async () => {
   const broken = (path: string): string =>
     `POST ${path} HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n`;
   assert.deepEqual(statusesOf(await rawReply(broken("/size"))), ["400"]);
@@ -264,7 +264,7 @@ test("a broken chunk is refused only where that cannot be taken for another answ
   assert.equal(await rawReply(`GET /hang HTTP/1.1\r\nHost: x\r\n\r\n${broken("/size")}`), "");
 });
 
-test("a long answer goes on when a request for another protocol waits behind it", { timeout: 10_000 }, async (t) => {
+test("a long response continues while an upgrade request waits after it", { timeout: 10_000 }, async (t) => {
   const piece = new Uint8Array(1 << 20);
   const { transport, port } = await echoTransport({
     upgrade: () => false,
@@ -280,12 +280,12 @@ test("a long answer goes on when a request for another protocol waits behind it"
   assert.deepEqual(statusesOf(reply), ["200", "200", "200", "200"]);
 });
 
-test("lines of a head may end without a carriage return, as scripts write them", async () => {
+test("header lines may end without a carriage return, as scripts write them", async () => {
   const reply = await rawReply("POST /size HTTP/1.1\nHost: x\nConnection: close\nContent-Length: 5\n\na\nb\n\n");
   assert.match(reply, /^HTTP\/1\.1 200 [\s\S]*\r\n\r\n5$/);
 });
 
-test("the handler hears that its client has gone away", async () => {
+test("the handler is notified when its client disconnects", async () => {
   let gone = 0;
   const own = await echoTransport({
     http: (exchange) => {
@@ -309,7 +309,7 @@ test("the handler hears that its client has gone away", async () => {
   await own.transport.close(100);
 });
 
-test("a listener for gRPC alone refuses other requests as grpc-go does", async () => {
+test("a gRPC-only listener rejects other requests as grpc-go does", async () => {
   const own = await echoTransport({ http: undefined });
   const client = connectHttp2(`http://127.0.0.1:${own.port}`);
   const stream = client.request({ ":path": "/hello", "content-type": "text/plain" });
@@ -322,7 +322,7 @@ test("a listener for gRPC alone refuses other requests as grpc-go does", async (
   await own.transport.close(100);
 });
 
-test("a gRPC call by another method than POST gets 405", async () => {
+test("a gRPC call with a method other than POST gets 405", async () => {
   const reply = await http2({ ":path": "/test.Echo/Unary", ":method": "GET", "content-type": "application/grpc" });
   assert.equal(reply.status, 405);
   assert.equal(reply.headers["grpc-message"], 'Received a HEADERS frame with :method "GET" which should be POST');

@@ -9,7 +9,7 @@ for (const [how, between] of [
   ["all at once", () => undefined],
   ["one after another", tick],
 ] as const) {
-  test(`handshakes of clients that come in one turn, ${how}, begin in several and in order`, async () => {
+  test(`handshakes that arrive together, ${how}, start in order over several event-loop iterations`, async () => {
     let nowMs = 0;
     let turn = 0;
     const begun: [n: number, turn: number][] = [];
@@ -23,7 +23,7 @@ for (const [how, between] of [
     for (let n = 0; n < 8; n++) {
       queue.add(() => {
         begun.push([n, turn]);
-        // As Node does with the bytes that a client sent before.
+        // Spend the time in the next tick, where Node processes the bytes that a client has already sent.
         process.nextTick(() => {
           nowMs += 1.5;
         });

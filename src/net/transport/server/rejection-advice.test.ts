@@ -6,7 +6,7 @@ import { rejectionStep } from "./rejection-advice.ts";
 
 const text = (code: string): string => tlsErrorText(Object.assign(new Error(code), { code }));
 
-test("a rejected connection names the flag of its own listener", () => {
+test("the advice for a rejected connection names the flags of its own listener", () => {
   const cases: [error: string, client: RegExp, peer: RegExp][] = [
     [text("ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE"), /--cert and --key/, /--peer-cert-file/],
     [text("UNABLE_TO_VERIFY_LEAF_SIGNATURE"), / --trusted-ca-file/, /--peer-trusted-ca-file/],

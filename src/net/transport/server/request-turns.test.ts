@@ -20,10 +20,10 @@ import { RequestTurns } from "./request-turns.ts";
 const NO_BYTES = new Uint8Array(0);
 const STREAMS = [1, 3, 5];
 
-/** A transport whose handlers take `costMs` for each request, by a clock that goes on only when it is told to. */
+/** A transport whose handlers take `costMs` per request, on a clock that advances only when the test says so. */
 async function costlyTransport(t: TestContext, costMs: number) {
   const clock = new HandClock();
-  /** The first byte of each message, or the query. */
+  /** Identifies the handled requests: the first byte of each gRPC message, or the HTTP query. */
   const handled: number[] = [];
   const handle = (name: number): void => {
     handled.push(name);
@@ -53,7 +53,7 @@ async function costlyTransport(t: TestContext, costMs: number) {
   return { clock, handled, connect, transport };
 }
 
-/** Sends calls without their ends, then the ends together. */
+/** Sends the calls without END_STREAM, and then all their END_STREAM frames together. */
 async function endAtOnce(raw: RawHttp2, streams: readonly number[], bytes = 1000): Promise<void> {
   for (const id of streams)
     raw.send(raw.callHeaders(id, "/t.T/Unary"), raw.message(id, new Uint8Array(bytes).fill(id), false));
@@ -62,8 +62,8 @@ async function endAtOnce(raw: RawHttp2, streams: readonly number[], bytes = 1000
 }
 
 /**
- * A message whose first byte is `id`, in a frame of a few kilobytes that is inflated at once to more than a frame
- * holds.
+ * A compressed message whose first byte is `id`. It has a few kilobytes, and inflates synchronously to more than one
+ * frame.
  */
 function sendLarge(raw: RawHttp2, id: number): void {
   const data = raw.message(id, gzipSync(Buffer.concat([Uint8Array.of(id), randomBytes(2000)], 17_000)));
@@ -71,7 +71,7 @@ function sendLarge(raw: RawHttp2, id: number): void {
   raw.send(raw.callHeaders(id, "/t.T/Unary", ["grpc-encoding", "gzip"]), data);
 }
 
-test("requests that were gathered and end in one read are not handled in one turn", async (t) => {
+test("buffered requests that complete in one read are handled over several event-loop iterations", async (t) => {
   const { clock, handled, connect } = await costlyTransport(t, 5);
   await endAtOnce(await connect(), STREAMS);
   assert.deepEqual(handled, [1]);
@@ -81,7 +81,7 @@ test("requests that were gathered and end in one read are not handled in one tur
   assert.deepEqual(handled, [1, 3, 5]);
 });
 
-test("requests that take little time, or are small, wait for no turn", async (t) => {
+test("fast or small requests are handled immediately", async (t) => {
   for (const [costMs, bytes] of [
     [1, 1000],
     [5, 100],
@@ -92,7 +92,7 @@ test("requests that take little time, or are small, wait for no turn", async (t)
   }
 });
 
-test("after a request that held the loop, the next waits as long; connections alternate, and cancelled calls drop out", async (t) => {
+test("after a request blocked the loop, the next waits equally long; connections alternate, and cancelled calls are dropped", async (t) => {
   const { clock, handled, connect } = await costlyTransport(t, 300);
   const [greedy, other] = [await connect(), await connect()];
   await endAtOnce(greedy, [1, 3, 5, 7]);
@@ -106,7 +106,7 @@ test("after a request that held the loop, the next waits as long; connections al
   assert.deepEqual(handled, [1, 5, 9, 7]);
 });
 
-test("a request that waits for its turn is not handled once the transport is destroyed", async (t) => {
+test("a waiting request is not handled once the transport is destroyed", async (t) => {
   for (const costMs of [5, 300]) {
     const { clock, handled, connect, transport } = await costlyTransport(t, costMs);
     await endAtOnce(await connect(), STREAMS);
@@ -117,7 +117,7 @@ test("a request that waits for its turn is not handled once the transport is des
   }
 });
 
-test("a small request does not wait behind large ones, and those too end with the transport", async (t) => {
+test("a small request does not wait for large ones, and waiting large ones are dropped with the transport", async (t) => {
   const { clock, handled, connect, transport } = await costlyTransport(t, 5);
   const raw = await connect();
   for (const id of STREAMS) sendLarge(raw, id);
@@ -128,14 +128,14 @@ test("a small request does not wait behind large ones, and those too end with th
   assert.deepEqual(handled, [1, 7]);
 });
 
-test("the rest after a request is a second at most: the process may have been stopped meanwhile", async (t) => {
+test("the pause after a request is at most a second, because the process may have been suspended", async (t) => {
   const { clock, handled, connect } = await costlyTransport(t, 60_000);
   await endAtOnce(await connect(), [1, 3]);
   clock.advance(1000);
   assert.deepEqual(handled, [1, 3]);
 });
 
-test("a message that waits behind one that was inflated on another thread drops out with its stream", async (t) => {
+test("a message queued after one that was inflated in the thread pool is dropped when its stream closes", async (t) => {
   const { clock, handled, connect } = await costlyTransport(t, 5);
   const raw = await connect();
   const first = raw.message(1, gzipSync(new Uint8Array(10_000).fill(1)), false);
@@ -153,7 +153,7 @@ test("a message that waits behind one that was inflated on another thread drops 
 });
 
 for (const path of ["/t.T/Unary", "/t.T/Stream"])
-  test(`compressed messages to ${path} take turns`, async (t) => {
+  test(`compressed messages to ${path} are spread over event-loop iterations`, async (t) => {
     const { clock, handled, connect } = await costlyTransport(t, 5);
     const raw = await connect();
     for (const id of STREAMS) {
@@ -167,7 +167,7 @@ for (const path of ["/t.T/Unary", "/t.T/Stream"])
     assert.deepEqual(handled, STREAMS);
   });
 
-test("gathered messages of streams take turns, and nothing of their stream overtakes them", async (t) => {
+test("multi-frame messages of streams are spread over event-loop iterations, and keep their order", async (t) => {
   const { clock, handled, connect } = await costlyTransport(t, 5);
   const raw = await connect();
   for (const id of [1, 3]) {
@@ -181,7 +181,7 @@ test("gathered messages of streams take turns, and nothing of their stream overt
   assert.deepEqual(handled, [1, 3, 4, -1]);
 });
 
-test("plain HTTP requests of one read take turns, and those that were reset drop out", async (t) => {
+test("plain HTTP requests from one read are spread over event-loop iterations, and reset ones are dropped", async (t) => {
   const { clock, handled, connect } = await costlyTransport(t, 5);
   const raw = await connect();
   const get = (id: number): Uint8Array => {
@@ -195,7 +195,7 @@ test("plain HTTP requests of one read take turns, and those that were reset drop
   assert.deepEqual(handled, [1, 5]);
 });
 
-test("what withdraws a request does not keep its message once it is handled: a stream holds on to that", () => {
+test("a request's cancel function, which its stream keeps, does not retain the handled message", () => {
   class Message {}
   const clock = new HandClock();
   const turns = new RequestTurns(clock);

@@ -1,4 +1,7 @@
-/** Runs of small messages: one frame for many, the same messages at the other end, whatever the windows do. */
+/**
+ * Tests `sendRun`, which sends a batch (a "run") of small messages in one frame. The client must receive the same
+ * messages, whatever the flow-control windows are.
+ */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
@@ -27,7 +30,7 @@ function dataOf(raw: RawHttp2): Buffer[] {
   return raw.frames.filter((f) => f.type === FrameType.Data).map((f) => f.payload);
 }
 
-/** Each message is filled with its number: none missing, none twice, in order. */
+/** Checks that the messages, each filled with its number, arrive exactly once and in order. */
 function expectMessages(raw: RawHttp2, count: number, bytes: number): void {
   let next = 0;
   forEachMessage(Buffer.concat(dataOf(raw)), (message) => {
@@ -37,7 +40,7 @@ function expectMessages(raw: RawHttp2, count: number, bytes: number): void {
   assert.equal(next, count);
 }
 
-test("a run is one DATA frame, also the largest", async () => {
+test("a run is sent as one DATA frame, even at the maximum size", async () => {
   const raw = await RawHttp2.connect(server.port);
   raw.send(raw.callHeaders(1, "/test.Echo/Runs"), raw.message(1, Buffer.from("192 123 128")));
   await ended(raw);
@@ -49,7 +52,7 @@ test("a run is one DATA frame, also the largest", async () => {
   raw.destroy();
 });
 
-test("runs that the windows do not take at once are sent as far as they do, and the buffer may be used again meanwhile", async () => {
+test("runs are sent as far as the windows allow, and the caller may reuse the buffer meanwhile", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 7]]);
   const { messagesSent: before } = server.transport.metrics.method("/test.Echo/Runs");
   raw.send(raw.callHeaders(1, "/test.Echo/Runs"), raw.message(1, Buffer.from("3000 95 100")));
@@ -67,7 +70,7 @@ test("runs that the windows do not take at once are sent as far as they do, and 
   raw.destroy();
 });
 
-test("runs that nobody takes stay within the call's bound", async () => {
+test("unread runs stay within the call's buffer limit", async () => {
   const raw = await RawHttp2.connect(server.port, [[SettingId.InitialWindowSize, 0]]);
   raw.send(raw.callHeaders(1, "/test.Echo/Runs"), raw.message(1, Buffer.from("100000 95 100")));
   await raw.settle();
@@ -77,7 +80,7 @@ test("runs that nobody takes stay within the call's bound", async () => {
   raw.destroy();
 });
 
-test("few short runs wait in a call, as each keeps several times its bytes, and the rest follow when they have left", async (t) => {
+test("a call queues only a few short runs, because of their overhead, and the rest follow once those are sent", async (t) => {
   const own = await echoTransport();
   t.after(() => own.transport.destroy());
   const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 0]]);
@@ -100,7 +103,7 @@ test("a client that acknowledges no PING gets all runs", async () => {
   raw.destroy();
 });
 
-test("a call with repeated events waits for a late PING, and is drained by its acknowledgement", async (t) => {
+test("a call with repeated events waits for a late PING, and resumes on its acknowledgement", async (t) => {
   const own = await echoTransport();
   t.after(() => own.transport.destroy());
   const raw = await RawHttp2.connect(own.port);
@@ -123,8 +126,8 @@ test("a call with repeated events waits for a late PING, and is drained by its a
   assert.equal(drains, 1);
 });
 
-test("a client is not taken for a flood because it acknowledges our PINGs, however fast they come", async (t) => {
-  // No time passes in which the connection's allowance would grow again.
+test("a client's acknowledgements of our PINGs do not count as a flood, however fast they come", async (t) => {
+  // Stop the clock, so that the connection's flood budget does not refill.
   const clock = new StoppedClock(1);
   const own = await echoTransport({ clock });
   t.after(() => own.transport.destroy());
@@ -142,7 +145,7 @@ test("a client is not taken for a flood because it acknowledges our PINGs, howev
     call!.sendRun(run, 1);
     call!.sendRun(run, 1, REPEATS_PER_PING);
     const { payload } = await raw.next((f) => f.type === FrameType.Ping && f.flags === 0);
-    // As Go's client, which measures the path when DATA arrives.
+    // Behave like Go's client, which sends a bandwidth-delay probe when DATA arrives.
     raw.send(
       windowUpdateFrame(0, 2 * run.length),
       windowUpdateFrame(1, 2 * run.length),

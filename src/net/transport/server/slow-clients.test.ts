@@ -1,4 +1,7 @@
-/** Clients that take nothing, say nothing or never finish: each is ended in time, and one that is only slow is not. */
+/**
+ * Clients that read nothing, send nothing or never finish a request must time out. A client that is merely slow must
+ * not.
+ */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
@@ -13,7 +16,7 @@ import { ServerConnection } from "./server-connection.ts";
 
 const { startOwn } = await abusedTransports();
 
-test("zero window: a client that never takes its replies is held within bounds and keeps its call", async () => {
+test("zero window: a client that never reads its responses uses bounded memory and keeps its call", async () => {
   const own = await startOwn({ limits: { stallTimeoutMs: 20, sweepIntervalMs: 10 } });
   const raw = await RawHttp2.connect(own.port, [[SettingId.InitialWindowSize, 0]]);
   raw.send(raw.callHeaders(1, "/test.Echo/ServerStream"), raw.message(1, Buffer.from("1000000 10000")));
@@ -27,7 +30,7 @@ test("zero window: a client that never takes its replies is held within bounds a
   raw.destroy();
 });
 
-test("a client whose request arrives slowly hears from the server meanwhile: its ping waits behind the request", async (t) => {
+test("the server sends signs of life during a slow request, because the client's ping is queued after that request", async (t) => {
   const ownClock = new NodeClock();
   const repeated = t.mock.method(ownClock, "setRepeating", () => ({ cancel: () => undefined })).mock;
   const sweeps = t.mock.method(ServerConnection.prototype, "sweep").mock;
@@ -50,7 +53,7 @@ test("a client whose request arrives slowly hears from the server meanwhile: its
     await arrive(bytes);
     sweep();
   }
-  // Nothing for a client that has just heard something else, or that is silent itself.
+  // No WINDOW_UPDATE is sent to a client that has just received other frames, or that is silent itself.
   await arrive(3000);
   await raw.settle();
   sweep();
@@ -64,11 +67,11 @@ test("a client whose request arrives slowly hears from the server meanwhile: its
   raw.destroy();
 });
 
-test("a client that does not read its replies is not read either, and closed when that lasts", async () => {
+test("the server stops reading from a client that does not read its responses, and eventually closes the connection", async () => {
   const own = await startOwn({ limits: { stallTimeoutMs: 300, sweepIntervalMs: 50 } });
   const raw = await RawHttp2.connect(own.port);
   raw.socket.pause();
-  // Statuses obey no window: only the socket can hold them back.
+  // Error statuses are not subject to flow control, so only the socket's back-pressure can hold them back.
   const text = Buffer.from(`9 ${"x".repeat(16_000)}`);
   const calls = 3000;
   for (let id = 1; id < 2 * calls; id += 2) raw.send(raw.callHeaders(id, "/test.Echo/Fail"), raw.message(id, text));
@@ -78,7 +81,7 @@ test("a client that does not read its replies is not read either, and closed whe
   raw.destroy();
 });
 
-test("half-open: a peer that has gone silent is found by the server's ping", async () => {
+test("half-open: the server's ping detects a peer that has gone silent", async () => {
   const own = await startOwn({ keepalive: { intervalMs: 40, timeoutMs: 40 } });
   const raw = await RawHttp2.connect(own.port);
   raw.acknowledges = false;
@@ -88,7 +91,7 @@ test("half-open: a peer that has gone silent is found by the server's ping", asy
   await until(() => own.cancelled.length === 1);
 });
 
-test("a socket that says nothing is closed", async () => {
+test("a socket that sends nothing is closed", async () => {
   const own = await startOwn({ limits: { handshakeTimeoutMs: 50 } });
   for (const first of ["", "PRI * HT"]) {
     const socket = connect(own.port, "127.0.0.1");
@@ -98,12 +101,12 @@ test("a socket that says nothing is closed", async () => {
   }
 });
 
-test("what is begun over HTTP/2 and never finished is closed: the handshake, a header block, a frame", async () => {
+test("an HTTP/2 connection with an unfinished handshake, header block or frame is closed", async () => {
   const timeoutMs = 1000;
   const own = await startOwn({
     limits: { handshakeTimeoutMs: timeoutMs, http1HeaderTimeoutMs: timeoutMs, sweepIntervalMs: 20 },
   });
-  // What is whole may be idle for as long as it likes, and what goes on arriving may be slow.
+  // A connection with nothing incomplete may idle indefinitely, and a frame that keeps arriving may be slow.
   const idle = await RawHttp2.connect(own.port);
   const slow = await RawHttp2.connect(own.port);
   const trickle = async (): Promise<void> => {
@@ -134,7 +137,7 @@ test("what is begun over HTTP/2 and never finished is closed: the handshake, a h
   for (const raw of [idle, slow]) raw.destroy();
 });
 
-test("a header block must be whole in time, also if it is one frame that goes on arriving", async () => {
+test("a header block must complete in time, even if it is one frame that keeps arriving", async () => {
   const own = await startOwn({ limits: { http1HeaderTimeoutMs: 1000, sweepIntervalMs: 20 } });
   const raw = await RawHttp2.connect(own.port);
   const headers = frame(FrameType.Headers, FrameFlag.EndHeaders, 1, new Uint8Array(1000));

@@ -1,6 +1,6 @@
 /**
- * A watch that is silent outlasts a short failure of the network: its client would not hear that the connection was
- * given up.
+ * A silent watch must survive a short network outage, because its client would not notice that the server had dropped
+ * the connection.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -12,8 +12,8 @@ import { echoTransport } from "../../../../test/support/echo-transport.ts";
 const TABLE = "/proc/net/tcp";
 
 /**
- * Seconds until the system probes the connection that was accepted from this port; undefined while another timer runs,
- * or none.
+ * The seconds until the kernel's next keepalive probe on the connection accepted from this port. Undefined unless the
+ * keepalive timer is running.
  */
 function secondsToProbe(serverPort: number, clientPort: number): number | undefined {
   const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
@@ -22,10 +22,10 @@ function secondsToProbe(serverPort: number, clientPort: number): number | undefi
   return ticks === undefined ? undefined : Number.parseInt(ticks, 16) / 100;
 }
 
-test("a silent connection is probed, and given up after more than two minutes, as by etcd", {
+test("a silent connection gets TCP keepalive probes, and is closed after more than two minutes, as in etcd", {
   skip: !existsSync(TABLE) && "only Linux tells",
 }, async (t) => {
-  // Before the mock hides it.
+  // Read the arity before the mock replaces the method.
   const takesInterval = Socket.prototype.setKeepAlive.length > 2;
   const { mock } = t.mock.method(Socket.prototype, "setKeepAlive");
   const accepted = new EventTarget();

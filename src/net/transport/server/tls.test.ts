@@ -49,7 +49,7 @@ async function listen(tls: Partial<ListenerTls> = {}, options = {}): Promise<Ech
   return server;
 }
 
-/** Those of tests that failed would keep the process alive. */
+/** Close all sockets at the end, because those left by failed tests would keep the process alive. */
 after(() => {
   for (const { transport } of servers) transport.destroy();
 });
@@ -82,7 +82,7 @@ test("gRPC, HTTP/2 and HTTP/1.1 share a TLS port", async () => {
   await server.transport.close(500);
 });
 
-test("what TLS keeps of a large write counts, and beyond its share other connections write in pieces", async () => {
+test("TLS buffers of large writes are accounted for, and beyond their share other connections write in chunks", async () => {
   const clientMemory = new ClientMemory(
     { ...UNLIMITED, lastingBytesMax: 1_000_000 },
     { clock: new NodeClock(), logger: SILENT_LOGGER },
@@ -109,11 +109,11 @@ test("what TLS keeps of a large write counts, and beyond its share other connect
   await server.transport.close(500);
 });
 
-test("a call with TLS leaves at once, also while nobody has said that the one before has arrived", async () => {
+test("a TLS call is sent immediately, without waiting for the TCP ACK of the previous one", async () => {
   const server = await listen();
   const channel = await dial(server.port, { ca: CA_CERTIFICATE });
   const call = (): Promise<Uint8Array> => channel.unary("/test.Echo/Unary", new Uint8Array(1));
-  // The system says so at once on new connections, later only after 40 ms.
+  // Warm up first: the kernel sends ACKs immediately on a new connection, and later delays them by 40 ms.
   for (let i = 0; i < 50; i++) await call();
   await until(async () => {
     const unanswered = channel.unaryWith("/test.Echo/Hang", new Uint8Array(1), ignore, ignore);
@@ -127,7 +127,7 @@ test("a call with TLS leaves at once, also while nobody has said that the one be
   await server.transport.close(500);
 });
 
-test("grpc-js clients pass with TLS", async () => {
+test("grpc-js clients work with TLS", async () => {
   const server = await listen();
   const same = (bytes: Buffer): Buffer => bytes;
   const client = new grpc.Client(`localhost:${server.port}`, grpc.credentials.createSsl(Buffer.from(CA_CERTIFICATE)));
@@ -139,7 +139,7 @@ test("grpc-js clients pass with TLS", async () => {
   await server.transport.close(500);
 });
 
-test("a client names the server as RFC 6066 has it: not by an address, and without the dot behind a full name", async (t) => {
+test("a client's SNI follows RFC 6066: no IP address, and no trailing dot", async (t) => {
   const names: unknown[] = [];
   const server = createTlsServer({ cert: SERVER_CERTIFICATE, key: SERVER_KEY }, (socket) => {
     names.push(socket.servername);
@@ -166,7 +166,7 @@ test("ALPN offers h2 and http/1.1", async () => {
   await server.transport.close(100);
 });
 
-test("a client certificate is asked for, checked, and its name is at hand", async () => {
+test("a client certificate is requested and verified, and its common name is available", async () => {
   let seen: ServerCall["connection"] | undefined;
   const router = new Map([
     [
@@ -192,7 +192,7 @@ test("a client certificate is asked for, checked, and its name is at hand", asyn
   await server.transport.close(100);
 });
 
-test("a further check can refuse a certificate that the CA vouches for", async () => {
+test("verifyPeer can reject a certificate that the CA has signed", async () => {
   const verifyPeer: ListenerTls["verifyPeer"] = (chain) => (chain?.leaf.subject === "CN=root" ? "revoked" : undefined);
   const server = await listen({ requestCert: true, verifyPeer });
   await assert.rejects(dial(server.port, CLIENT), /closed by the peer after the TLS handshake/);
@@ -201,7 +201,7 @@ test("a further check can refuse a certificate that the CA vouches for", async (
   await server.transport.close(100);
 });
 
-test("a further check that fails lets nobody in", async () => {
+test("a verifyPeer that fails rejects the connection", async () => {
   const server = await listen({ requestCert: true, verifyPeer: () => Promise.reject(new Error("a bug")) });
   await assert.rejects(dial(server.port, CLIENT), /closed by the peer after the TLS handshake/);
   await server.transport.close(100);
@@ -221,7 +221,7 @@ test("a connection may be reset while its certificate is being checked", async (
   await until(() => server.transport.metrics.connections === 0);
 });
 
-test("a client cannot change its certificate by another handshake on the same connection", async () => {
+test("a client cannot change its certificate by renegotiating", async () => {
   let checked = 0;
   const verifyPeer = (): undefined => {
     checked++;
@@ -261,7 +261,7 @@ test("a changed certificate is presented to the next connection, without a resta
 });
 
 test("a handshake that is not finished in time is closed, and plain bytes are refused", async () => {
-  // Enough for the last one, which is finished, on a busy machine.
+  // The timeout is long enough for the last handshake, which completes, even on a busy machine.
   const server = await listen({}, { limits: { handshakeTimeoutMs: 1000 } });
   const slow = connectTcp(server.port, "127.0.0.1");
   slow.on("error", () => {});
@@ -282,8 +282,8 @@ test("a handshake that is not finished in time is closed, and plain bytes are re
   await server.transport.close(100);
 });
 
-test("a TLS connection that says nothing after the handshake is closed", async () => {
-  // Enough for the handshake on a busy machine.
+test("a TLS connection that sends nothing after the handshake is closed", async () => {
+  // The timeout is long enough for the handshake, even on a busy machine.
   const server = await listen({}, { limits: { handshakeTimeoutMs: 1000 } });
   const socket = await handshake(server.port, { ALPNProtocols: ["h2"] });
   const closed = new Promise((resolve) => socket.once("close", resolve));
@@ -312,7 +312,7 @@ test("connections without a handshake do not hold up a server that shuts down", 
   assert.equal(isCutOff, false);
 });
 
-test("a connection whose TLS records break is closed, though its client holds on to it", async () => {
+test("a connection with corrupt TLS records is closed, although its client keeps it open", async () => {
   const server = await listen();
   const below = connectTcp({ port: server.port, host: "127.0.0.1", allowHalfOpen: true });
   const socket = await handshake(server.port, { socket: below, ALPNProtocols: ["h2"] });
@@ -325,7 +325,7 @@ test("a connection whose TLS records break is closed, though its client holds on
   below.destroy();
 });
 
-test("a call ends when the TLS records of its server break, though the server holds on to the connection", async () => {
+test("a call fails when its server sends corrupt TLS records, although the server keeps the connection open", async () => {
   const server = createTlsServer({ ...FIRST, ALPNProtocols: ["h2"] }, (socket) => {
     socket.on("error", () => undefined).resume();
     socket.write(settingsFrame([]));

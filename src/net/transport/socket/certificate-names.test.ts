@@ -8,7 +8,7 @@ const authority = new CertificateAuthority("names");
 const namesOf = (...hosts: string[]): AlternativeNames =>
   alternativeNames(new X509Certificate(authority.issue({ commonName: "common", hosts }).cert).subjectAltName);
 
-/** What a certificate lists, hosts that Go 1.26 accepts for it, and some that it refuses. */
+/** Each case has a certificate's names, hosts that Go 1.26 accepts for it, and hosts that Go rejects. */
 const CASES: readonly (readonly [string, readonly string[], readonly string[]])[] = [
   ["a.Example", ["a.example", "A.EXAMPLE", "a.example."], ["example", "b.a.example", "a.example..", "common", ""]],
   [
@@ -26,7 +26,7 @@ const CASES: readonly (readonly [string, readonly string[], readonly string[]])[
 ];
 
 for (const [listed, accepted, refused] of CASES)
-  test(`a certificate for ${listed} stands for the hosts that it stands for in Go`, () => {
+  test(`a certificate for ${listed} matches the same hosts as in Go`, () => {
     const names = namesOf(listed);
     assert.deepEqual(
       [...accepted, ...refused].filter((host) => matchesHost(names, host)),
@@ -34,7 +34,7 @@ for (const [listed, accepted, refused] of CASES)
     );
   });
 
-test("names of a certificate are read whatever characters they hold", () => {
+test("a certificate's names are parsed whatever characters they contain", () => {
   const odd = namesOf("a.example", "10.1.2.3", "::1", 'x", DNS:evil');
   assert.deepEqual(odd, { dnsNames: ["a.example", 'x", DNS:evil'], ipAddresses: ["10.1.2.3", "::1"] });
   assert.equal(hostMismatch(odd, "10.0.0.1"), "x509: certificate is valid for 10.1.2.3, ::1, not 10.0.0.1");

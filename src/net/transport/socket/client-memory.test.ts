@@ -9,7 +9,7 @@ import { FIRST_BYTES, type MemoryAccount, type Progress } from "./memory-account
 
 const STANDSTILL: Progress = { movedBytes: 0, waitingBytes: 0 };
 
-/** A budget of a million bytes, and eight for one answer. */
+/** A memory budget of a million bytes, plus eight million for the largest response. */
 function world(): {
   memory: ClientMemory;
   clock: HandClock;
@@ -32,7 +32,7 @@ function world(): {
   return { memory, clock, evicted, warned, open };
 }
 
-test("the connections that hold the most are evicted in the next turn, and no more of them than needed", () => {
+test("the connections that hold the most are evicted in the next event-loop iteration, and no more than needed", () => {
   const { memory, clock, evicted, warned, open } = world();
   for (const [name, bytes] of Object.entries({ a: 300_000, b: 600_000, c: 100, d: 500_000, e: 400_000 }))
     open(name).add(bytes);
@@ -45,7 +45,7 @@ test("the connections that hold the most are evicted in the next turn, and no mo
   );
 });
 
-test("who has held much since the last eviction goes before one that holds a little more for a moment", () => {
+test("a connection that has held much since the last eviction is evicted before one that briefly holds a little more", () => {
   const { clock, evicted, open } = world();
   for (let i = 0; i < 11; i++) open("hoarder").add(100_000);
   clock.settle();
@@ -54,7 +54,7 @@ test("who has held much since the last eviction goes before one that holds a lit
   assert.deepEqual(evicted, ["hoarder", "hoarder", "hoarder"]);
 });
 
-test("watches close nobody: at their bound the largest client is refused first, and nobody its first ones", () => {
+test("watches cause no evictions: at their limit the largest client is refused first, and a client's first watches never", () => {
   const { memory, clock, evicted, open } = world();
   const [large, modest] = [new Charge(open("large")), new Charge(open("modest"))];
   modest.set("watches", FIRST_BYTES);
@@ -73,7 +73,7 @@ test("watches close nobody: at their bound the largest client is refused first, 
   assert.deepEqual([evicted, memory.lastingBytes, modest.admits()], [[], 0, true]);
 });
 
-test("when memory is tight, a client that stands still is closed; a slow one is not, nor one that waits for us", () => {
+test("when memory is tight, a stalled client is closed, but not a slow one or one that waits for the server", () => {
   const { memory, clock, evicted, open } = world();
   open("slow", () => ({ movedBytes: 5 * clock.now(), waitingBytes: 0 })).add(300_000);
   open("waiting", () => ({ movedBytes: 0, waitingBytes: 300_000 })).add(300_000);
@@ -87,7 +87,7 @@ test("when memory is tight, a client that stands still is closed; a slow one is 
   assert.deepEqual(evicted, ["stalled"]);
 });
 
-test("reads wait while memory is tight, and go on one by one, but none waits for ever", () => {
+test("reads wait while memory is tight and resume one by one, and none waits forever", () => {
   const { memory, clock, open } = world();
   const account = open("a", () => ({ movedBytes: 0, waitingBytes: account.bytes }));
   account.add(700_000);
@@ -106,7 +106,7 @@ test("reads wait while memory is tight, and go on one by one, but none waits for
   assert.equal(served, 3);
 });
 
-test("requests that no handler has seen have a larger bound, and count in full once they are handled", () => {
+test("requests that no handler has seen have a higher limit, and count in full once they are handled", () => {
   const { memory, clock, evicted, open } = world();
   const transit = { transitBytesMax: () => 1_000_000, arrivingBytesMax: () => 2_000_000 };
   memory.resize({ ...UNLIMITED, ...transit });
@@ -127,7 +127,7 @@ test("requests that no handler has seen have a larger bound, and count in full o
   assert.equal(memory.isTight, true);
 });
 
-test("nobody is evicted for what was given back within the turn", () => {
+test("memory released within the same event-loop iteration causes no eviction", () => {
   const { clock, evicted, open } = world();
   const account = open("a");
   account.add(2_000_000);
@@ -136,7 +136,7 @@ test("nobody is evicted for what was given back within the turn", () => {
   assert.deepEqual(evicted, []);
 });
 
-test("a part that waits for many counts once, until the last has released it", () => {
+test("a buffer queued for many clients counts once, until the last has released it", () => {
   const { memory, clock, evicted, open } = world();
   const part = new Uint8Array(400_000);
   const accounts = Array.from({ length: 10 }, (_, i) => open(`${i}`));
@@ -151,7 +151,7 @@ test("a part that waits for many counts once, until the last has released it", (
   assert.equal(memory.transitBytes, 0);
 });
 
-test("a shared message counts until it is given back or its account is closed, which may be before its socket is", () => {
+test("a shared message counts until it is released or its account closes, which may be before its socket closes", () => {
   const { memory, open } = world();
   const part = new Uint8Array(1000);
   const evicted = open("evicted");
@@ -169,7 +169,7 @@ test("a shared message counts until it is given back or its account is closed, w
   assert.equal(memory.transitBytes, 0);
 });
 
-test("one answer comes on top of the budget, while it is held and up to its limit", () => {
+test("the largest response is exempt from the budget while it is held, up to its own limit", () => {
   const { memory, clock, evicted, open } = world();
   const first = new Charge(open("first"));
   first.set("list", 5_000_000);
@@ -188,7 +188,7 @@ test("one answer comes on top of the budget, while it is held and up to its limi
   assert.deepEqual(evicted, ["second", "watcher", "endless"]);
 });
 
-test("a charge replaces its amounts by kind, and counts nothing after its end or that of its account", () => {
+test("a charge replaces its amounts by kind, and counts nothing after it has ended or its account has closed", () => {
   const { memory, open } = world();
   const account = open("a");
   const [charge, other] = [new Charge(account), new Charge(account)];
@@ -206,7 +206,7 @@ test("a charge replaces its amounts by kind, and counts nothing after its end or
   assert.equal(memory.transitBytes, 0);
 });
 
-test("short parts count for about what they keep on the heap", () => {
+test("short buffers count for about their real heap usage", () => {
   const memory = new ClientMemory(UNLIMITED, { clock: new HandClock(), logger: SILENT_LOGGER });
   const account = memory.open({ remoteAddress: "", evict: () => undefined, progress: () => STANDSTILL });
   const before = liveBytes();

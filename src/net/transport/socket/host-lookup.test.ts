@@ -13,7 +13,7 @@ const FILES: Readonly<Record<string, string>> = {
 };
 const OF_THE_SYSTEM = [{ address: "10.9.9.9", family: 4 }];
 
-/** `answers`: the addresses of full names, or the code with which a question fails. */
+/** `answers` maps fully qualified names to their addresses, or to the error code of their DNS query. */
 function sources(answers: Readonly<Record<string, string | readonly string[]>>, files = FILES): NameSources {
   const resolve = (isWanted: (address: string) => boolean) => async (name: string) => {
     const answer = answers[name] ?? "ENOTFOUND";
@@ -33,8 +33,8 @@ function sources(answers: Readonly<Record<string, string | readonly string[]>>, 
   };
 }
 
-// A peer with a certificate for *.etcd.test is known by the first one.
-test("an address has all its names of the hosts file, however it is spelled there, or else those of DNS", async () => {
+// A peer with a certificate for *.etcd.test is matched by the first name.
+test("a reverse lookup returns all names from the hosts file, for any spelling of the address, or else those from DNS", async () => {
   const files = { "/etc/hosts": "10.0.0.1 a.etcd.test a\n\nFD00:0::1 b.etcd.test # b\n10.0.0.1 c" };
   const known = sources({ "10.0.0.1": ["other"], "10.0.0.2": ["d.etcd.test"] }, files);
   assert.deepEqual(await hostNames("10.0.0.1", known), ["a.etcd.test", "a", "c"]);
@@ -43,7 +43,7 @@ test("an address has all its names of the hosts file, however it is spelled ther
   await assert.rejects(hostNames("10.0.0.3", known), { code: "ENOTFOUND" });
 });
 
-test("the hosts file comes before DNS, whose first answer along the search list counts", async () => {
+test("the hosts file takes precedence over DNS, where the first result in the search list wins", async () => {
   const known = sources({
     "listed.first": ["10.0.0.7"],
     "a.first": "ETIMEOUT",
@@ -55,7 +55,7 @@ test("the hosts file comes before DNS, whose first answer along the search list 
   assert.deepEqual(await new HostLookup(known).find("10.0.0.8"), [{ address: "10.0.0.8", family: 4 }]);
 });
 
-test("the system is asked for what DNS denies, for the order of two families, and where it goes by other rules", async () => {
+test("getaddrinfo is used if DNS finds nothing, to order two address families, and under other nsswitch rules", async () => {
   const answers = { "dual.first": ["10.0.0.2", "fd00::2"], "refused.first": "ECONNREFUSED", a: ["10.0.0.3"] };
   for (const host of ["unknown", "refused", "both", "dual"])
     assert.equal(await new HostLookup(sources(answers)).find(host), OF_THE_SYSTEM, host);
@@ -63,14 +63,14 @@ test("the system is asked for what DNS denies, for the order of two families, an
     assert.equal(await new HostLookup(sources(answers, files)).find("a"), OF_THE_SYSTEM);
 });
 
-test("a name that DNS is silent about is kept from the system, which would wait for it on a thread", async () => {
+test("a name whose DNS query times out is not passed to getaddrinfo, which would block a thread", async () => {
   await assert.rejects(new HostLookup(sources({ "a.first": "ETIMEOUT" })).find("a"), {
     code: "ETIMEOUT",
     message: "lookup a: i/o timeout",
   });
 });
 
-test("the system is asked once for a name while it has not answered, and again afterwards", async (t) => {
+test("concurrent getaddrinfo calls for a name are merged, and a later lookup calls it again", async (t) => {
   const lookup = t.mock.method(dns, "lookup", async () => OF_THE_SYSTEM);
   await Promise.all(["a", "a", "b", "a"].map((host) => MACHINE_SOURCES.system(host, {})));
   await MACHINE_SOURCES.system("a", {});
@@ -80,7 +80,7 @@ test("the system is asked once for a name while it has not answered, and again a
   );
 });
 
-/** The machine's resolver with other name servers: first one that never answers. */
+/** The machine's resolver with substituted name servers, the first of which never responds. */
 async function behindSilentServer(t: TestContext, ...others: string[]) {
   const silent = createSocket("udp4").bind(0, "127.0.0.1");
   await once(silent, "listening");
@@ -99,7 +99,7 @@ test("a name is found by the second name server while the first is down", async 
   assert.deepEqual(await new HostLookup().find("a"), [{ address: "10.0.0.4", family: 4 }]);
 });
 
-test("a socket that is given up takes its questions with it", async (t) => {
+test("destroying a socket cancels its DNS queries", async (t) => {
   const { silent, resolver } = await behindSilentServer(t);
   const find = t.mock.method(HostLookup.prototype, "find");
   const questions = t.mock.method(resolver, "resolve4");
@@ -111,7 +111,7 @@ test("a socket that is given up takes its questions with it", async (t) => {
   assert.equal(questions.mock.callCount(), 1);
 });
 
-test("IPv4 addresses are given although the question for IPv6 gets no answer", async (t) => {
+test("IPv4 addresses are returned although the IPv6 query gets no response", async (t) => {
   const { resolver } = await behindSilentServer(t);
   t.mock.method(resolver, "resolve4", async () => ["10.0.0.4"]);
   const questions = t.mock.method(resolver, "resolve6");
@@ -119,7 +119,7 @@ test("IPv4 addresses are given although the question for IPv6 gets no answer", a
   await assert.rejects(questions.mock.calls[0]!.result!, { code: "ECANCELLED" });
 });
 
-test("the system is asked for a full name with its dot, unless the hosts file has it without", async (t) => {
+test("getaddrinfo gets a fully qualified name with its trailing dot, unless the hosts file lists it without", async (t) => {
   const known = sources({}, { "/etc/hosts": "10.0.0.1 both dotted.\nfd00::1 both dotted." });
   const { mock } = t.mock.method(known, "system");
   for (const host of ["both.", "dotted.", "unknown."]) await new HostLookup(known).find(host);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { asksFilesThenDns, listedAddresses, resolverPatience, searchedNames } from "./name-files.ts";
 
-test("a hosts file gives all addresses of a name or an alias, whatever its case and its last dot", () => {
+test("a hosts file yields all addresses of a name or an alias, ignoring case and a trailing dot", () => {
   const hosts = [
     "# 10.0.0.9 a.example",
     "10.0.0.1\tA.example  a # b",
@@ -17,7 +17,7 @@ test("a hosts file gives all addresses of a name or an alias, whatever its case 
   for (const name of ["b", "example", "nonsense"]) assert.deepEqual(listedAddresses(hosts, name), []);
 });
 
-test("the domains of resolv.conf come first for a name with fewer dots than ndots, and never for a full one", () => {
+test("search domains are tried first for a name with fewer dots than ndots, and never for a fully qualified name", () => {
   const pod = "nameserver 10.96.0.10\nsearch kube.svc.local svc.local.\noptions edns0 ndots:2\n";
   assert.deepEqual(searchedNames(pod, "a.etcd"), ["a.etcd.kube.svc.local", "a.etcd.svc.local", "a.etcd"]);
   assert.deepEqual(searchedNames(pod, "a.b.c"), ["a.b.c", "a.b.c.kube.svc.local", "a.b.c.svc.local"]);
@@ -28,7 +28,7 @@ test("the domains of resolv.conf come first for a name with fewer dots than ndot
   assert.deepEqual(searchedNames("", "a"), ["a"]);
 });
 
-test("a name server has the time and the attempts that resolv.conf gives it", () => {
+test("the DNS timeout and attempts come from resolv.conf", () => {
   assert.deepEqual(resolverPatience("options timeout: attempts:x"), { timeout: 5000, tries: 2 });
   assert.deepEqual(resolverPatience("options timeout:9 rotate\noptions timeout:1 attempts:3"), {
     timeout: 1000,
@@ -37,7 +37,7 @@ test("a name server has the time and the attempts that resolv.conf gives it", ()
   assert.deepEqual(resolverPatience("options timeout:99 attempts:0"), { timeout: 30_000, tries: 1 });
 });
 
-test("nsswitch.conf may put DNS first, or leave out one of the two", () => {
+test("nsswitch.conf may put DNS first, or omit DNS or the hosts file", () => {
   for (const text of ["", "passwd: files", "hosts:files dns", "hosts: files mdns4_minimal [NOTFOUND=return] dns"])
     assert.equal(asksFilesThenDns(text), true, text);
   for (const text of ["hosts: dns files", "hosts: files # dns", "hosts: dns", "hosts: files resolve"])

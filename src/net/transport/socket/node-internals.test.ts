@@ -48,7 +48,7 @@ test("a field that is missing or has another shape is reported as absent", () =>
   }
 });
 
-test("no other source names these fields", () => {
+test("no other source file uses Node's private fields", () => {
   const root = join(repository, "src");
   const users = readdirSync(root, { recursive: true, encoding: "utf8" })
     .filter((path) => /(?<!\.test)\.ts$/.test(path))

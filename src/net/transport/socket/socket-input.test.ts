@@ -8,7 +8,7 @@ import { SERVER_CERTIFICATE, SERVER_KEY } from "../../../../test/support/test-ce
 import { findReadFields } from "./node-internals.ts";
 import { InputBuffer } from "./socket-input.ts";
 
-/** An accepted socket that was read from before, as the transport's are, and its client. */
+/** Returns an accepted socket that has already been read from, like the transport's sockets, and its client. */
 async function pair(): Promise<{ accepted: Socket; client: Socket; close: () => void }> {
   const server = createServer();
   server.listen(0, "127.0.0.1");
@@ -30,7 +30,7 @@ for (const [name, byEvents] of [
   ["one buffer", false],
   ["data events", true],
 ] as const) {
-  test(`socketInput by ${name}: chunks hold what was sent, stay as they are, and end`, async () => {
+  test(`socketInput by ${name}: chunks contain the sent bytes and are never overwritten, and the stream ends`, async () => {
     const { accepted, client, close } = await pair();
     const input = new InputBuffer(byEvents);
     const random = new Prng(1);
@@ -56,7 +56,7 @@ for (const [name, byEvents] of [
     close();
   });
 
-  test(`socketInput by ${name}: lent bytes hold what was sent, and copying them is the borrower's business`, async () => {
+  test(`socketInput by ${name}: lent buffers contain the sent bytes, which the caller must copy`, async () => {
     const { accepted, client, close } = await pair();
     const input = new InputBuffer(byEvents);
     const random = new Prng(2);
@@ -114,7 +114,7 @@ test("TLS records arrive in one buffer, in order, never during a pause, and all 
     accepted.pause();
     setTimeout(() => {
       bufferedMax = Math.max(bufferedMax, accepted.readableLength);
-      // Another connection's reader may do this while it still looks at the shared buffer.
+      // Another connection's callback may resume this socket while it is still using the shared buffer.
       const shared = [...buffers].find(({ length }) => length === 65536)!.fill(0);
       accepted.resume();
       wasOverwritten ||= shared.some((byte) => byte !== 0);

@@ -5,7 +5,7 @@ import { OutputBufferPool, SocketOutput } from "./socket-output.ts";
 
 type OnWritten = (error?: Error) => void;
 
-/** A socket that keeps what is written to it, and the callbacks for the end of the writes. */
+/** A fake socket that records its writes and their completion callbacks. */
 function recorder(unsentBytes = 0): { readonly socket: Socket; readonly writes: string[]; readonly ends: OnWritten[] } {
   const writes: string[] = [];
   const ends: OnWritten[] = [];
@@ -22,7 +22,7 @@ function recorder(unsentBytes = 0): { readonly socket: Socket; readonly writes: 
   return { socket: socket as unknown as Socket, writes, ends };
 }
 
-test("many small pieces leave in one write, in order, also when a small buffer is not enough", () => {
+test("many small chunks are sent in one write, in order, even if they overflow the small buffer", () => {
   const { socket, writes } = recorder();
   const output = new SocketOutput(socket, new OutputBufferPool());
   const pieces = Array.from({ length: 100 }, (_, i) => String(i).padStart(90, "."));
@@ -32,7 +32,7 @@ test("many small pieces leave in one write, in order, also when a small buffer i
   assert.equal(output.sentBytes, 9000);
 });
 
-test("pieces keep their order around one that is passed by reference", () => {
+test("chunks keep their order around one that is passed by reference", () => {
   const { socket, writes } = recorder();
   const output = new SocketOutput(socket, new OutputBufferPool());
   const pieces = ["a".repeat(1500), "b".repeat(20_000), "c".repeat(1500), "d".repeat(1500)];
@@ -41,7 +41,7 @@ test("pieces keep their order around one that is passed by reference", () => {
   assert.equal(writes.join(""), pieces.join(""));
 });
 
-test("a piece of some kilobytes leaves with its neighbours in one write, unless the peer reads slowly", () => {
+test("a chunk of a few kilobytes is sent with its neighbours in one write, unless the peer reads slowly", () => {
   for (const [unsentBytes, writesExpected] of [
     [0, 1],
     [1, 3],
@@ -56,7 +56,7 @@ test("a piece of some kilobytes leaves with its neighbours in one write, unless 
   }
 });
 
-test("memory is free when the last write of its bytes has ended, not before, and not when that failed", (t) => {
+test("a buffer is released only when the last write of its bytes has completed successfully", (t) => {
   for (const pieces of [["short"], ["head", "v".repeat(20_000), "tail"]]) {
     for (const error of [undefined, new Error("reset")]) {
       const { socket, writes, ends } = recorder();
@@ -78,7 +78,7 @@ test("memory is free when the last write of its bytes has ended, not before, and
   }
 });
 
-test("the pool hands out again the dozens of buffers that one turn may fill", () => {
+test("the pool reuses the dozens of buffers that one event-loop iteration may fill", () => {
   const pool = new OutputBufferPool();
   const taken = new Set(Array.from({ length: 100 }, () => pool.take()));
   for (const buffer of taken) pool.give(buffer);
