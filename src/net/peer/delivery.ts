@@ -5,7 +5,7 @@ import type { HttpExchange } from "../transport/http/http-exchange.ts";
 /** Whether a message was passed to Raft, or why not. */
 export type Delivery = "delivered" | "from removed member" | "to other member";
 
-export function answerDelivery(
+export function respondToDelivery(
   exchange: HttpExchange,
   delivery: Delivery,
   headers: Readonly<Record<string, string>>,

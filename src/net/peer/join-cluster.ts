@@ -29,7 +29,7 @@ export type JoinedCluster =
 export async function joinExistingCluster(requests: JoinRequests, options: JoinOptions): Promise<JoinedCluster> {
   const local = staticMembers(options.initialCluster, options.initialClusterToken);
   if (!local.ok) return local;
-  const joined = await findPlace(requests, local.members, options);
+  const joined = await findOwnMember(requests, local.members, options);
   if (joined.ok && !(await isCompatible(requests, joined.members, joined.localId)))
     return { ok: false, reason: "incompatible with current running cluster" };
   return joined;
@@ -42,7 +42,7 @@ export async function joinExistingCluster(requests: JoinRequests, options: JoinO
  * next peer is tried if a response does not match, or if it says that this member, which has no data, has already
  * started.
  */
-async function findPlace(
+async function findOwnMember(
   requests: JoinRequests,
   local: readonly Member[],
   options: JoinOptions,

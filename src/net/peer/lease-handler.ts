@@ -19,16 +19,16 @@ const REQUEST_BYTES_MAX = 64 * 1024;
 export const LEASE_NOT_FOUND_TEXT = "lease not found";
 
 interface Endpoint {
-  answer(server: PeerServer, body: Uint8Array): Promise<Uint8Array>;
+  handle(server: PeerServer, body: Uint8Array): Promise<Uint8Array>;
   readonly contentType: string;
   /** The HTTP status for errors that have no specific status. */
   readonly refusalStatus: number;
 }
 
 const ENDPOINTS: ReadonlyMap<string, Endpoint> = new Map([
-  ["/leases", { answer: renew, contentType: "application/protobuf", refusalStatus: 400 }],
-  ["/leases/internal", { answer: timeToLive, contentType: "application/protobuf", refusalStatus: 500 }],
-  [LEASE_BATCH_PATH, { answer: renewBatch, contentType: "application/octet-stream", refusalStatus: 503 }],
+  ["/leases", { handle: renew, contentType: "application/protobuf", refusalStatus: 400 }],
+  ["/leases/internal", { handle: timeToLive, contentType: "application/protobuf", refusalStatus: 500 }],
+  [LEASE_BATCH_PATH, { handle: renewBatch, contentType: "application/octet-stream", refusalStatus: 503 }],
 ]);
 
 /** Serves a lease request. Returns false if the path is not a lease endpoint. */
@@ -53,11 +53,11 @@ async function serve(exchange: HttpExchange, server: PeerServer, endpoint: Endpo
     return;
   }
   try {
-    const reply = await endpoint.answer(server, body);
+    const reply = await endpoint.handle(server, body);
     exchange.respond(200, { "content-type": endpoint.contentType }, reply);
   } catch (error) {
     if (error instanceof ProtoError) httpError(exchange, 400, "error unmarshalling request");
-    else answerRefusal(exchange, error, endpoint.refusalStatus);
+    else respondWithError(exchange, error, endpoint.refusalStatus);
   }
 }
 
@@ -73,12 +73,12 @@ async function renewBatch(server: PeerServer, body: Uint8Array): Promise<Uint8Ar
 }
 
 async function timeToLive(server: PeerServer, body: Uint8Array): Promise<Uint8Array> {
-  const asked = LeaseInternalRequest.decode(body).leaseTimeToLiveRequest;
-  if (asked === undefined) throw new ProtoError("no request inside");
-  return encodeInternalLeaseTime(await server.leaseTimeToLive(asked.id, asked.keys));
+  const request = LeaseInternalRequest.decode(body).leaseTimeToLiveRequest;
+  if (request === undefined) throw new ProtoError("no request inside");
+  return encodeInternalLeaseTime(await server.leaseTimeToLive(request.id, request.keys));
 }
 
-function answerRefusal(exchange: HttpExchange, error: unknown, otherwise: number): void {
+function respondWithError(exchange: HttpExchange, error: unknown, otherwise: number): void {
   const kind = error instanceof EtcdError ? error.kind : undefined;
   if (kind === "TimeoutWaitAppliedIndex")
     httpError(exchange, 408, "waiting for node to catch up its applied index has timed out");

@@ -47,17 +47,17 @@ interface MemberParts {
 /** Serves a request about this member or its cluster. Returns false if the path is not one of these endpoints. */
 export async function serveMembers(exchange: HttpExchange, parts: MemberParts): Promise<boolean> {
   const { path } = exchange;
-  if (path === "/members") answerMembers(exchange, parts);
+  if (path === "/members") serveMemberList(exchange, parts);
   else if (path === "/version") answerVersion(exchange, parts.server.versions());
-  else if (path === DISK_STATE_PATH) answerDiskState(exchange, parts);
-  else if (path === "/members/hashkv") await answerHashKv(exchange, parts);
-  else if (path === "/downgrade/enabled") await answerDowngradeEnabled(exchange, parts);
+  else if (path === DISK_STATE_PATH) serveDiskState(exchange, parts);
+  else if (path === "/members/hashkv") await serveHashKv(exchange, parts);
+  else if (path === "/downgrade/enabled") await serveDowngradeEnabled(exchange, parts);
   else if (path.startsWith(PROMOTE_PREFIX)) await promote(exchange, parts);
   else return false;
   return true;
 }
 
-function answerMembers(exchange: HttpExchange, { local, server }: MemberParts): void {
+function serveMemberList(exchange: HttpExchange, { local, server }: MemberParts): void {
   if (!isMethod(exchange, "GET")) return;
   const claim = exchange.header(TOKEN_CLAIM_HEADER) === undefined ? undefined : server.tokenClaim?.();
   const headers = {
@@ -68,7 +68,7 @@ function answerMembers(exchange: HttpExchange, { local, server }: MemberParts): 
   exchange.respond(200, headers, `${membersText(server.members())}\n`);
 }
 
-function answerDiskState(exchange: HttpExchange, { local, server }: MemberParts): void {
+function serveDiskState(exchange: HttpExchange, { local, server }: MemberParts): void {
   if (!isMethod(exchange, "GET")) return;
   const body = JSON.stringify({ member: idHex(local.memberId), disk: server.diskState() });
   exchange.respond(200, { ...clusterHeader(local), ...JSON_TYPE, "cache-control": "no-store" }, body);
@@ -98,10 +98,10 @@ async function promote(exchange: HttpExchange, { local, server, logger }: Member
   }
 }
 
-async function answerHashKv(exchange: HttpExchange, { local, server, logger }: MemberParts): Promise<void> {
+async function serveHashKv(exchange: HttpExchange, { local, server, logger }: MemberParts): Promise<void> {
   if (!isMethod(exchange, "GET")) return;
-  const asked = exchange.header("x-etcd-cluster-id") ?? "";
-  if (asked !== "" && asked !== idHex(local.clusterId)) {
+  const requestedId = exchange.header("x-etcd-cluster-id") ?? "";
+  if (requestedId !== "" && requestedId !== idHex(local.clusterId)) {
     httpError(exchange, 412, "cluster ID mismatch");
     return;
   }
@@ -136,7 +136,7 @@ async function answerHashKv(exchange: HttpExchange, { local, server, logger }: M
   }
 }
 
-async function answerDowngradeEnabled(exchange: HttpExchange, { local, server }: MemberParts): Promise<void> {
+async function serveDowngradeEnabled(exchange: HttpExchange, { local, server }: MemberParts): Promise<void> {
   if (!isMethod(exchange, "GET")) return;
   const headers = clusterHeader(local);
   try {

@@ -184,16 +184,16 @@ class NodeExchange implements Dialed {
     this.#request = undefined;
     this.#reason = undefined;
     this.response = new Promise((resolve, reject) => {
-      let answered = false;
+      let hasResponse = false;
       const fail = (cause: unknown): void => {
-        if (answered) return;
+        if (hasResponse) return;
         if (this.#reason !== undefined) reject(new DialError(this.#reason, { cause }));
         else reject(cause instanceof DialError ? cause : dialFailure(cause, hasNewTlsConnection(this.#request)));
       };
       let opened: ClientRequest;
       try {
         opened = open((response) => {
-          answered = true;
+          hasResponse = true;
           resolve(new NodeResponse(response, () => this.#reason));
         });
       } catch (error) {
@@ -203,7 +203,7 @@ class NodeExchange implements Dialed {
       this.#request = opened;
       opened.on("error", fail);
       opened.on("close", () => {
-        if (!answered) fail(new DialError("the connection ended without a response"));
+        if (!hasResponse) fail(new DialError("the connection ended without a response"));
       });
       const { body, onStep } = request;
       opened.on("socket", (socket: Socket) =>
@@ -238,14 +238,14 @@ function ignore(): void {
  * Writes a streamed body. Each chunk has reached the kernel before the next is requested, so the source may reuse its
  * buffer.
  */
-async function pump(request: ClientRequest, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+async function pump(request: ClientRequest, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   let wake = ignore;
   request.on("close", () => wake());
-  for await (const piece of pieces) {
+  for await (const chunk of chunks) {
     if (request.destroyed) return;
     await new Promise<void>((resolve) => {
       wake = resolve;
-      request.write(piece, () => resolve());
+      request.write(chunk, () => resolve());
     });
   }
   request.end();

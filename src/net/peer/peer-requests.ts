@@ -47,12 +47,12 @@ export interface FetchedCluster {
 }
 
 const JOIN_TIMEOUT_MS = 10_000;
-const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
+const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
 /** At most this many bytes of an error response are logged. */
 const REFUSAL_BYTES_MAX = 200;
-const LEASE_ANSWER_BYTES_MAX = 100 * 1024 * 1024;
+const LEASE_RESPONSE_BYTES_MAX = 100 * 1024 * 1024;
 
-interface Answer {
+interface BufferedResponse {
   readonly status: number;
   readonly body: Uint8Array;
   header(name: string): string | undefined;
@@ -74,14 +74,14 @@ export class PeerRequests {
   async cluster(urls: readonly string[]): Promise<FetchedCluster | undefined> {
     for (const url of urls) {
       const address = `${url}/members`;
-      const answer = await this.#get(address, "failed to get cluster response", JOIN_TIMEOUT_MS);
-      if (answer === undefined) continue;
-      const members = parseMembers(utf8Text(answer.body));
+      const result = await this.#get(address, "failed to get cluster response", JOIN_TIMEOUT_MS);
+      if (result === undefined) continue;
+      const members = parseMembers(utf8Text(result.body));
       if (members === undefined) {
         this.#options.logger.warn("failed to unmarshal cluster response", { address });
         continue;
       }
-      const header = answer.header("x-etcd-cluster-id") ?? "";
+      const header = result.header("x-etcd-cluster-id") ?? "";
       const clusterId = parseIdHex(header);
       if (clusterId === undefined) {
         this.#options.logger.warn("failed to parse cluster ID", { address, header });
@@ -96,14 +96,14 @@ export class PeerRequests {
   async versions(urls: readonly string[]): Promise<MemberVersions | undefined> {
     for (const url of this.#urls.sorted(urls)) {
       const address = `${url}/version`;
-      const answer = await this.#get(address, "failed to reach the peer URL");
-      const json = answer === undefined ? undefined : parseJson(answer.body);
+      const result = await this.#get(address, "failed to reach the peer URL");
+      const json = result === undefined ? undefined : parseJson(result.body);
       if (json !== undefined && isJsonObject(json)) {
         // JSON without the `etcdserver` field comes from some other server.
         const { etcdserver: server, etcdcluster: cluster = "" } = json;
         if (typeof server === "string" && typeof cluster === "string") return { server, cluster };
       }
-      if (answer !== undefined) this.#options.logger.warn("failed to unmarshal response", { address });
+      if (result !== undefined) this.#options.logger.warn("failed to unmarshal response", { address });
     }
     return undefined;
   }
@@ -114,13 +114,13 @@ export class PeerRequests {
    */
   async diskState(
     urls: readonly string[],
-    asked: Pick<LocalPeer, "clusterId" | "memberId">,
+    expected: Pick<LocalPeer, "clusterId" | "memberId">,
   ): Promise<DiskState | undefined> {
     for (const url of this.#urls.sorted(urls)) {
-      const answer = await this.#get(url + DISK_STATE_PATH, undefined);
-      if (answer?.header("x-etcd-cluster-id") !== idHex(asked.clusterId)) continue;
-      const json = parseJson(answer.body);
-      if (json !== undefined && isJsonObject(json) && json.member === idHex(asked.memberId))
+      const result = await this.#get(url + DISK_STATE_PATH, undefined);
+      if (result?.header("x-etcd-cluster-id") !== idHex(expected.clusterId)) continue;
+      const json = parseJson(result.body);
+      if (json !== undefined && isJsonObject(json) && json.member === idHex(expected.memberId))
         return DISK_STATES.find((state) => state === json.disk);
     }
     return undefined;
@@ -130,9 +130,9 @@ export class PeerRequests {
   async downgradeEnabled(urls: readonly string[]): Promise<boolean | undefined> {
     for (const url of urls) {
       const address = `${url}/downgrade/enabled`;
-      const answer = await this.#get(address, "failed to reach the peer URL");
-      if (answer === undefined) continue;
-      const text = utf8Text(answer.body);
+      const result = await this.#get(address, "failed to reach the peer URL");
+      if (result === undefined) continue;
+      const text = utf8Text(result.body);
       if (text === "true" || text === "false") return text === "true";
       this.#options.logger.warn("failed to convert response", { address });
     }
@@ -144,19 +144,19 @@ export class PeerRequests {
    * another error if no URL returned a hash.
    */
   async hashKv(urls: readonly string[], clusterId: bigint, revision: number): Promise<HashKv> {
-    return this.#urls.firstAnswer(urls, async (url) => {
-      const answer = await this.#ask({
+    return this.#urls.firstSuccess(urls, async (url) => {
+      const result = await this.#request({
         method: "GET",
         url: `${url}/members/hashkv`,
         headers: { "Content-Type": "application/json", "X-Etcd-Cluster-ID": idHex(clusterId) },
         body: utf8(JSON.stringify(revision === 0 ? {} : { revision })),
       });
-      const text = utf8Text(answer.body).trimEnd();
-      if (answer.status === 400 && text === HASH_COMPACTED_TEXT) throw etcdError("Compacted");
-      if (answer.status === 400 && text === HASH_FUTURE_TEXT) throw etcdError("FutureRev");
-      if (answer.status === 412 && text === "cluster ID mismatch") throw etcdError("ClusterIDMismatch");
-      const found = answer.status === 200 ? hashOf(parseJson(answer.body)) : undefined;
-      if (found === undefined) throw new PeerResponseError(answer.status, `unknown error: ${text}`);
+      const text = utf8Text(result.body).trimEnd();
+      if (result.status === 400 && text === HASH_COMPACTED_TEXT) throw etcdError("Compacted");
+      if (result.status === 400 && text === HASH_FUTURE_TEXT) throw etcdError("FutureRev");
+      if (result.status === 412 && text === "cluster ID mismatch") throw etcdError("ClusterIDMismatch");
+      const found = result.status === 200 ? hashOf(parseJson(result.body)) : undefined;
+      if (found === undefined) throw new PeerResponseError(result.status, `unknown error: ${text}`);
       // DIVERGES: check the hash's revision. The requested revision is in the body of a GET, so an HTTP cache may
       // return the response to an earlier request. Older versions of etcd report no revision.
       if (revision !== 0 && found.hashRevision !== 0 && found.hashRevision !== revision)
@@ -170,7 +170,7 @@ export class PeerRequests {
    * another error if the request failed.
    */
   async renewLease(urls: readonly string[], id: bigint): Promise<number> {
-    return this.#leaseAnswer(urls, "/leases", LeaseKeepAliveRequest.encode({ id }), (body) => {
+    return this.#leaseRequest(urls, "/leases", LeaseKeepAliveRequest.encode({ id }), (body) => {
       const reply = LeaseKeepAliveResponse.decode(body);
       if (reply.id !== id) throw new PeerResponseError(200, "lease: renew id mismatch");
       return reply.ttl;
@@ -180,7 +180,7 @@ export class PeerRequests {
   /** Fetches a lease's remaining TTL from the leader. Rejects like {@link renewLease}. */
   async leaseTimeToLive(urls: readonly string[], id: bigint, keys: boolean): Promise<LeaseTime> {
     const request = LeaseInternalRequest.encode({ leaseTimeToLiveRequest: { id, keys } });
-    return this.#leaseAnswer(urls, "/leases/internal", request, (body) => {
+    return this.#leaseRequest(urls, "/leases/internal", request, (body) => {
       const reply = decodeInternalLeaseTime(body);
       if (reply?.id !== id) throw new PeerResponseError(200, "lease: TTL id mismatch");
       return reply;
@@ -193,8 +193,8 @@ export class PeerRequests {
    */
   async renewLeases(urls: readonly string[], ids: readonly bigint[]): Promise<readonly number[] | undefined> {
     try {
-      return await this.#urls.firstAnswer(urls, async (url) => {
-        const { status, body } = await this.#ask({
+      return await this.#urls.firstSuccess(urls, async (url) => {
+        const { status, body } = await this.#request({
           method: "POST",
           url: url + LEASE_BATCH_PATH,
           headers: {},
@@ -218,56 +218,64 @@ export class PeerRequests {
    * failed.
    */
   async promoteMember(urls: readonly string[], id: bigint, token?: string): Promise<readonly Member[]> {
-    return this.#urls.firstAnswer(urls, async (url) => {
-      const answer = await this.#ask({
+    return this.#urls.firstSuccess(urls, async (url) => {
+      const result = await this.#request({
         method: "POST",
         url: `${url}/members/promote/${id}`,
         headers: token === undefined ? {} : { Authorization: token },
         body: new Uint8Array(0),
       });
-      const text = utf8Text(answer.body).trimEnd();
-      if (answer.status === 408) throw etcdError("Timeout");
-      if (answer.status === 412 && text === PROMOTE_NOT_READY_TEXT) throw etcdError("LearnerNotReady");
-      if (answer.status === 412 && text === PROMOTE_NOT_LEARNER_TEXT) throw etcdError("MemberNotLearner");
-      if (answer.status === 404 && text === PROMOTE_NOT_FOUND_TEXT) throw etcdError("MemberNotFound");
-      const members = answer.status === 200 ? parseMembers(text) : undefined;
-      if (members === undefined) throw new PeerResponseError(answer.status, `member promote: unknown error(${text})`);
+      const text = utf8Text(result.body).trimEnd();
+      if (result.status === 408) throw etcdError("Timeout");
+      if (result.status === 412 && text === PROMOTE_NOT_READY_TEXT) throw etcdError("LearnerNotReady");
+      if (result.status === 412 && text === PROMOTE_NOT_LEARNER_TEXT) throw etcdError("MemberNotLearner");
+      if (result.status === 404 && text === PROMOTE_NOT_FOUND_TEXT) throw etcdError("MemberNotFound");
+      const members = result.status === 200 ? parseMembers(text) : undefined;
+      if (members === undefined) throw new PeerResponseError(result.status, `member promote: unknown error(${text})`);
       return members;
     });
   }
 
-  #leaseAnswer<T>(urls: readonly string[], path: string, body: Uint8Array, read: (reply: Uint8Array) => T): Promise<T> {
-    return this.#urls.firstAnswer(urls, async (url) => {
+  #leaseRequest<T>(
+    urls: readonly string[],
+    path: string,
+    body: Uint8Array,
+    read: (reply: Uint8Array) => T,
+  ): Promise<T> {
+    return this.#urls.firstSuccess(urls, async (url) => {
       const headers = { "Content-Type": "application/protobuf" };
-      const answer = await this.#ask({ method: "POST", url: `${url}${path}`, headers, body }, LEASE_ANSWER_BYTES_MAX);
-      if (answer.status === 200) return read(answer.body);
-      if (answer.status === 408) throw etcdError("TimeoutWaitAppliedIndex");
-      const text = utf8Text(answer.body).trimEnd();
+      const result = await this.#request(
+        { method: "POST", url: `${url}${path}`, headers, body },
+        LEASE_RESPONSE_BYTES_MAX,
+      );
+      if (result.status === 200) return read(result.body);
+      if (result.status === 408) throw etcdError("TimeoutWaitAppliedIndex");
+      const text = utf8Text(result.body).trimEnd();
       // DIVERGES: etcd treats every 404 as "lease not found", even one from a proxy that briefly has no route.
-      if (answer.status === 404 && text === LEASE_NOT_FOUND_TEXT) throw etcdError("LeaseNotFound");
-      throw parseReadRefusal(text) ?? new PeerResponseError(answer.status, `lease: unknown error(${text})`);
+      if (result.status === 404 && text === LEASE_NOT_FOUND_TEXT) throw etcdError("LeaseNotFound");
+      throw parseReadRefusal(text) ?? new PeerResponseError(result.status, `lease: unknown error(${text})`);
     });
   }
 
-  async #get(address: string, complaint: string | undefined, timeoutMs?: number): Promise<Answer | undefined> {
+  async #get(address: string, warning: string | undefined, timeoutMs?: number): Promise<BufferedResponse | undefined> {
     try {
       const request: DialRequest = { method: "GET", url: address, headers: {}, body: undefined };
-      const answer = await this.#ask(request, ANSWER_BYTES_MAX, timeoutMs);
-      if (answer.status === 200) return answer;
+      const result = await this.#request(request, RESPONSE_BYTES_MAX, timeoutMs);
+      if (result.status === 200) return result;
       // Treat an error status, such as that of a stopping member, like a failed dial.
-      throw new DialError(`status ${answer.status}: ${utf8Text(answer.body.subarray(0, REFUSAL_BYTES_MAX)).trimEnd()}`);
+      throw new DialError(`status ${result.status}: ${utf8Text(result.body.subarray(0, REFUSAL_BYTES_MAX)).trimEnd()}`);
     } catch (error) {
       if (!(error instanceof DialError)) throw error;
-      if (complaint !== undefined) this.#options.logger.warn(complaint, { address, error: error.message });
+      if (warning !== undefined) this.#options.logger.warn(warning, { address, error: error.message });
       return undefined;
     }
   }
 
-  async #ask(
+  async #request(
     request: DialRequest,
-    bytesMax: number = ANSWER_BYTES_MAX,
+    bytesMax: number = RESPONSE_BYTES_MAX,
     timeoutMs: number = this.#options.timeoutMs,
-  ): Promise<Answer> {
+  ): Promise<BufferedResponse> {
     const dialed = this.#options.dialer.dial(request);
     const timer = this.#options.clock.setTimer(timeoutMs, () => dialed.abort("request timed out"));
     try {
@@ -334,12 +342,12 @@ class UrlOrder {
    * Tries the URLs in order, even after an error response, which may come from a proxy. If none succeeds, rejects with
    * the last error response, or else with DialError.
    */
-  async firstAnswer<T>(urls: readonly string[], ask: (url: string) => Promise<T>): Promise<T> {
+  async firstSuccess<T>(urls: readonly string[], send: (url: string) => Promise<T>): Promise<T> {
     let refusal: unknown;
     let lost: DialError | undefined;
     for (const url of this.sorted(urls)) {
       try {
-        return await ask(url);
+        return await send(url);
       } catch (error) {
         if (error instanceof DialError) lost = error;
         else if (this.#isStreaming(url) || (error instanceof EtcdError && FINAL_REFUSALS.has(error.kind))) throw error;

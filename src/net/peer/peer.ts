@@ -145,7 +145,7 @@ export class Peer {
     logger.info("stopped remote peer", { "remote-peer-id": idHex(this.id) });
   }
 
-  #orDrop(queued: boolean, message: Message, way: string): void {
+  #orDrop(queued: boolean, message: Message, channel: string): void {
     if (queued) return;
     this.#parts.onUnreachable(this.id);
     this.#counters.sentFailures++;
@@ -154,7 +154,7 @@ export class Peer {
       "local-member-id": idHex(this.#parts.local.memberId),
       from: idHex(message.from),
       "remote-peer-id": idHex(this.id),
-      "remote-peer-name": way,
+      "remote-peer-name": channel,
       "remote-peer-active": this.status.isActive,
     });
   }

@@ -41,9 +41,9 @@ export async function postFailure(
       return new PeerResponseError(412, reason);
     }
     default: {
-      const said = utf8Text(body.subarray(0, REASON_BYTES_MAX)).trimEnd();
+      const detail = utf8Text(body.subarray(0, REASON_BYTES_MAX)).trimEnd();
       const reason = `unexpected http status ${response.status} while posting`;
-      return new PeerResponseError(response.status, said === "" ? reason : `${reason}: ${said}`);
+      return new PeerResponseError(response.status, detail === "" ? reason : `${reason}: ${detail}`);
     }
   }
 }

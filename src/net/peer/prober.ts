@@ -17,12 +17,12 @@ import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
  * take two or three round trips.
  */
 const PROBE_INTERVAL_MS = IDLE_CONNECTION_MS - 500;
-const LOOK_INTERVAL_MS = 30_000;
-const LOOK_UNHEALTHY_INTERVAL_MS = 5000;
+const HEALTH_CHECK_INTERVAL_MS = 30_000;
+const UNHEALTHY_CHECK_INTERVAL_MS = 5000;
 const CLOCK_DRIFT_MAX_MS = 1000;
 /** The weight of the newest sample in the moving average of the round-trip time. */
 const SMOOTHING = 0.125;
-const ANSWER_BYTES_MAX = 4096;
+const RESPONSE_BYTES_MAX = 4096;
 
 export interface ProberParts {
   readonly peerId: bigint;
@@ -37,7 +37,7 @@ export class Prober {
   readonly #parts: ProberParts;
   readonly #probing: Timer;
   readonly #large: LargeProbe;
-  #looking: Timer;
+  #healthCheck: Timer;
   #pinned: number;
   #dialed: Dialed | undefined;
   #healthy: boolean;
@@ -60,7 +60,7 @@ export class Prober {
     this.#stopped = false;
     this.#probing = parts.clock.setRepeating(PROBE_INTERVAL_MS, () => void this.#probe());
     // Schedule the first health check soon, so that problems are logged early.
-    this.#looking = parts.clock.setTimer(LOOK_UNHEALTHY_INTERVAL_MS, () => this.#look());
+    this.#healthCheck = parts.clock.setTimer(UNHEALTHY_CHECK_INTERVAL_MS, () => this.#checkHealth());
   }
 
   /** The moving average of the round-trip time. 0 before the first response. */
@@ -72,7 +72,7 @@ export class Prober {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#probing.cancel();
-    this.#looking.cancel();
+    this.#healthCheck.cancel();
     this.#dialed?.abort("stopped");
     this.#large.reset();
   }
@@ -93,7 +93,7 @@ export class Prober {
     const watch = new StallWatch(clock, CONNECTION_TIMEOUT_MS, () => dialed.abort("probe timed out"));
     try {
       const response = await dialed.response;
-      const body = await response.body(ANSWER_BYTES_MAX);
+      const body = await response.body(RESPONSE_BYTES_MAX);
       const theirMs = response.status === 200 ? probedTimeMs(utf8Text(body)) : undefined;
       if (theirMs === undefined) this.#failed(`unexpected answer to a probe (HTTP status ${response.status})`);
       else {
@@ -125,7 +125,7 @@ export class Prober {
     this.#pinned = (this.#pinned + 1) % this.#parts.urls.length;
   }
 
-  #look(): void {
+  #checkHealth(): void {
     const { clock, logger, counters, peerId } = this.#parts;
     const fields = {
       "round-tripper-name": "ROUND_TRIPPER_RAFT_MESSAGE",
@@ -137,7 +137,9 @@ export class Prober {
     if (this.#clockDriftMs > CLOCK_DRIFT_MAX_MS)
       logger.warn("prober found high clock drift", { ...fields, "clock-drift": `${this.#clockDriftMs.toFixed(3)}ms` });
     counters.roundTripSeconds.observe(this.#roundTripMs / 1000);
-    this.#looking = clock.setTimer(this.#healthy ? LOOK_INTERVAL_MS : LOOK_UNHEALTHY_INTERVAL_MS, () => this.#look());
+    this.#healthCheck = clock.setTimer(this.#healthy ? HEALTH_CHECK_INTERVAL_MS : UNHEALTHY_CHECK_INTERVAL_MS, () =>
+      this.#checkHealth(),
+    );
   }
 }
 
@@ -146,14 +148,14 @@ export class Prober {
  * other text.
  */
 export function probedTimeMs(text: string): number | undefined {
-  let answer: unknown;
+  let parsed: unknown;
   try {
-    answer = JSON.parse(text);
+    parsed = JSON.parse(text);
   } catch {
     return undefined;
   }
-  if (typeof answer !== "object" || answer === null) return undefined;
-  const { OK: ok, Now: now } = answer as { OK?: unknown; Now?: unknown };
+  if (typeof parsed !== "object" || parsed === null) return undefined;
+  const { OK: ok, Now: now } = parsed as { OK?: unknown; Now?: unknown };
   const ms = typeof now === "string" ? Date.parse(now) : Number.NaN;
   return ok === true && Number.isFinite(ms) ? ms : undefined;
 }

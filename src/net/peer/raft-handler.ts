@@ -12,7 +12,7 @@ import { shortened } from "../../io/logger.ts";
 import { httpError, isMethod } from "../transport/http/http-answer.ts";
 import { type HttpExchange, wholeBody } from "../transport/http/http-exchange.ts";
 import { DATABASE_BYTES_HEADER, DATABASE_PATH, DATABASE_REFUSED, DatabaseCopies } from "./database-copies.ts";
-import { answerDelivery } from "./delivery.ts";
+import { respondToDelivery } from "./delivery.ts";
 import { clusterHeader, refuseIncompatible, senderOf } from "./peer-headers.ts";
 import { SNAPSHOT_PATH } from "./snapshot-body.ts";
 import { SnapshotReceiver, type SnapshotReceiverParts } from "./snapshot-receiver.ts";
@@ -24,7 +24,7 @@ import { MESSAGE_STREAM, MSGAPP_STREAM, type StreamKind } from "./stream-kind.ts
  * frozen member every 5 s, so when it resumes, it finds a dozen requests from each, all abandoned except the last.
  * Noticing that takes one iteration to read the EOF and another to close the socket.
  */
-const HANG_UP_TURNS = 3;
+const DISCONNECT_CHECK_TURNS = 3;
 
 /** The part of `PeerNetwork` that the handler needs. */
 export interface RaftHandlerParts extends SnapshotReceiverParts {
@@ -72,10 +72,10 @@ export class RaftHandler {
     if (!this.#isAdmitted(exchange)) return;
     const { logger, local, metrics } = this.#parts;
     const headers = clusterHeader(local);
-    const refuse = (what: string, answer: string, error: string): void => {
+    const refuse = (what: string, responseText: string, error: string): void => {
       logger.warn(what, { "local-member-id": idHex(local.memberId), error });
       metrics.receivedFailureFrom(exchange.connection.remoteAddress);
-      httpError(exchange, 400, answer, headers);
+      httpError(exchange, 400, responseText, headers);
     };
     let body: Uint8Array;
     try {
@@ -90,7 +90,7 @@ export class RaftHandler {
       return;
     }
     metrics.of(decoded.message.from).receivedBytes += body.length;
-    answerDelivery(exchange, this.#parts.deliver(decoded.message), headers);
+    respondToDelivery(exchange, this.#parts.deliver(decoded.message), headers);
   }
 
   /** Reads the whole request body, and aborts if it stalls for the read timeout. */
@@ -174,7 +174,7 @@ export class RaftHandler {
   }
 
   async #open(id: bigint, kind: StreamKind, exchange: HttpExchange, headers: Record<string, string>): Promise<void> {
-    for (let i = 0; i < HANG_UP_TURNS; i++) await yieldTurn(this.#parts.clock);
+    for (let i = 0; i < DISCONNECT_CHECK_TURNS; i++) await yieldTurn(this.#parts.clock);
     if (exchange.cancelled) return;
     exchange.start(200, headers);
     if (!this.#parts.attachStream(id, kind, exchange)) exchange.end();

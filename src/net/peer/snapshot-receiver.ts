@@ -8,7 +8,7 @@ import type { Clock } from "../../io/clock.ts";
 import type { Logger } from "../../io/logger.ts";
 import { httpError } from "../transport/http/http-answer.ts";
 import type { HttpExchange } from "../transport/http/http-exchange.ts";
-import { answerDelivery, type Delivery } from "./delivery.ts";
+import { type Delivery, respondToDelivery } from "./delivery.ts";
 import { clusterHeader, type LocalPeer } from "./peer-headers.ts";
 import type { PeerMetrics } from "./peer-metrics.ts";
 import type { PeerServer } from "./peer-server.ts";
@@ -125,7 +125,7 @@ export class SnapshotReceiver {
       counters.snapshotReceivesInFlight--;
     }
     const delivery = this.#parts.deliver(message);
-    answerDelivery(exchange, delivery, headers);
+    respondToDelivery(exchange, delivery, headers);
     if (delivery !== "delivered") return;
     counters.snapshotsReceived++;
     counters.snapshotReceiveSeconds.observe((clock.now() - startMs) / 1000);

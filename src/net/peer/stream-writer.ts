@@ -40,7 +40,7 @@ const PART_BYTES_MIN = 256 * 1024;
 const MESSAGE_BYTES = 64;
 const ENTRY_BYTES = 24;
 /** At shutdown, a write that has been pending for this long is considered stuck. */
-const STANDSTILL_MS = 1000;
+const STUCK_WRITE_MS = 1000;
 
 export interface StreamWriterLink extends PeerLink {
   readonly kind: StreamKind;
@@ -155,19 +155,19 @@ export class StreamWriter {
       () => {
         this.#link.counters.sentBytes += part.length;
         this.#burstBytes += part.length;
-        this.#goOn(exchange);
+        this.#continueWriting(exchange);
       },
       (error: unknown) => this.#lost(exchange, "write", reasonOf(error)),
     );
   }
 
-  #goOn(exchange: HttpExchange): void {
+  #continueWriting(exchange: HttpExchange): void {
     if (this.#exchange !== exchange) return;
     if (this.#rest.length > 0) this.#writePart(exchange);
     else if (this.#burstBytes >= BURST_BYTES_MAX) {
       this.#burstBytes = 0;
       this.#writeStartMs = this.#link.clock.now();
-      this.#link.clock.nextTurn(() => this.#goOn(exchange));
+      this.#link.clock.nextTurn(() => this.#continueWriting(exchange));
     } else {
       this.#writing = false;
       this.flush();
@@ -178,7 +178,7 @@ export class StreamWriter {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#heartbeat.cancel();
-    this.#sendRest();
+    this.#flushBeforeStop();
     if (this.#detach()) this.#link.logger.warn("closed TCP streaming connection with remote peer", this.#fields());
     this.#link.logger.info("stopped TCP streaming connection with remote peer", this.#fields());
   }
@@ -187,10 +187,10 @@ export class StreamWriter {
    * At shutdown, sends the messages that are waiting for the current write, because they may tell a member that its
    * removal is committed. Does nothing if that write is stuck.
    */
-  #sendRest(): void {
+  #flushBeforeStop(): void {
     const exchange = this.#exchange;
     if (exchange === undefined || !this.#writing) return;
-    if (this.#link.clock.now() - this.#writeStartMs > STANDSTILL_MS) return;
+    if (this.#link.clock.now() - this.#writeStartMs > STUCK_WRITE_MS) return;
     if (this.#rest.length > 0) exchange.write(this.#rest).catch(() => undefined);
     if (this.#queue.length > 0) exchange.write(this.#encoder.encode(this.#takeBatch())).catch(() => undefined);
     this.#writing = false;

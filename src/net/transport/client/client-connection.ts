@@ -69,12 +69,12 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
    * A reversed copy of `#waiting`, so that `pop()` yields the oldest call. It may contain cancelled calls. Taking the
    * Set's own first element is slow, because V8 skips over all deleted entries: 5 us for 10,000.
    */
-  #inTurn: GrpcClientCall[];
+  #nextToOpen: GrpcClientCall[];
   #willOpenWaiting: boolean;
   #nextStreamId: number;
   #ready: boolean;
   /** The text of a received GOAWAY with an error code, which explains the close that follows. */
-  #complaint: string | undefined;
+  #goAwayError: string | undefined;
 
   constructor(
     options: Http2ConnectionOptions,
@@ -93,11 +93,11 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     this.#pinger = new Pinger(options.clock, this, keepalive);
     this.#permitWithoutStream = keepalive.permitWithoutStream;
     this.#waiting = new Set();
-    this.#inTurn = [];
+    this.#nextToOpen = [];
     this.#willOpenWaiting = false;
     this.#nextStreamId = 1;
     this.#ready = false;
-    this.#complaint = undefined;
+    this.#goAwayError = undefined;
     const { limits } = options;
     this.output.append(CONNECTION_PREFACE);
     this.output.append(
@@ -129,7 +129,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
       call.deadlineMs = deadlineMs;
       this.deadlines.add(call);
     }
-    if (this.#hasRoom && this.#waiting.size === 0) this.#open(call);
+    if (this.#canOpenStream && this.#waiting.size === 0) this.#open(call);
     else {
       this.#waiting.add(call);
       this.#pinger.onCall();
@@ -141,7 +141,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
    * Whether another stream may be opened. Not while the socket is backed up: if the server does not read, each
    * cancelled call's HEADERS and RST_STREAM would stay buffered, at 5 KB of memory per call.
    */
-  get #hasRoom(): boolean {
+  get #canOpenStream(): boolean {
     return this.streams.size < this.peer.maxConcurrentStreams && !this.output.blocked;
   }
 
@@ -164,9 +164,9 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     // Streams freed by a closing connection are not reused. The waiting calls are failed separately, in
     // `#startDraining`.
     if (this.ended || this.draining) return;
-    while (this.#waiting.size > 0 && this.#hasRoom) {
-      if (this.#inTurn.length === 0) this.#inTurn = [...this.#waiting].reverse();
-      const call = this.#inTurn.pop()!;
+    while (this.#waiting.size > 0 && this.#canOpenStream) {
+      if (this.#nextToOpen.length === 0) this.#nextToOpen = [...this.#waiting].reverse();
+      const call = this.#nextToOpen.pop()!;
       if (this.#waiting.delete(call)) this.#open(call);
     }
   }
@@ -231,7 +231,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
    * DATA for a closed stream never counts as a flood, because thousands of calls may be cancelled while their responses
    * are in flight.
    */
-  protected override wasGivenUp(): boolean {
+  protected override wasReset(): boolean {
     return true;
   }
 
@@ -255,7 +255,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   protected onGoAway(lastStreamId: number, code: number, debug: Uint8Array): void {
     const text = utf8Text(debug);
     const reason = `received GOAWAY with code ${code}${text === "" ? "" : `: ${text}`}`;
-    if (code !== Http2ErrorCode.NoError) this.#complaint = reason;
+    if (code !== Http2ErrorCode.NoError) this.#goAwayError = reason;
     if (code === Http2ErrorCode.EnhanceYourCalm && text === "too_many_pings")
       this.nextKeepalive = { ...this.nextKeepalive, intervalMs: 2 * this.nextKeepalive.intervalMs };
     this.#startDraining(reason);
@@ -273,7 +273,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     this.draining = true;
     const waiting = [...this.#waiting];
     this.#waiting.clear();
-    this.#inTurn = [];
+    this.#nextToOpen = [];
     for (const call of waiting) call.onUnprocessed(reason);
     this.#events.onDraining(reason);
   }
@@ -314,7 +314,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
     // In TLS 1.3 the server checks the client's certificate after the client has finished its handshake, so an early
     // close probably means a rejection.
     const isRefusal = closed !== undefined && !this.#ready && "encrypted" in this.socket;
-    const why = isRefusal ? CLOSED_AFTER_HANDSHAKE : this.#complaint;
+    const why = isRefusal ? CLOSED_AFTER_HANDSHAKE : this.#goAwayError;
     this.failure ??= `error reading from server: ${reason}${why === undefined ? "" : `, ${why}`}`;
   }
 

@@ -22,7 +22,7 @@ import { OutputBufferPool } from "../socket/socket-output.ts";
 import { tlsErrorText } from "../socket/tls-error-text.ts";
 import { ClientConnection } from "./client-connection.ts";
 import { GrpcError } from "./grpc-error.ts";
-import { askForTunnel, type HttpProxy } from "./proxy-tunnel.ts";
+import { type HttpProxy, requestTunnel } from "./proxy-tunnel.ts";
 
 export interface DialOptions {
   readonly clock: Clock;
@@ -76,9 +76,9 @@ export class Dialling {
     }
     const tunnel = withHostLookup((byName) => connectTcp({ port: proxy.port, host: proxy.host, ...byName }));
     this.#socket = tunnel;
-    tunnel.once("error", (error) => this.#failOf(error));
+    tunnel.once("error", (error) => this.#failWith(error));
     tunnel.once("connect", () =>
-      askForTunnel(tunnel, address, proxy, (refusal) => {
+      requestTunnel(tunnel, address, proxy, (refusal) => {
         if (refusal !== undefined) this.#fail(refusal);
         if (!this.#isOver) this.#connect(tunnel);
       }),
@@ -92,7 +92,7 @@ export class Dialling {
       socket = withHostLookup((byName) => openSocket(this.#options, byName, tunnel));
     } catch (error) {
       // For example, the certificate or key is not valid PEM.
-      this.#failOf(error as Error);
+      this.#failWith(error as Error);
       return;
     }
     this.#socket = socket;
@@ -100,7 +100,7 @@ export class Dialling {
     let isConnected = false;
     socket.on("error", (error) => {
       // Once connected, `ClientConnection` reports errors itself.
-      if (!isConnected) this.#failOf(error);
+      if (!isConnected) this.#failWith(error);
       // Node leaves a TLS socket open after a record error.
       socket.destroy();
     });
@@ -109,7 +109,7 @@ export class Dialling {
       // Set by method calls, because node:tls ignores both as connect options.
       socket.setNoDelay(true);
       socket.setKeepAlive(true, IDLE_BEFORE_PROBES_MS);
-      this.#greet(socket);
+      this.#startHttp2(socket);
     };
     if (this.#options.tls !== undefined) socket.once("secureConnect", onConnected);
     else if (tunnel === undefined) socket.once("connect", onConnected);
@@ -137,7 +137,7 @@ export class Dialling {
     this.#outcome.reject(new GrpcError(status, cause));
   }
 
-  #failOf(error: Error): void {
+  #failWith(error: Error): void {
     this.#fail(`connection error: ${tlsErrorText(error)}`, error);
   }
 
@@ -146,7 +146,7 @@ export class Dialling {
     this.#timer.cancel();
   }
 
-  #greet(socket: Socket): void {
+  #startHttp2(socket: Socket): void {
     const { clock, limits, keepalive, onDraining, onClosed } = this.#options;
     const deadlines = new Deadlines(clock);
     let isMade = false;

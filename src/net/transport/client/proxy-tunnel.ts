@@ -16,7 +16,7 @@ const HEAD_END = "\r\n\r\n";
  * Sends CONNECT on a new connection to the proxy. `done` receives the reason for a failure, or undefined once the
  * socket is a tunnel to the server.
  */
-export function askForTunnel(
+export function requestTunnel(
   socket: Socket,
   { host, port }: { readonly host: string; readonly port: number },
   { authorization }: HttpProxy,

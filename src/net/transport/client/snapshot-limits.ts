@@ -74,7 +74,7 @@ export class SnapshotAttempts implements SnapshotLimits {
     this.#meter = new TransferMeter(this.#clock, this.#sizeBytes);
     this.#isGivenUp = false;
     this.#giveUp = giveUp;
-    this.#timer = this.#clock.setRepeating(SAMPLE_MS / 5, () => this.#judge());
+    this.#timer = this.#clock.setRepeating(SAMPLE_MS / 5, () => this.#checkProgress());
     return this.#timeoutMs;
   }
 
@@ -94,7 +94,7 @@ export class SnapshotAttempts implements SnapshotLimits {
     return true;
   }
 
-  #judge(): void {
+  #checkProgress(): void {
     const { transfer, silentMs } = this.#meter!;
     const hasStalled = silentMs >= this.#stallMs;
     const hasSample = transfer.elapsedMs - transfer.pauseMsMax >= Math.max(SAMPLE_MS, this.#timeoutMs / 10);

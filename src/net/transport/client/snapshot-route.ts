@@ -54,11 +54,11 @@ export class SnapshotRoute {
     const { endpoint, isStockEtcdOverTls } = calls;
     let reason = isStockEtcdOverTls ? this.#gatewayFailure : undefined;
     this.#gatewayFailure = undefined;
-    let hasBegun = false;
+    let hasStarted = false;
     if (isStockEtcdOverTls && reason === undefined)
       try {
         for await (const blobs of gatewayBlobs(calls.gateway(GATEWAY_CALL))) {
-          hasBegun ||= blobs.length > 0;
+          hasStarted ||= blobs.length > 0;
           yield blobs;
         }
         return;
@@ -67,8 +67,8 @@ export class SnapshotRoute {
         const status = [error, (error as Error).cause].find((each) => each instanceof GrpcError);
         const text = status?.details ?? reasonOf(error);
         // A lost connection says nothing about the gateway.
-        if (hasBegun && status?.code !== GrpcCode.Unavailable) this.#gatewayFailure = text;
-        if (hasBegun) throw error;
+        if (hasStarted && status?.code !== GrpcCode.Unavailable) this.#gatewayFailure = text;
+        if (hasStarted) throw error;
         if (!ONLY_GRPC.test(text)) reason = text;
       }
     for await (const blobs of calls.grpc()) {

@@ -59,10 +59,10 @@ export class InflateQueue {
 
   /** True if no message is queued, being decompressed, or being delivered. */
   get idle(): boolean {
-    return this.#waiting.length === 0 && !this.#working && !this.#isHeldUp;
+    return this.#waiting.length === 0 && !this.#working && !this.#isBlocked;
   }
 
-  get #isHeldUp(): boolean {
+  get #isBlocked(): boolean {
     return this.#inflating !== undefined || this.#awaitsTurn;
   }
 
@@ -85,7 +85,7 @@ export class InflateQueue {
   #work(): void {
     if (this.#working) return;
     this.#working = true;
-    while (this.#waiting.length > 0 && !this.#isHeldUp && !this.#owner.finished && !this.#owner.receivingPaused) {
+    while (this.#waiting.length > 0 && !this.#isBlocked && !this.#owner.finished && !this.#owner.receivingPaused) {
       const { format, message } = this.#waiting.shift()!;
       if (format === 0) {
         this.#forget(message);

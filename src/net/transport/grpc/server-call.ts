@@ -105,10 +105,10 @@ export interface ServerCall {
    */
   readonly isCongested: boolean;
   /**
-   * Calls `goOn` once, in a later event-loop iteration, when this call's response may be built or the call was
+   * Calls `resume` once, in a later event-loop iteration, when this call's response may be built or the call was
    * cancelled.
    */
-  afterCongestion(goOn: () => void): void;
+  afterCongestion(resume: () => void): void;
 
   /**
    * Sends one message made of the parts in order (the transport prefixes the gRPC envelope; no copy is made of big

@@ -50,7 +50,7 @@ export class UnsentReplies {
   #bytes: number;
   #isScheduled: boolean;
   /** The timer for stall checks. It runs only while calls are waiting. */
-  #looks: Timer | undefined;
+  #stallChecks: Timer | undefined;
 
   /**
    * `turns` is the time budget for resuming waiting calls. Calls also wait while `memory`, the budget of all clients,
@@ -65,7 +65,7 @@ export class UnsentReplies {
     this.#waiting = new TransientMap();
     this.#bytes = 0;
     this.#isScheduled = false;
-    this.#looks = undefined;
+    this.#stallChecks = undefined;
   }
 
   /** True if the next call with a large response should {@link wait}. */
@@ -81,20 +81,20 @@ export class UnsentReplies {
   }
 
   /**
-   * Calls `goOn` in a later event-loop iteration: when the unsent bytes are below the limit and earlier calls have
+   * Calls `resume` in a later event-loop iteration: when the unsent bytes are below the limit and earlier calls have
    * resumed, or when this call has closed.
    */
-  wait(call: RepliedCall, goOn: () => void): void {
-    this.#waiting.set(call, goOn);
-    this.#looks ??= this.#clock.setRepeating(STALL_MS, () => this.#forgetStalled());
+  wait(call: RepliedCall, resume: () => void): void {
+    this.#waiting.set(call, resume);
+    this.#stallChecks ??= this.#clock.setRepeating(STALL_MS, () => this.#forgetStalled());
     this.#schedule();
   }
 
   /** Stops tracking a call whose response was sent or discarded. */
   ended(call: RepliedCall): void {
     this.#forget(call);
-    const goOn = this.#waiting.take(call);
-    if (goOn !== undefined) this.#turns.wait(goOn);
+    const resume = this.#waiting.take(call);
+    if (resume !== undefined) this.#turns.wait(resume);
     this.#schedule();
   }
 
@@ -113,22 +113,22 @@ export class UnsentReplies {
 
   #schedule(): void {
     if (this.#waiting.size === 0) {
-      this.#looks?.cancel();
-      this.#looks = undefined;
+      this.#stallChecks?.cancel();
+      this.#stallChecks = undefined;
     } else if (!this.#isScheduled && this.#bytes < this.#bytesMax) {
       this.#isScheduled = true;
       this.#turns.wait(() => {
-        if (this.#memory?.isTight === true) this.#memory.afterTightness(() => this.#letNextGo());
-        else this.#letNextGo();
+        if (this.#memory?.isTight === true) this.#memory.whenNotTight(() => this.#resumeNext());
+        else this.#resumeNext();
       });
     }
   }
 
   /** Resumes only one call, because its response may reach the limit again. */
-  #letNextGo(): void {
-    const begunMs = this.#clock.now();
+  #resumeNext(): void {
+    const startMs = this.#clock.now();
     if (this.#bytes < this.#bytesMax) this.#waiting.shift()?.[1]();
-    this.#turns.spend(this.#clock.now() - begunMs);
+    this.#turns.spend(this.#clock.now() - startMs);
     this.#isScheduled = false;
     this.#schedule();
   }

@@ -6,7 +6,7 @@ import { IncomingMessage } from "node:http";
 import type { MemoryAccount } from "../socket/memory-account.ts";
 
 /** The overhead of one chunk: a Buffer with its own allocation, and its entry in the stream's list. */
-const PIECE_OVERHEAD_BYTES = 256;
+const CHUNK_OVERHEAD_BYTES = 256;
 
 export class CountedRequest extends IncomingMessage {
   #account: MemoryAccount | undefined = undefined;
@@ -18,9 +18,9 @@ export class CountedRequest extends IncomingMessage {
     this.#account = account;
   }
 
-  override push(piece: Uint8Array | null): boolean {
-    if (piece !== null) this.#count(this.#bytes + piece.length + PIECE_OVERHEAD_BYTES);
-    return super.push(piece);
+  override push(chunk: Uint8Array | null): boolean {
+    if (chunk !== null) this.#count(this.#bytes + chunk.length + CHUNK_OVERHEAD_BYTES);
+    return super.push(chunk);
   }
 
   override read(size?: number): unknown {

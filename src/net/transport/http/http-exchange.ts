@@ -45,7 +45,7 @@ export interface HttpExchange {
    * Sends a chunk of the body. The caller may overwrite the bytes once `onReleased` is called, but an implementation
    * may never call it.
    */
-  write(piece: Uint8Array, onReleased?: () => void): Promise<void>;
+  write(chunk: Uint8Array, onReleased?: () => void): Promise<void>;
   /**
    * With chunked encoding, each `write` is normally one HTTP chunk. After this call, the following writes together form
    * one HTTP chunk of exactly `bytes` (more than 0).
@@ -61,14 +61,14 @@ export interface HttpExchange {
 
 /** Reads a whole body into one array. Rejects with BodyTooLargeError if it exceeds `bytesMax`. */
 export async function wholeBody(stream: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Uint8Array> {
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const piece of stream) {
-    bytes += piece.length;
+  for await (const chunk of stream) {
+    bytes += chunk.length;
     if (bytes > bytesMax) throw new BodyTooLargeError(`body larger than ${bytesMax} bytes`);
-    pieces.push(piece.slice());
+    chunks.push(chunk.slice());
   }
-  return concatBytes(pieces);
+  return concatBytes(chunks);
 }
 
 /** The value of a header in a node:http message. Multiple values are joined with ", ". */

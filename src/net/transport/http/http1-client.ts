@@ -14,7 +14,7 @@ import { Http1Exchange } from "./http1-exchange.ts";
 import { LongHeads } from "./long-heads.ts";
 
 /** Reading stops once this many pipelined requests await a response. Go's server reads one request at a time. */
-const UNANSWERED_MAX = 100;
+const PENDING_REQUESTS_MAX = 100;
 /** The memory that node:http allocates for each pipelined request. One read may contain thousands of requests. */
 const PIPELINED_BYTES = 4096;
 
@@ -34,7 +34,7 @@ export class Http1Client {
   readonly #socket: Socket;
   /** The most recently started exchange. */
   #exchange: Http1Exchange | undefined;
-  #unanswered: number;
+  #pendingRequests: number;
 
   /** The socket must still be open. */
   constructor(socket: Socket, memory: ClientMemory) {
@@ -55,12 +55,12 @@ export class Http1Client {
     this.onDraining = undefined;
     this.#socket = socket;
     this.#exchange = undefined;
-    this.#unanswered = 0;
+    this.#pendingRequests = 0;
   }
 
   /** The current exchange, if it is the only pending request and its response has not started. */
-  get onlyUnanswered(): Http1Exchange | undefined {
-    return this.#unanswered === 1 && this.#exchange?.hasResponded === false ? this.#exchange : undefined;
+  get onlyPending(): Http1Exchange | undefined {
+    return this.#pendingRequests === 1 && this.#exchange?.hasResponded === false ? this.#exchange : undefined;
   }
 
   /**
@@ -75,10 +75,10 @@ export class Http1Client {
       response.once("close", () => request.countIn(undefined));
     }
     // Charge only the requests that are queued after the one being served.
-    if (this.#unanswered++ > 0) this.account.add(PIPELINED_BYTES);
+    if (this.#pendingRequests++ > 0) this.account.add(PIPELINED_BYTES);
     // Stop reading on the native handle, bypassing node:http, which would undo its own pause after the next response.
-    if (this.#unanswered >= UNANSWERED_MAX) readControlOf(this.#socket)?.readStop();
-    response.on("finish", () => this.#answered());
+    if (this.#pendingRequests >= PENDING_REQUESTS_MAX) readControlOf(this.#socket)?.readStop();
+    response.on("finish", () => this.#onResponseSent());
   }
 
   /** Creates the exchange for a request that is next to be served. */
@@ -93,22 +93,22 @@ export class Http1Client {
    */
   drain(): void {
     if (this.isUpgraded) this.onDraining?.();
-    else if (this.#unanswered === 0 && this.lastResponse?.req.complete !== false) this.#socket.destroy();
+    else if (this.#pendingRequests === 0 && this.lastResponse?.req.complete !== false) this.#socket.destroy();
   }
 
   #progress(): Progress {
     const { bytesRead, bytesWritten, writableLength } = this.#socket;
-    const isServersTurn = this.onlyUnanswered !== undefined && this.lastResponse?.req.complete === true;
+    const isServersTurn = this.onlyPending !== undefined && this.lastResponse?.req.complete === true;
     return {
       movedBytes: bytesRead + bytesWritten - writableLength,
       waitingBytes: isServersTurn ? this.account.bytes : 0,
     };
   }
 
-  #answered(): void {
-    if (--this.#unanswered > 0) this.account.add(-PIPELINED_BYTES);
+  #onResponseSent(): void {
+    if (--this.#pendingRequests > 0) this.account.add(-PIPELINED_BYTES);
     const handle = readControlOf(this.#socket);
     // Resume reading when one request is left, because it may be waiting for the rest of its body.
-    if (this.#unanswered === 1 && handle?.reading === true) handle.readStart();
+    if (this.#pendingRequests === 1 && handle?.reading === true) handle.readStart();
   }
 }

@@ -126,7 +126,7 @@ export class Http1Exchange implements HttpExchange {
 
   async *#requestBody(): AsyncGenerator<Uint8Array, void, void> {
     try {
-      for await (const piece of this.#request.iterator({ destroyOnReturn: false })) yield piece as Uint8Array;
+      for await (const data of this.#request.iterator({ destroyOnReturn: false })) yield data as Uint8Array;
     } catch (cause) {
       throw new ClientGoneError("the client went away", { cause });
     } finally {
@@ -153,17 +153,17 @@ export class Http1Exchange implements HttpExchange {
     this.#response.flushHeaders();
   }
 
-  write(piece: Uint8Array, onReleased?: () => void): Promise<void> {
+  write(data: Uint8Array, onReleased?: () => void): Promise<void> {
     if (onReleased !== undefined) this.#chunkMemory ??= new ReusedBuffer(DIRECT_BYTES_MAX);
-    if (this.#writeChunk(piece)) {
+    if (this.#writeChunk(data)) {
       onReleased?.();
       return DONE;
     }
     const response = this.#response;
     if (this.cancelled || response.destroyed) return Promise.reject(new ClientGoneError("the client went away"));
-    const hasRoom = response.write(piece, onReleased);
-    if (this.#missingBytes > 0) this.#continueChunk(piece.length);
-    return hasRoom ? DONE : this.#drained.wait();
+    const hasSpace = response.write(data, onReleased);
+    if (this.#missingBytes > 0) this.#continueChunk(data.length);
+    return hasSpace ? DONE : this.#drained.wait();
   }
 
   /** Turns off node:http's chunk framing until the announced bytes were written. */
@@ -188,19 +188,19 @@ export class Http1Exchange implements HttpExchange {
    * in a later tick (size line, data, CRLF), and peers exchange thousands of such chunks per second. Returns false if
    * the buffer must go through node:http.
    */
-  #writeChunk(piece: Uint8Array): boolean {
+  #writeChunk(data: Uint8Array): boolean {
     const response = this.#response;
     const { socket } = response;
-    if (piece.length === 0 || piece.length > DIRECT_BYTES_MAX || this.cancelled || socket === null) return false;
+    if (data.length === 0 || data.length > DIRECT_BYTES_MAX || this.cancelled || socket === null) return false;
     if (!response.headersSent || !response.chunkedEncoding || response.writableLength > 0) return false;
     if (this.method === "HEAD") return false;
     this.#direct ??= new DirectWriter(socket);
-    const head = `${piece.length.toString(16)}\r\n`;
-    const length = head.length + piece.length + CRLF.length;
+    const head = `${data.length.toString(16)}\r\n`;
+    const length = head.length + data.length + CRLF.length;
     const memory = length < POOLED_BYTES_MAX ? undefined : this.#chunkMemory;
     const chunk = memory?.take(length) ?? Buffer.allocUnsafe(length);
     for (let i = 0; i < head.length; i++) chunk[i] = head.charCodeAt(i);
-    chunk.set(piece, head.length);
+    chunk.set(data, head.length);
     chunk.set(CRLF, length - CRLF.length);
     const written = this.#direct.write(chunk, 0, chunk.length);
     // The short unwritten rest is queued in the socket. The next write sees that backlog, so the order is kept.

@@ -135,7 +135,7 @@ export class Http1Server {
    * a single pending request is cancelled but may still get a response. In any other state the socket closes now.
    */
   #onClientEnd(socket: Socket): void {
-    const exchange = this.#clients.get(socket)?.onlyUnanswered;
+    const exchange = this.#clients.get(socket)?.onlyPending;
     if (exchange === undefined) return;
     socket.allowHalfOpen = true;
     const timer = this.#options.clock.setTimer(HALF_CLOSED_MS_MAX, () => socket.destroy());
@@ -152,7 +152,7 @@ export class Http1Server {
       return;
     }
     const isHttp = !NOT_HTTP.has(code) || REQUEST_LINE.test(Buffer.from(error.rawPacket ?? []).toString("latin1"));
-    if (isHttp && code !== "ECONNRESET" && isAnswerDue(response)) refuse(socket, REFUSALS[code] ?? 400);
+    if (isHttp && code !== "ECONNRESET" && isResponseDue(response)) refuse(socket, REFUSALS[code] ?? 400);
     else socket.destroy();
   }
 
@@ -221,7 +221,7 @@ export class Http1Server {
  * Whether bytes written now would be taken as the response to the request that is being read. `last` is the response to
  * the last request whose headers arrived.
  */
-function isAnswerDue(last: ServerResponse | undefined): boolean {
+function isResponseDue(last: ServerResponse | undefined): boolean {
   if (last === undefined) return true;
   return last.req.complete ? last.writableFinished : last.socket !== null && !last.headersSent;
 }

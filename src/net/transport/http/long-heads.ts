@@ -29,13 +29,13 @@ export class LongHeads {
    * Bytes that are released when the next request's headers are complete: their partial reads, and the previous
    * request's headers once its response was sent.
    */
-  #passingBytes: number;
+  #transientBytes: number;
 
   constructor(account: MemoryAccount) {
     this.#account = account;
     this.#last = undefined;
     this.#isInHead = true;
-    this.#passingBytes = 0;
+    this.#transientBytes = 0;
   }
 
   /** Hooks the per-read callback. Call this whenever node:http gives the socket a new parser. */
@@ -53,7 +53,7 @@ export class LongHeads {
 
   #read(bytes: number): void {
     if (this.#isInHead) {
-      this.#passingBytes += bytes;
+      this.#transientBytes += bytes;
       this.#account.add(bytes);
     }
     this.#isInHead = this.#last?.complete ?? true;
@@ -63,17 +63,17 @@ export class LongHeads {
   ended(request: IncomingMessage, response?: ServerResponse): void {
     this.#last = request;
     this.#isInHead = false;
-    this.#account.add(-this.#passingBytes);
-    this.#passingBytes = 0;
+    this.#account.add(-this.#transientBytes);
+    this.#transientBytes = 0;
     let bytes = (request.url?.length ?? 0) + (FIELD_OVERHEAD_BYTES * request.rawHeaders.length) / 2;
     for (const text of request.rawHeaders) bytes += text.length;
     if (bytes <= USUAL_BYTES_MAX) return;
     this.#account.add(bytes);
-    const answered = (): void => {
-      if (this.#last === request) this.#passingBytes += bytes;
+    const onResponded = (): void => {
+      if (this.#last === request) this.#transientBytes += bytes;
       else this.#account.add(-bytes);
     };
-    if (response === undefined) answered();
-    else response.once("close", answered);
+    if (response === undefined) onResponded();
+    else response.once("close", onResponded);
   }
 }

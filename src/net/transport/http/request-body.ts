@@ -10,7 +10,7 @@ const BLOCK_BYTES_MAX = 16_384;
 
 export class RequestBody {
   readonly #onTaken: (bytes: number) => void;
-  #pieces: Uint8Array[];
+  #chunks: Uint8Array[];
   /** The block that holds the last chunk, if more bytes may be appended to it. */
   #block: Uint8Array;
   #ended: boolean;
@@ -23,7 +23,7 @@ export class RequestBody {
    */
   constructor(onTaken: (bytes: number) => void) {
     this.#onTaken = onTaken;
-    this.#pieces = [];
+    this.#chunks = [];
     this.#block = EMPTY_BYTES;
     this.#ended = false;
     this.#failed = undefined;
@@ -32,10 +32,10 @@ export class RequestBody {
 
   /** Appends a copy of the bytes. */
   push(bytes: Uint8Array): void {
-    const last = this.#pieces.at(-1);
+    const last = this.#chunks.at(-1);
     if (last === undefined || bytes.length >= BLOCK_BYTES_MAX) {
       this.#block = EMPTY_BYTES;
-      this.#pieces.push(bytes.slice());
+      this.#chunks.push(bytes.slice());
     } else this.#gather(last, bytes);
     this.#wakeUp();
   }
@@ -44,13 +44,13 @@ export class RequestBody {
     const end = last.length + bytes.length;
     if (end <= this.#block.length) {
       this.#block.set(bytes, last.length);
-      this.#pieces[this.#pieces.length - 1] = this.#block.subarray(0, end);
+      this.#chunks[this.#chunks.length - 1] = this.#block.subarray(0, end);
       return;
     }
     // Double the block size each time, so that a small body needs only a small allocation.
     this.#block = new Uint8Array(Math.max(bytes.length, Math.min(BLOCK_BYTES_MAX, 2 * last.length + 64)));
     this.#block.set(bytes);
-    this.#pieces.push(this.#block.subarray(0, bytes.length));
+    this.#chunks.push(this.#block.subarray(0, bytes.length));
   }
 
   end(): void {
@@ -72,10 +72,10 @@ export class RequestBody {
 
   async *stream(): AsyncGenerator<Uint8Array, void, void> {
     for (;;) {
-      const piece = this.#pieces.shift();
-      if (piece !== undefined) {
-        this.#onTaken(piece.length);
-        yield piece;
+      const chunk = this.#chunks.shift();
+      if (chunk !== undefined) {
+        this.#onTaken(chunk.length);
+        yield chunk;
       } else if (this.#failed !== undefined) {
         throw this.#failed;
       } else if (this.#ended) {

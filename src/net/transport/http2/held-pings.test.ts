@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../../test/support/fake-call.ts";
-import { HeldPing, HeldPings, measuresPath } from "./held-pings.ts";
+import { HeldPing, HeldPings, isBdpProbe } from "./held-pings.ts";
 
 test("held pings wait one to two periods, and the timer stops when none is waiting", () => {
   const clock = new HandClock();
@@ -35,11 +35,11 @@ test("a held ping may be sent with other frames after one to two periods, and is
   const ping = new HeldPing(new HeldPings(clock), (opaque) => void sent.push(String.fromCharCode(...opaque)));
   for (const [at, text] of ["a", "b", "c"].entries()) {
     ping.hold(Uint8Array.of(text.charCodeAt(0)));
-    assert.equal(ping.mayGo, false);
+    assert.equal(ping.mayPiggyback, false);
     periods(2);
-    assert.deepEqual([ping.mayGo, sent.length], [true, at]);
+    assert.deepEqual([ping.mayPiggyback, sent.length], [true, at]);
     ping.send();
-    assert.deepEqual([ping.mayGo, sent.at(-1)], [false, text]);
+    assert.deepEqual([ping.mayPiggyback, sent.at(-1)], [false, text]);
   }
   ping.hold(Uint8Array.of(100));
   periods(4);
@@ -49,7 +49,7 @@ test("a held ping may be sent with other frames after one to two periods, and is
 });
 
 test("Go's and Java's BDP probes are recognized, and their keepalive pings are not mistaken for probes", () => {
-  const isMeasuring = (hex: string): boolean => measuresPath(Buffer.from(hex, "hex"));
+  const isMeasuring = (hex: string): boolean => isBdpProbe(Buffer.from(hex, "hex"));
   assert.deepEqual(["02041010090e0707", "00000000000004d2"].map(isMeasuring), [true, true]);
   assert.deepEqual(["0000000000000000", "000000000000dead", "02041010090e0708"].map(isMeasuring), [
     false,

@@ -12,14 +12,14 @@ import type { Clock } from "../../../io/clock.ts";
 
 const PERIOD_MS = 250;
 /** The payloads of grpc-go's and grpc-java's BDP probes. Their keepalive PINGs have different payloads. */
-const MEASURING: readonly Uint8Array[] = [
+const BDP_PROBE_PAYLOADS: readonly Uint8Array[] = [
   Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7),
   Uint8Array.of(0, 0, 0, 0, 0, 0, 4, 210),
 ];
 
 /** Whether a PING with this eight-byte payload is a BDP probe rather than a keepalive. */
-export function measuresPath(opaque: Uint8Array): boolean {
-  return MEASURING.some((bytes) => equalBytes(bytes, opaque));
+export function isBdpProbe(opaque: Uint8Array): boolean {
+  return BDP_PROBE_PAYLOADS.some((bytes) => equalBytes(bytes, opaque));
 }
 
 export interface PingHolder {
@@ -67,14 +67,14 @@ export class HeldPing implements PingHolder {
   #opaque: Uint8Array | undefined;
   #awaitsRelease: boolean;
   /** True once the acknowledgement has waited long enough to be sent with the next write. */
-  mayGo: boolean;
+  mayPiggyback: boolean;
 
   constructor(pings: HeldPings, acknowledge: (opaque: Uint8Array) => void) {
     this.#pings = pings;
     this.#acknowledge = acknowledge;
     this.#opaque = undefined;
     this.#awaitsRelease = false;
-    this.mayGo = false;
+    this.mayPiggyback = false;
   }
 
   get isHolding(): boolean {
@@ -91,15 +91,15 @@ export class HeldPing implements PingHolder {
     const opaque = this.#opaque;
     if (opaque === undefined) return;
     this.#opaque = undefined;
-    this.mayGo = false;
+    this.mayPiggyback = false;
     this.#acknowledge(opaque);
   }
 
   release(): void {
     this.#awaitsRelease = false;
-    if (this.mayGo) this.send();
+    if (this.mayPiggyback) this.send();
     else if (this.#opaque !== undefined) {
-      this.mayGo = true;
+      this.mayPiggyback = true;
       this.#awaitRelease();
     }
   }

@@ -23,7 +23,7 @@ const LONG_READ_MS = 2;
  */
 const FULL_READ_BYTES = 16384;
 /** An expensive read is processed in chunks of this size. */
-const PIECE_BYTES = 4096;
+const CHUNK_BYTES = 4096;
 /**
  * The time slice in which one connection processes its chunks. It suffices for a whole read that is part of one large
  * value.
@@ -37,7 +37,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   readonly #unfinishedWatch: UnfinishedWatch;
   readonly #reads: TurnBudget;
   /** True if processing the last full read took at least `LONG_READ_MS`. */
-  #isLaborious: boolean;
+  #isReadExpensive: boolean;
   /** Received chunks that wait for a time slice. Later bytes must not overtake them. */
   #unread: Fifo<Uint8Array> | undefined;
   /** The totals of received and sent bytes at the last sweep. */
@@ -50,7 +50,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
     this.#socketStall = new SocketStall();
     this.#unfinishedWatch = new UnfinishedWatch(options.limits);
     this.#reads = options.reads;
-    this.#isLaborious = false;
+    this.#isReadExpensive = false;
     this.#unread = undefined;
     this.#sweptReceivedBytes = 0;
     this.#sweptSentBytes = 0;
@@ -108,19 +108,19 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   #receiveInTurn(buffer: Uint8Array, length: number): void {
     if (
       this.#unread !== undefined ||
-      (length > PIECE_BYTES && this.#reads.isSpent) ||
-      (length >= FULL_READ_BYTES && this.#isLaborious)
+      (length > CHUNK_BYTES && this.#reads.isSpent) ||
+      (length >= FULL_READ_BYTES && this.#isReadExpensive)
     ) {
       this.#receiveLater(buffer.slice(0, length));
       return;
     }
-    const begunMs = length < FULL_READ_BYTES ? undefined : this.clock.now();
+    const startMs = length < FULL_READ_BYTES ? undefined : this.clock.now();
     this.receive(buffer, length);
-    if (begunMs === undefined) return;
-    const tookMs = this.clock.now() - begunMs;
+    if (startMs === undefined) return;
+    const tookMs = this.clock.now() - startMs;
     this.#reads.spend(tookMs);
-    this.#isLaborious = tookMs >= LONG_READ_MS;
-    if (!this.#isLaborious || this.readPaused) return;
+    this.#isReadExpensive = tookMs >= LONG_READ_MS;
+    if (!this.#isReadExpensive || this.readPaused) return;
     this.socket.pause();
     this.clock.nextTurn(() => {
       if (!this.readPaused) this.socket.resume();
@@ -134,7 +134,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
       this.#unread = new Fifo();
       this.#queueForShare(this.#unread, 0);
     }
-    for (let at = 0; at < chunk.length; at += PIECE_BYTES) this.#unread.push(chunk.subarray(at, at + PIECE_BYTES));
+    for (let at = 0; at < chunk.length; at += CHUNK_BYTES) this.#unread.push(chunk.subarray(at, at + CHUNK_BYTES));
   }
 
   /**
@@ -144,12 +144,12 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   #queueForShare(unread: Fifo<Uint8Array>, earlierMs: number): void {
     this.#reads.wait(() => {
       if (this.socket.destroyed) return;
-      const begunMs = this.clock.now();
+      const startMs = this.clock.now();
       let tookMs = 0;
       while (unread.length > 0 && tookMs < SHARE_MS && !this.socket.destroyed) {
-        const piece = unread.shift()!;
-        this.receive(piece, piece.length);
-        tookMs = this.clock.now() - begunMs;
+        const part = unread.shift()!;
+        this.receive(part, part.length);
+        tookMs = this.clock.now() - startMs;
       }
       this.#reads.spend(tookMs);
       if (unread.length > 0) {
@@ -157,7 +157,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
         return;
       }
       this.#unread = undefined;
-      this.#isLaborious = earlierMs + tookMs >= LONG_READ_MS;
+      this.#isReadExpensive = earlierMs + tookMs >= LONG_READ_MS;
       if (!this.readPaused) this.socket.resume();
     });
   }
@@ -212,26 +212,27 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
 
   /**
    * Flushes buffered output and closes the connection, after a short grace period for the peer to read it. With
-   * `isOwed`, waits until the peer has read everything, however slowly. `sweep` detects a peer that reads nothing.
+   * `waitsForUnsent`, waits until the peer has read everything, however slowly. `sweep` detects a peer that reads
+   * nothing.
    */
-  end(isOwed = false): void {
+  end(waitsForUnsent = false): void {
     if (this.ended) return;
     this.ended = true;
     this.round.clear();
     this.#abortAll(Http2ErrorCode.Cancel);
-    this.#finish(isOwed);
+    this.#finish(waitsForUnsent);
   }
 
-  #finish(isOwed: boolean): void {
+  #finish(waitsForUnsent: boolean): void {
     this.output.flush();
     this.socket.end();
     if (this.readPaused) this.socket.resume();
-    this.#closeLater(isOwed);
+    this.#closeLater(waitsForUnsent);
   }
 
-  #closeLater(isOwed: boolean): void {
+  #closeLater(waitsForUnsent: boolean): void {
     this.#closeTimer = this.clock.setTimer(CLOSE_GRACE_MS, () => {
-      if (isOwed && this.output.unsentBytes > 0) this.#closeLater(isOwed);
+      if (waitsForUnsent && this.output.unsentBytes > 0) this.#closeLater(waitsForUnsent);
       else this.socket.destroy();
     });
   }
@@ -254,7 +255,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
       this.destroy(new Error("the peer does not read"));
       return;
     }
-    this.#showLife();
+    this.#sendSignOfLife();
   }
 
   /**
@@ -262,7 +263,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
    * dead, because its keepalive PING is queued after its own DATA. A grpc-go server has small windows, so it sends
    * updates constantly. Our windows are large, so an extra update is needed.
    */
-  #showLife(): void {
+  #sendSignOfLife(): void {
     const isOneWay = this.receivedBytes > this.#sweptReceivedBytes && this.output.sentBytes === this.#sweptSentBytes;
     if (isOneWay && !this.ended) {
       this.creditConnection();

@@ -197,15 +197,15 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     if (this.isIdle(streamId)) return this.connectionError(Http2ErrorCode.ProtocolError, "DATA on idle stream");
     // Many small messages may have been in flight when we reset the stream. They are not charged to the flood budget,
     // because they cost less than messages on an open stream.
-    if (frameBytes > 0 && this.wasGivenUp(streamId)) return true;
+    if (frameBytes > 0 && this.wasReset(streamId)) return true;
     if (!this.spend(1)) return false;
     if (stream !== undefined) this.resetStream(stream, Http2ErrorCode.StreamClosed);
-    else if (!this.wasGivenUp(streamId)) this.writeRstStream(streamId, Http2ErrorCode.StreamClosed);
+    else if (!this.wasReset(streamId)) this.writeRstStream(streamId, Http2ErrorCode.StreamClosed);
     return true;
   }
 
   /** True if we closed the stream recently, so that the peer may still have frames in flight for it. */
-  protected wasGivenUp(streamId: number): boolean {
+  protected wasReset(streamId: number): boolean {
     return this.resetStreams.has(streamId);
   }
 
@@ -278,10 +278,10 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
     const code = readU32(bytes, start);
     this.streams.delete(streamId);
     stream.close();
-    const goOn = this.onPeerReset(stream, code);
+    const isOpen = this.onPeerReset(stream, code);
     stream.onAborted(code);
     this.onStreamRemoved();
-    return goOn && !this.ended;
+    return isOpen && !this.ended;
   }
 
   #onSettings(flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {

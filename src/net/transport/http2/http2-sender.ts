@@ -79,7 +79,7 @@ export abstract class Http2Sender {
    * True while a size-limited chunk of DATA is being written to TLS. The next chunk must wait, or both would be merged
    * into one write.
    */
-  #awaitsPiece: boolean;
+  #awaitsChunk: boolean;
   #flushQueued: boolean;
   readonly #flushes: FlushQueue;
 
@@ -99,7 +99,7 @@ export abstract class Http2Sender {
     this.round = new SendRound();
     this.budget = new FloodBudget(options.clock, CONTROL_FRAME_BURST, CONTROL_FRAMES_PER_SECOND);
     this.tlsBuffer = undefined;
-    this.#awaitsPiece = false;
+    this.#awaitsChunk = false;
     this.#flushQueued = false;
     this.#flushes = options.flushes;
   }
@@ -151,32 +151,32 @@ export abstract class Http2Sender {
    * can be sent now.
    */
   #pumpRound(): number {
-    if (this.#awaitsPiece) return 0;
+    if (this.#awaitsChunk) return 0;
     const round = this.round;
-    const pieceBytesMax = this.tlsBuffer?.pieceBytesMax ?? Number.POSITIVE_INFINITY;
-    const isPiece = pieceBytesMax < WRITE_BYTES_MAX;
-    const bytesMax = Math.min(pieceBytesMax, WRITE_BYTES_MAX);
-    this.output.isSparing = isPiece;
+    const chunkBytesMax = this.tlsBuffer?.chunkBytesMax ?? Number.POSITIVE_INFINITY;
+    const isChunked = chunkBytesMax < WRITE_BYTES_MAX;
+    const bytesMax = Math.min(chunkBytesMax, WRITE_BYTES_MAX);
+    this.output.isLowOnMemory = isChunked;
     let produced = 0;
     // While the connection's window is exhausted, the streams keep their positions in the queue.
     while (!round.empty && this.sendWindow > 0 && produced < bytesMax && !this.output.blocked) {
       const stream = round.take();
       // A stream whose own window is exhausted is scheduled again when its WINDOW_UPDATE arrives.
       if (stream.closed || stream.sendWindow <= 0) continue;
-      const frameBytes = isPiece ? Math.min(this.sendFrameBytes, bytesMax - produced) : this.sendFrameBytes;
+      const frameBytes = isChunked ? Math.min(this.sendFrameBytes, bytesMax - produced) : this.sendFrameBytes;
       const bytes = stream.pump(Math.min(frameBytes, this.sendWindow, stream.sendWindow));
       this.sendWindow -= bytes;
       produced += bytes;
       if (stream.queuedBytes > 0 && !stream.closed) round.add(stream);
     }
-    if (isPiece && produced > 0) this.#awaitPiece();
+    if (isChunked && produced > 0) this.#awaitChunk();
     return produced;
   }
 
-  #awaitPiece(): void {
-    this.#awaitsPiece = true;
+  #awaitChunk(): void {
+    this.#awaitsChunk = true;
     this.output.whenWritten(() => {
-      this.#awaitsPiece = false;
+      this.#awaitsChunk = false;
       this.queueFlush();
     });
   }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HandClock } from "../../../../test/support/fake-call.ts";
-import { DEFAULT_KEEPALIVE, type KeepaliveTarget, Pinger, PingPolice } from "./keepalive.ts";
+import { DEFAULT_KEEPALIVE, type KeepaliveTarget, PingEnforcer, Pinger } from "./keepalive.ts";
 
 class Target implements KeepaliveTarget {
   sawBytes = false;
@@ -140,7 +140,7 @@ test("a peer is not considered dead if its response arrived while the event loop
 });
 
 test("pings at the minimum interval are allowed, and the third early ping is too many", () => {
-  const police = new PingPolice(DEFAULT_KEEPALIVE);
+  const police = new PingEnforcer(DEFAULT_KEEPALIVE);
   let now = 0;
   for (let i = 0; i < 10; i++) assert.ok(police.allows((now += 5000), 1, false));
   assert.ok(police.allows((now += 4499), 1, false));
@@ -149,16 +149,16 @@ test("pings at the minimum interval are allowed, and the third early ping is too
 });
 
 test("without calls, pings need two hours between them unless permitted", () => {
-  const strict = new PingPolice({ ...DEFAULT_KEEPALIVE, permitWithoutStream: false });
+  const strict = new PingEnforcer({ ...DEFAULT_KEEPALIVE, permitWithoutStream: false });
   const outcomes = [0, 10_000, 20_000, 30_000].map((now) => strict.allows(now, 0, false));
   assert.deepEqual(outcomes, [true, true, true, false]);
-  const lenient = new PingPolice(DEFAULT_KEEPALIVE);
+  const lenient = new PingEnforcer(DEFAULT_KEEPALIVE);
   for (let now = 0; now < 100_000; now += 5000) assert.ok(lenient.allows(now, 0, false));
 });
 
 test("pings that keep the interval are allowed in spite of jitter and delays, with or without calls", () => {
   for (const streams of [0, 1]) {
-    const police = new PingPolice(DEFAULT_KEEPALIVE);
+    const police = new PingEnforcer(DEFAULT_KEEPALIVE);
     let now = 0;
     for (let i = 0; i < 10; i++)
       for (const sinceMs of [5030, 4990, 4990, 4990, 9000, 1000])
@@ -167,7 +167,7 @@ test("pings that keep the interval are allowed in spite of jitter and delays, wi
 });
 
 test("frames sent to the client excuse its pings and clear its strikes", () => {
-  const police = new PingPolice(DEFAULT_KEEPALIVE);
+  const police = new PingEnforcer(DEFAULT_KEEPALIVE);
   for (let i = 0; i < 100; i++) {
     assert.ok(police.allows(i, 1, false));
     assert.ok(police.allows(i, 1, false));

@@ -54,7 +54,7 @@ export interface KeepaliveTarget {
  * a quarter of the interval (grpc-go timestamps each read). A ping is never sent early, because servers close
  * connections that ping too often.
  */
-const LOOKS = 4;
+const CHECKS_PER_INTERVAL = 4;
 
 /** Pings a silent peer and reports a dead one. */
 export class Pinger {
@@ -63,8 +63,8 @@ export class Pinger {
   readonly #intervalMs: number;
   readonly #timeoutMs: number;
   readonly #tick: () => void;
-  /** Consecutive checks that saw no received bytes. A ping is due once this reaches {@link LOOKS}. */
-  #silentLooks: number;
+  /** Consecutive checks that saw no received bytes. A ping is due once this reaches {@link CHECKS_PER_INTERVAL}. */
+  #silentChecks: number;
   /** The time left for the peer to respond to a ping. Undefined while no ping is outstanding. */
   #leftMs: number | undefined;
   #timer: Timer | undefined;
@@ -74,11 +74,11 @@ export class Pinger {
     this.#target = target;
     this.#intervalMs = intervalMs;
     this.#timeoutMs = timeoutMs > 0 ? timeoutMs : DEFAULT_KEEPALIVE.timeoutMs;
-    this.#silentLooks = 0;
+    this.#silentChecks = 0;
     this.#leftMs = undefined;
     this.#timer = undefined;
     this.#tick = () => this.#onTick();
-    if (intervalMs > 0) this.#arm(intervalMs / LOOKS);
+    if (intervalMs > 0) this.#arm(intervalMs / CHECKS_PER_INTERVAL);
   }
 
   stop(): void {
@@ -88,7 +88,7 @@ export class Pinger {
 
   /** Called when a call starts. Sends a postponed ping now, because the call may be cancelled before the next check. */
   onCall(): void {
-    if (this.#silentLooks < LOOKS || this.#leftMs !== undefined || this.#target.sawBytes) return;
+    if (this.#silentChecks < CHECKS_PER_INTERVAL || this.#leftMs !== undefined || this.#target.sawBytes) return;
     this.stop();
     this.#ping();
   }
@@ -101,20 +101,20 @@ export class Pinger {
     const target = this.#target;
     if (target.sawBytes) {
       target.sawBytes = false;
-      this.#silentLooks = 0;
+      this.#silentChecks = 0;
       this.#leftMs = undefined;
-      this.#arm(this.#intervalMs / LOOKS);
-    } else if (this.#leftMs !== undefined) this.#awaitAnswer(this.#leftMs);
-    else if (++this.#silentLooks >= LOOKS && target.wantsKeepalive()) this.#ping();
-    else this.#arm(this.#intervalMs / LOOKS);
+      this.#arm(this.#intervalMs / CHECKS_PER_INTERVAL);
+    } else if (this.#leftMs !== undefined) this.#awaitResponse(this.#leftMs);
+    else if (++this.#silentChecks >= CHECKS_PER_INTERVAL && target.wantsKeepalive()) this.#ping();
+    else this.#arm(this.#intervalMs / CHECKS_PER_INTERVAL);
   }
 
   #ping(): void {
     this.#target.sendKeepalivePing();
-    this.#awaitAnswer(this.#timeoutMs);
+    this.#awaitResponse(this.#timeoutMs);
   }
 
-  #awaitAnswer(leftMs: number): void {
+  #awaitResponse(leftMs: number): void {
     if (leftMs === 0) {
       this.#timer = undefined;
       this.#target.onKeepaliveTimeout();
@@ -122,7 +122,7 @@ export class Pinger {
     }
     // Check in short steps, because the response usually comes soon and a new silence may start right after it. Check
     // at least twice, because after a blocked event loop, timers run before sockets are read.
-    const delayMs = Math.min(this.#intervalMs / LOOKS, this.#timeoutMs / 2, leftMs);
+    const delayMs = Math.min(this.#intervalMs / CHECKS_PER_INTERVAL, this.#timeoutMs / 2, leftMs);
     this.#leftMs = leftMs - delayMs;
     this.#arm(delayMs);
   }
@@ -136,7 +136,7 @@ const IDLE_PING_DISTANCE_MS = 7_200_000;
 const JITTER_SHARE = 0.1;
 
 /** Enforces the keepalive policy on one client's pings. */
-export class PingPolice {
+export class PingEnforcer {
   readonly #options: KeepaliveOptions;
   #lastPingMs: number;
   #strikes: number;

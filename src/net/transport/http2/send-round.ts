@@ -24,7 +24,7 @@ export class SendRound {
   add(stream: Http2Stream): void {
     if (stream.scheduled) return;
     stream.scheduled = true;
-    if (this.#count === this.#ring.length) this.#makeRoom();
+    if (this.#count === this.#ring.length) this.#compactOrGrow();
     this.#ring[(this.#head + this.#count) & (this.#ring.length - 1)] = stream;
     this.#count++;
   }
@@ -47,7 +47,7 @@ export class SendRound {
    * Removes closed streams before growing the ring. While the connection's window is exhausted no stream is dequeued,
    * so every cancelled call would otherwise stay here and retain its request.
    */
-  #makeRoom(): void {
+  #compactOrGrow(): void {
     const open: Http2Stream[] = [];
     const size = this.#ring.length;
     while (this.#count > 0) {

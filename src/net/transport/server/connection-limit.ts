@@ -8,7 +8,7 @@ import type { Logger } from "../../../io/logger.ts";
 import { withoutMapping } from "../socket/bind-host.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 
-const REFUSAL_TOLD_EVERY_MS = 60_000;
+const REFUSAL_LOG_INTERVAL_MS = 60_000;
 
 export class ConnectionLimit {
   readonly #connectionsMax: number;
@@ -19,28 +19,28 @@ export class ConnectionLimit {
   readonly #servers: Server[];
   readonly #sockets: ReadonlySet<Socket>;
   #isFull: boolean;
-  #refusalToldUntilMs: number;
+  #refusalLogMutedUntilMs: number;
 
   constructor(
     connectionsMax: number,
     metrics: TransportMetrics,
-    outside: { clock: Clock; logger: Logger; sockets: ReadonlySet<Socket> },
+    dependencies: { clock: Clock; logger: Logger; sockets: ReadonlySet<Socket> },
   ) {
     this.#connectionsMax = connectionsMax;
     this.#metrics = metrics;
-    this.#clock = outside.clock;
-    this.#logger = outside.logger;
+    this.#clock = dependencies.clock;
+    this.#logger = dependencies.logger;
     this.#servers = [];
-    this.#sockets = outside.sockets;
+    this.#sockets = dependencies.sockets;
     this.#isFull = false;
-    this.#refusalToldUntilMs = Number.NEGATIVE_INFINITY;
+    this.#refusalLogMutedUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Puts `server` under the limit. Call this before the server starts listening. */
   add(server: Server): void {
     this.#servers.push(server);
     this.#apply(server);
-    server.on("drop", () => this.#tellRefused());
+    server.on("drop", () => this.#logRefusal());
   }
 
   /** Re-evaluates the limit. Call this whenever a connection opens or closes. */
@@ -59,12 +59,12 @@ export class ConnectionLimit {
     server.maxConnections = this.#isFull ? 1 : Number.POSITIVE_INFINITY;
   }
 
-  #tellRefused(): void {
+  #logRefusal(): void {
     // Another transport's connections may have closed. If so, the next connection will be accepted.
     this.check();
     const now = this.#clock.now();
-    if (now < this.#refusalToldUntilMs) return;
-    this.#refusalToldUntilMs = now + REFUSAL_TOLD_EVERY_MS;
+    if (now < this.#refusalLogMutedUntilMs) return;
+    this.#refusalLogMutedUntilMs = now + REFUSAL_LOG_INTERVAL_MS;
     this.#logger.warn("too many open connections; new ones are refused until others end", {
       "open-connections": this.#metrics.connections,
       limit: this.#connectionsMax,

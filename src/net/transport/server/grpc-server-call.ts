@@ -38,7 +38,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
    * did not arrive whole in the call's last frame.
    */
   #takesTurn: boolean;
-  #leaveTurn: (() => void) | undefined;
+  #cancelTurn: (() => void) | undefined;
   /** For a server-streaming call: true once its single request message has arrived. */
   #requestSeen: boolean;
   /** Created for the first message that is compressed or must wait to be scheduled. */
@@ -61,7 +61,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     this.#reader = undefined;
     this.#request = undefined;
     this.#takesTurn = false;
-    this.#leaveTurn = undefined;
+    this.#cancelTurn = undefined;
     this.#requestSeen = false;
     this.#inflates = undefined;
     this.receivingPaused = false;
@@ -83,8 +83,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     return this.head.first(key);
   }
 
-  afterCongestion(goOn: () => void): void {
-    this.server.held.replies.wait(this, goOn);
+  afterCongestion(resume: () => void): void {
+    this.server.held.replies.wait(this, resume);
   }
 
   /** Validates the request headers and, for a streaming method, invokes the handler. */
@@ -99,7 +99,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       for (const [name, value] of Object.entries(headers)) this.setHeader(name, value);
     }
     if (!this.server.held.admits(head)) {
-      this.#refuseForNow();
+      this.#refuseForMemory();
       return;
     }
     if (head.countedBytes > 0) {
@@ -119,7 +119,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     ) {
       if (!this.#admit()) return;
     }
-    if (route?.kind === "stream") this.tell(() => route.open(this));
+    if (route?.kind === "stream") this.invokeCallback(() => route.open(this));
   }
 
   /** The checks that most calls skip; also starts the deadline. Returns false if the call was rejected. */
@@ -178,9 +178,9 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       handOver();
       return;
     }
-    const leave = this.server.takeTurn(bytes, handOver);
+    const cancel = this.server.takeTurn(bytes, handOver);
     // If `handOver` ran immediately, it may have queued the next message, whose cancel function must be kept.
-    if (leave !== undefined) this.#leaveTurn = leave;
+    if (cancel !== undefined) this.#cancelTurn = cancel;
   }
 
   #receive(format: number, message: Uint8Array, last: boolean): boolean {
@@ -249,7 +249,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     // Reject only a call that itself buffers many bytes. Otherwise memory used by other calls would fail a watch or
     // keep-alive stream on its next small message.
     if (bytes > 0 && this.#gathered > SMALL_REQUEST_BYTES_MAX && !this.server.held.takesMore(isBeginning))
-      this.#refuseForNow();
+      this.#refuseForMemory();
   }
 
   #markArriving(bytes: number): void {
@@ -261,7 +261,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
    * Rejects the call for lack of memory. A unary call's handler has not run yet, so the call gets an error on which
    * etcd's Go client retries even a write.
    */
-  #refuseForNow(): void {
+  #refuseForMemory(): void {
     this.refuse(GrpcCode.Unavailable, this.head.route?.kind === "unary" ? WRITE_ELSEWHERE : NO_MEMORY.message);
   }
 
@@ -308,11 +308,11 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
       return;
     }
     this.#countEndReceived();
-    this.tell(this.onHalfClose);
+    this.invokeCallback(this.onHalfClose);
   }
 
   #handleInTurn(route: UnaryMethod, request: Uint8Array): void {
-    this.#leaveTurn = this.server.takeTurn(request.length, () => this.#handle(route, request));
+    this.#cancelTurn = this.server.takeTurn(request.length, () => this.#handle(route, request));
   }
 
   #handle(route: UnaryMethod, request: Uint8Array): void {
@@ -353,7 +353,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     if (this.#gathered > 0) this.server.held.release(this.#gathered);
     this.#gathered = 0;
     this.#request = undefined;
-    this.#leaveTurn?.();
+    this.#cancelTurn?.();
     this.#inflates?.close();
     if (this.head.stats !== undefined) this.#countEndReceived();
   }

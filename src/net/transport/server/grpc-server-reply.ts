@@ -124,7 +124,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   send(...parts: Uint8Array[]): boolean {
     if (this.finished) return true;
     this.#sendMessage(parts);
-    return this.#hasRoom();
+    return this.#hasSpace();
   }
 
   sendRun(run: Uint8Array, messages: number, repeatedEvents = 0): boolean {
@@ -135,7 +135,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     const { pace } = this.server;
     if (repeatedEvents > 0 && !this.#isHeld) this.#isHeld = !pace.count(repeatedEvents, () => this.#resume());
     writeRun(this, run, messages);
-    if (this.queuedParts < QUEUED_RUNS_MAX) return this.#hasRoom();
+    if (this.queuedParts < QUEUED_RUNS_MAX) return this.#hasSpace();
     this.#wantsDrain = true;
     return false;
   }
@@ -153,7 +153,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     writeMessage(this, parts, bytes, false);
   }
 
-  #hasRoom(): boolean {
+  #hasSpace(): boolean {
     if (this.queuedBytes < this.http2.limits.sendHighWaterBytes && !this.#isHeld) return true;
     this.#wantsDrain = true;
     return false;
@@ -166,7 +166,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     this.#messageLeft = messageBytes;
     queueMessage(this, [], messageBytes);
     this.http2.schedule(this);
-    return this.#hasRoom();
+    return this.#hasSpace();
   }
 
   continueMessage(...parts: Uint8Array[]): boolean {
@@ -180,7 +180,7 @@ export abstract class GrpcServerReply extends Http2Stream {
       throw new RangeError("continueMessage: more bytes than beginMessage announced");
     }
     this.http2.schedule(this);
-    return this.#hasRoom();
+    return this.#hasSpace();
   }
 
   lend(bytes: number): Uint8Array {
@@ -218,14 +218,14 @@ export abstract class GrpcServerReply extends Http2Stream {
   refuse(code: GrpcCode, message: string): void {
     if (this.finished) return;
     this.interrupt(code, message);
-    this.server.countCutShort();
+    this.server.countAbortedCall();
   }
 
   /** Fails the call on behalf of the transport, and notifies the handler through `onCancel`. */
   interrupt(code: GrpcCode, message: string): void {
     if (this.finished) return;
     this.endWith(code, message, 200);
-    this.#tellCancelled();
+    this.#notifyCancelled();
   }
 
   /** Finishes the call with a gRPC status. `httpStatus` is used only if no headers were sent yet. */
@@ -282,7 +282,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   protected onQueueShrunk(): void {
     if (!this.#wantsDrain || this.#isHeld || this.queuedBytes * 4 > this.http2.limits.sendHighWaterBytes) return;
     this.#wantsDrain = false;
-    if (!this.finished) this.tell(this.onDrain);
+    if (!this.finished) this.invokeCallback(this.onDrain);
   }
 
   // ---- finishing a call ---------------------------------------------------------------------------------------------
@@ -304,7 +304,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   }
 
   /** Invokes one of the handler's callbacks. An exception from the callback fails the call. */
-  protected tell(callback: (() => void) | undefined): void {
+  protected invokeCallback(callback: (() => void) | undefined): void {
     try {
       callback?.();
     } catch (error) {
@@ -334,10 +334,10 @@ export abstract class GrpcServerReply extends Http2Stream {
 
   #cancel(code: GrpcCode, message: string): void {
     this.#finish(code, message);
-    this.#tellCancelled();
+    this.#notifyCancelled();
   }
 
-  #tellCancelled(): void {
+  #notifyCancelled(): void {
     this.cancelled = true;
     const onCancel = this.onCancel;
     this.onCancel = undefined;
@@ -351,7 +351,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     if (this.hasQueue || this.#messageLeft > 0) {
       this.http2.abandonStream(this, Http2ErrorCode.Cancel);
       this.#cancel(GrpcCode.DeadlineExceeded, "context deadline exceeded");
-      this.server.countCutShort();
+      this.server.countAbortedCall();
       return;
     }
     this.refuse(GrpcCode.DeadlineExceeded, "context deadline exceeded");

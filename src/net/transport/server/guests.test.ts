@@ -39,7 +39,7 @@ test("after a client is disconnected, only the first redial from its host fails"
   const dial = (host: string, isSentAway = false): boolean => {
     const guest = enter(host)!;
     const isTaken = guests.takesGrpc(guest);
-    if (isSentAway) guests.sendAway(guest);
+    if (isSentAway) guests.disconnect(guest);
     guests.remove(guest);
     return isTaken;
   };

@@ -12,7 +12,7 @@ import type { Clock } from "../../../io/clock.ts";
 const RESERVE_SHARE = 1 / 32;
 const RESERVE_BYTES_MIN = 1 << 20;
 /** A guest older than this may be disconnected to make space for a new one. */
-const STAY_MS = 2000;
+const STAY_MIN_MS = 2000;
 /** A gRPC client reconnects within this time after its connection was closed. */
 const REDIAL_MS = 250;
 
@@ -57,7 +57,7 @@ export class Guests {
 
   /**
    * Whether a guest that turns out to speak gRPC may stay. A gRPC client backs off only when a dial fails, so its first
-   * reconnect after {@link sendAway} must fail. Otherwise waiting clients would keep the server busy with handshakes.
+   * reconnect after {@link disconnect} must fail. Otherwise waiting clients would keep the server busy with handshakes.
    */
   takesGrpc({ host }: Guest): boolean {
     this.#forgetOldRedials();
@@ -67,7 +67,7 @@ export class Guests {
     return false;
   }
 
-  sendAway(guest: Guest): void {
+  disconnect(guest: Guest): void {
     if (guest.isLeaving) return;
     guest.isLeaving = true;
     this.#forgetOldRedials();
@@ -93,8 +93,8 @@ export class Guests {
   #displaceOldest(): boolean {
     for (const guest of this.#guests) {
       if (guest.isLeaving) continue;
-      if (this.#clock.now() - guest.sinceMs < STAY_MS) return false;
-      this.sendAway(guest);
+      if (this.#clock.now() - guest.sinceMs < STAY_MIN_MS) return false;
+      this.disconnect(guest);
       return true;
     }
     return false;

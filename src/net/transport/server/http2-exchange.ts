@@ -50,7 +50,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   #untakenBytes: number;
   #started: boolean;
   #finished: boolean;
-  #leaveTurn: (() => void) | undefined;
+  #cancelTurn: (() => void) | undefined;
   #writers: { readonly resolve: () => void; readonly reject: (error: Error) => void }[];
 
   constructor(
@@ -82,7 +82,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
     this.#untakenBytes = 0;
     this.#started = false;
     this.#finished = false;
-    this.#leaveTurn = undefined;
+    this.#cancelTurn = undefined;
     this.#writers = [];
   }
 
@@ -95,7 +95,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
     }
     const handler = this.#handler;
     if (handler === undefined) this.#refuse();
-    else this.#leaveTurn = this.#server.takeTurn(0, () => serveExchange(this, handler, this.#server.context.logger));
+    else this.#cancelTurn = this.#server.takeTurn(0, () => serveExchange(this, handler, this.#server.context.logger));
   }
 
   /** On a gRPC-only listener, rejects other content types with the same response as grpc-go. */
@@ -141,7 +141,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   }
 
   protected override onClosed(): void {
-    this.#leaveTurn?.();
+    this.#cancelTurn?.();
     this.#server.held.closed(this, this.#head);
   }
 
@@ -196,10 +196,10 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
     this.#server.writeHeaderBlock(this.id, this.#server.encoder.encode(fields), false);
   }
 
-  write(piece: Uint8Array): Promise<void> {
+  write(chunk: Uint8Array): Promise<void> {
     if (this.cancelled || this.closed) return Promise.reject(new ClientGoneError("the client went away"));
-    if (this.method !== "HEAD" && piece.length > 0) {
-      this.enqueue(piece);
+    if (this.method !== "HEAD" && chunk.length > 0) {
+      this.enqueue(chunk);
       this.http2.schedule(this);
     }
     if (this.queuedBytes < this.http2.limits.sendHighWaterBytes) return Promise.resolve();

@@ -214,7 +214,7 @@ export class IncomingSockets {
   }
 
   #count(bytes: number, sign: 1 | -1): void {
-    this.#memory?.promise(sign * FIRST_BYTES);
+    this.#memory?.reserve(sign * FIRST_BYTES);
     this.#memory?.addLasting("connections", sign * bytes);
   }
 
@@ -239,7 +239,7 @@ export class IncomingSockets {
     guest.end = end;
     return () => {
       if (guest.isLeaving || this.#memory?.admits("connection", guest.host) === false) {
-        this.#guests.sendAway(guest);
+        this.#guests.disconnect(guest);
         return false;
       }
       if (this.#guests.remove(guest)) this.#count(guest.bytes, 1);
@@ -329,11 +329,11 @@ export class HandshakeQueue {
     this.#isRunning = true;
     while (this.#waiting.length > 0) {
       if (this.#budget.isSpent) await new Promise<void>((resolve) => this.#budget.wait(resolve));
-      const begunMs = this.#clock.now();
+      const startMs = this.#clock.now();
       this.#waiting.shift()!();
       // Node processes the already buffered bytes in the next tick, so wait for it before measuring the time.
       await new Promise<void>((resolve) => process.nextTick(resolve));
-      this.#budget.spend(this.#clock.now() - begunMs);
+      this.#budget.spend(this.#clock.now() - startMs);
     }
     this.#isRunning = false;
   }

@@ -3,15 +3,15 @@
  * delayed so that it can share a write with a response (`held-pings.ts`). Too many PINGs close the connection.
  */
 import { pingFrame } from "../../../codec/http2/frame.ts";
-import { HeldPing, type HeldPings, measuresPath } from "../http2/held-pings.ts";
+import { HeldPing, type HeldPings, isBdpProbe } from "../http2/held-pings.ts";
 import type { Http2Connection } from "../http2/http2-connection.ts";
-import { type KeepaliveOptions, PingPolice } from "../http2/keepalive.ts";
+import { type KeepaliveOptions, PingEnforcer } from "../http2/keepalive.ts";
 
 /**
  * A PING is acknowledged without delay once this many bytes were sent since the last acknowledgement, because the
  * client may need to grow its flow-control windows.
  */
-const PATH_BYTES = 16384;
+const IMMEDIATE_ACK_BYTES = 16384;
 /**
  * While the client's stream window is below this size, an acknowledgement is sent after the queued DATA. With larger
  * windows, that would make them grow beyond what a slow link can carry.
@@ -20,7 +20,7 @@ const SMALL_WINDOW_BYTES = 256 * 1024;
 
 export class PingReplies {
   readonly #connection: Http2Connection;
-  readonly #police: PingPolice | undefined;
+  readonly #enforcer: PingEnforcer | undefined;
   /** The PING whose acknowledgement is being delayed, if any. */
   readonly #held: HeldPing;
   /** The connection's total of sent bytes at the time of the last acknowledgement. */
@@ -29,7 +29,7 @@ export class PingReplies {
   /** Without `keepalive`, no minimum PING interval is enforced. The connection's flood budget still applies. */
   constructor(connection: Http2Connection, heldPings: HeldPings, keepalive: KeepaliveOptions | undefined) {
     this.#connection = connection;
-    this.#police = keepalive === undefined ? undefined : new PingPolice(keepalive);
+    this.#enforcer = keepalive === undefined ? undefined : new PingEnforcer(keepalive);
     this.#held = new HeldPing(heldPings, (opaque) => this.#acknowledge(opaque));
     this.#acknowledgedAtBytes = 0;
   }
@@ -42,15 +42,15 @@ export class PingReplies {
     const isHolding = this.#held.isHolding;
     this.#held.send();
     const followsData = connection.hasQueuedData && connection.peer.initialWindowBytes < SMALL_WINDOW_BYTES;
-    if (excused && !isHolding && (!this.#sentMuch || followsData) && measuresPath(opaque))
+    if (excused && !isHolding && (!this.#sentMuch || followsData) && isBdpProbe(opaque))
       this.#held.hold(opaque.slice());
     else this.#acknowledge(opaque);
-    return this.#police?.allows(connection.clock.now(), connection.streams.size, excused) ?? true;
+    return this.#enforcer?.allows(connection.clock.now(), connection.streams.size, excused) ?? true;
   }
 
   /** If other frames are about to be written, adds a delayed acknowledgement that has waited long enough. */
   beforeFlush(): void {
-    if (this.#held.mayGo && !this.#connection.output.empty) this.#held.send();
+    if (this.#held.mayPiggyback && !this.#connection.output.empty) this.#held.send();
   }
 
   /**
@@ -64,7 +64,7 @@ export class PingReplies {
   }
 
   get #sentMuch(): boolean {
-    return this.#connection.output.sentBytes - this.#acknowledgedAtBytes >= PATH_BYTES;
+    return this.#connection.output.sentBytes - this.#acknowledgedAtBytes >= IMMEDIATE_ACK_BYTES;
   }
 
   #acknowledge(opaque: Uint8Array): void {

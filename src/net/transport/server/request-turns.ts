@@ -17,7 +17,7 @@ const TURN_MS_MAX = 4;
  */
 const LONG_HOLD_MS = 50;
 /** Caps the pause, because the measured time may include a suspension of the process. */
-const REST_MS_MAX = 1000;
+const PAUSE_MS_MAX = 1000;
 
 /** Shared by all connections of a transport. */
 export class RequestTurns {
@@ -26,16 +26,16 @@ export class RequestTurns {
   /** Time spent on requests since the last pause. */
   #spentMs: number;
   /** True while a request is being handled, and during a pause. */
-  #isTaken: boolean;
-  #rest: Timer | undefined;
+  #isBusy: boolean;
+  #pauseTimer: Timer | undefined;
   #isStopped: boolean;
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#waiting = new FairQueue();
     this.#spentMs = 0;
-    this.#isTaken = false;
-    this.#rest = undefined;
+    this.#isBusy = false;
+    this.#pauseTimer = undefined;
     this.#isStopped = false;
   }
 
@@ -44,7 +44,7 @@ export class RequestTurns {
    * function that cancels the request.
    */
   run(remoteAddress: string, handle: () => void): (() => void) | undefined {
-    if (!this.#isTaken) {
+    if (!this.#isBusy) {
       this.#serve(handle);
       return undefined;
     }
@@ -65,27 +65,27 @@ export class RequestTurns {
    */
   stop(): void {
     this.#isStopped = true;
-    this.#rest?.cancel();
+    this.#pauseTimer?.cancel();
   }
 
   #serve(first: (() => void) | undefined): void {
-    this.#isTaken = true;
-    const begunMs = this.#clock.now() - this.#spentMs;
+    this.#isBusy = true;
+    const startMs = this.#clock.now() - this.#spentMs;
     for (let handle = first; handle !== undefined && !this.#isStopped; handle = this.#waiting.shift()) {
       handle();
-      this.#spentMs = this.#clock.now() - begunMs;
+      this.#spentMs = this.#clock.now() - startMs;
       if (this.#spentMs >= TURN_MS_MAX) {
         this.#pause();
         return;
       }
     }
-    this.#isTaken = false;
+    this.#isBusy = false;
   }
 
   #pause(): void {
-    const goOn = (): void => this.#serve(this.#waiting.shift());
-    if (this.#spentMs < LONG_HOLD_MS) this.#clock.nextTurn(goOn);
-    else this.#rest = this.#clock.setTimer(Math.min(this.#spentMs, REST_MS_MAX), goOn);
+    const resume = (): void => this.#serve(this.#waiting.shift());
+    if (this.#spentMs < LONG_HOLD_MS) this.#clock.nextTurn(resume);
+    else this.#pauseTimer = this.#clock.setTimer(Math.min(this.#spentMs, PAUSE_MS_MAX), resume);
     this.#spentMs = 0;
   }
 }

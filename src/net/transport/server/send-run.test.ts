@@ -14,7 +14,7 @@ import { SettingId } from "../../../codec/http2/settings.ts";
 import { RUN_BYTES_MAX } from "../grpc/server-call.ts";
 import { REPEATS_PER_PING } from "../http2/fan-out-pace.ts";
 
-const MEASURING = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
+const BDP_PROBE_PAYLOADS = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
 let server: EchoTransport;
 before(async () => {
@@ -149,7 +149,7 @@ test("a client's acknowledgements of our PINGs do not count as a flood, however 
     raw.send(
       windowUpdateFrame(0, 2 * run.length),
       windowUpdateFrame(1, 2 * run.length),
-      pingFrame(MEASURING, false),
+      pingFrame(BDP_PROBE_PAYLOADS, false),
       pingFrame(payload, true),
     );
     await raw.next((f) => f.type === FrameType.Ping && f.flags === FrameFlag.Ack);

@@ -75,8 +75,8 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.okTrailers = new PreparedBlock(["grpc-status", "0", "grpc-message", ""], context.replyBlocks);
     this.context = context;
     this.#heads = new HeadCache(context.heads, context.makeHead);
-    const isPoliced = info.tls === undefined || !context.allowsTlsPings;
-    this.#pings = new PingReplies(this, context.heldPings, isPoliced ? context.keepalive : undefined);
+    const isEnforced = info.tls === undefined || !context.allowsTlsPings;
+    this.#pings = new PingReplies(this, context.heldPings, isEnforced ? context.keepalive : undefined);
     this.#pinger = new Pinger(clock, this, context.keepalive);
     this.#resets = new FloodBudget(clock, limits.resetBurst, limits.resetsPerSecond);
     this.#onGone = onGone;
@@ -208,7 +208,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
   }
 
   protected onPeerReset(stream: Http2Stream): boolean {
-    return stream.localEnded || this.countCutShort();
+    return stream.localEnded || this.countAbortedCall();
   }
 
   /**
@@ -216,7 +216,7 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
    * concurrent streams (Rapid Reset, CVE-2023-44487). Without such a limit nothing is counted, since the client could
    * just leave them open. Returns false if the connection was closed for too many resets.
    */
-  countCutShort(): boolean {
+  countAbortedCall(): boolean {
     if (!limitsStreams(this.limits) || this.#resets.spend(1)) return true;
     return this.connectionError(Http2ErrorCode.EnhanceYourCalm, "too many resets");
   }

@@ -85,9 +85,9 @@ export class TlsListener {
     if (refusal !== undefined && refusal !== null)
       return Object.assign(new Error(String(refusal)), { code: String(refusal) });
     // A peer that starts a handshake and then disconnects has probably rejected this member's certificate.
-    const hasBegun = error.code === "ECONNRESET" && (socketBelow(socket)?.bytesRead ?? 0) > 0;
+    const hasStarted = error.code === "ECONNRESET" && (socketBelow(socket)?.bytesRead ?? 0) > 0;
     const isPeer = this.#tls.endpoint === "peer";
-    return hasBegun && isPeer && !this.#owner.isClosing() ? new Error(CLOSED_DURING_HANDSHAKE) : error;
+    return hasStarted && isPeer && !this.#owner.isClosing() ? new Error(CLOSED_DURING_HANDSHAKE) : error;
   }
 
   #onSecured(socket: TLSSocket): void {

@@ -44,16 +44,16 @@ export class Charge {
     if (kind === "watches") this.#account?.addLasting(kind, bytes - held[kind]);
     else this.#account?.add(bytes - held[kind]);
     held[kind] = bytes;
-    this.#account?.memory.sawAnswer(held.list + held.unsent);
+    this.#account?.memory.sawResponse(held.list + held.unsent);
   }
 
   /**
    * Charges a queued message whose parts may also be queued for other clients; shared parts count once. The parts stay
    * charged until the returned function is called, even after {@link end}.
    */
-  share(parts: readonly Uint8Array[], answerBytes: number): () => void {
+  share(parts: readonly Uint8Array[], responseBytes: number): () => void {
     const account = this.#account;
-    account?.share(parts, answerBytes);
+    account?.share(parts, responseBytes);
     return () => account?.unshare(parts);
   }
 

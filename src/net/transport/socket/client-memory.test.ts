@@ -93,7 +93,7 @@ test("reads wait while memory is tight and resume one by one, and none waits for
   account.add(700_000);
   let served = 0;
   for (let i = 0; i < 5; i++)
-    memory.afterTightness(() => {
+    memory.whenNotTight(() => {
       served++;
       account.add(100_000);
     });

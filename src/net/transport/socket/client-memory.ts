@@ -41,8 +41,8 @@ const LARGE_TLS_SHARE = 1 / 8;
 const SMALL_TLS_WRITE_BYTES = 4096;
 const TURNOVER_BYTES = 2 << 20;
 const STALL_CHECK_MS = 500;
-const EVICTION_TOLD_EVERY_MS = 1000;
-const REFUSAL_TOLD_EVERY_MS = 60_000;
+const EVICTION_LOG_INTERVAL_MS = 1000;
+const REFUSAL_LOG_INTERVAL_MS = 60_000;
 
 export interface ClientMemoryLimits {
   readonly lastingBytesMax: number;
@@ -80,7 +80,7 @@ export class ClientMemory {
   readonly #waiting: Fifo<() => void>;
   #limits: ClientMemoryLimits;
   /** The unused part of the memory that is reserved for each admitted connection (`FIRST_BYTES`). */
-  #promisedBytes: number;
+  #reservedBytes: number;
   #turnoverBytes: number;
   #transitBytes: number;
   #transitBytesMax: number;
@@ -92,37 +92,37 @@ export class ClientMemory {
    * The bytes exempt from the limit: at least the largest response held, up to `answerBytesMax`, and at most all bytes
    * in transit except unhandled requests.
    */
-  #answerBytes: number;
+  #responseBytes: number;
   #isEvictionDue: boolean;
   #isReleaseDue: boolean;
   #stallCheck: Timer | undefined;
-  #evictionToldUntilMs: number;
-  #refusalToldUntilMs: number;
+  #evictionLogMutedUntilMs: number;
+  #refusalLogMutedUntilMs: number;
 
-  constructor(limits: ClientMemoryLimits, outside: { readonly clock: Clock; readonly logger: Logger }) {
+  constructor(limits: ClientMemoryLimits, dependencies: { readonly clock: Clock; readonly logger: Logger }) {
     this.evictions = 0;
     this.refusals = 0;
     this.onTurnover = undefined;
     this.#turnoverBytes = 0;
-    this.#clock = outside.clock;
-    this.#logger = outside.logger;
+    this.#clock = dependencies.clock;
+    this.#logger = dependencies.logger;
     this.#accounts = new TransientSet();
     this.#parts = new TransientMap();
     this.#lasting = { connections: 0, streams: 0, watches: 0 };
     this.#waiting = new Fifo();
     this.#limits = limits;
-    this.#promisedBytes = 0;
+    this.#reservedBytes = 0;
     this.#transitBytes = 0;
     this.#transitBytesMax = limits.transitBytesMax(0);
     this.#arrivingBytes = 0;
     this.#arrivingDiscount = 0;
     this.#largeTlsBytes = 0;
-    this.#answerBytes = 0;
+    this.#responseBytes = 0;
     this.#isEvictionDue = false;
     this.#isReleaseDue = false;
     this.#stallCheck = undefined;
-    this.#evictionToldUntilMs = Number.NEGATIVE_INFINITY;
-    this.#refusalToldUntilMs = Number.NEGATIVE_INFINITY;
+    this.#evictionLogMutedUntilMs = Number.NEGATIVE_INFINITY;
+    this.#refusalLogMutedUntilMs = Number.NEGATIVE_INFINITY;
     this.resize(limits);
   }
 
@@ -141,7 +141,7 @@ export class ClientMemory {
 
   get lastingBytes(): number {
     const { connections, streams, watches } = this.#lasting;
-    return connections + streams + watches + Math.max(0, this.#promisedBytes);
+    return connections + streams + watches + Math.max(0, this.#reservedBytes);
   }
 
   get lastingBytesMax(): number {
@@ -167,7 +167,7 @@ export class ClientMemory {
   }
 
   #isAbove(share: number): boolean {
-    const uncountedBytes = this.#answerBytes + this.#arrivingDiscount * this.#arrivingBytes;
+    const uncountedBytes = this.#responseBytes + this.#arrivingDiscount * this.#arrivingBytes;
     return this.#transitBytes - uncountedBytes > share * this.#transitBytesMax;
   }
 
@@ -175,8 +175,8 @@ export class ClientMemory {
   get tlsWriteBytesMax(): number {
     if (this.#largeTlsBytes < LARGE_TLS_SHARE * this.#limits.lastingBytesMax) return Number.POSITIVE_INFINITY;
     // The factor of 2 below is for garbage: a write leaves about as much as its buffer retains.
-    const roomBytes = this.#limits.arrivingBytesMax?.(this.lastingBytes) ?? this.#transitBytesMax;
-    return 2 * TLS_RECORD_BYTES * this.#accounts.size <= roomBytes ? TLS_RECORD_BYTES : SMALL_TLS_WRITE_BYTES;
+    const freeBytes = this.#limits.arrivingBytesMax?.(this.lastingBytes) ?? this.#transitBytesMax;
+    return 2 * TLS_RECORD_BYTES * this.#accounts.size <= freeBytes ? TLS_RECORD_BYTES : SMALL_TLS_WRITE_BYTES;
   }
 
   /** Opens a connection's account. The caller must close the account when the connection closes. */
@@ -196,8 +196,8 @@ export class ClientMemory {
   refused(what: string, remoteAddress: string): void {
     this.refusals++;
     const nowMs = this.#clock.now();
-    if (nowMs < this.#refusalToldUntilMs) return;
-    this.#refusalToldUntilMs = nowMs + REFUSAL_TOLD_EVERY_MS;
+    if (nowMs < this.#refusalLogMutedUntilMs) return;
+    this.#refusalLogMutedUntilMs = nowMs + REFUSAL_LOG_INTERVAL_MS;
     this.#logger.warn(`clients have used up the free memory; new ${what} must wait`, {
       "remote-addr": remoteAddress,
       "watch-bytes": this.#lasting.watches,
@@ -209,11 +209,11 @@ export class ClientMemory {
   }
 
   /**
-   * Calls `goOn` in a later event-loop iteration, when memory is no longer tight. One waiter also resumes at each stall
-   * check, even if memory is still tight.
+   * Calls `resume` in a later event-loop iteration, when memory is no longer tight. One waiter also resumes at each
+   * stall check, even if memory is still tight.
    */
-  afterTightness(goOn: () => void): void {
-    this.#waiting.push(goOn);
+  whenNotTight(resume: () => void): void {
+    this.#waiting.push(resume);
     this.#scheduleRelease();
   }
 
@@ -223,8 +223,8 @@ export class ClientMemory {
   }
 
   /** Adjusts the memory reserved for connections' first streams and watches. `bytes` may be negative. */
-  promise(bytes: number): void {
-    this.#promisedBytes += bytes;
+  reserve(bytes: number): void {
+    this.#reservedBytes += bytes;
   }
 
   // ---- called by MemoryAccount --------------------------------------------------------------------------------------
@@ -235,7 +235,7 @@ export class ClientMemory {
       this.#turnoverBytes = 0;
       this.onTurnover?.();
     }
-    this.#answerBytes = Math.min(this.#answerBytes, this.#transitBytes - this.#arrivingBytes);
+    this.#responseBytes = Math.min(this.#responseBytes, this.#transitBytes - this.#arrivingBytes);
     if (this.isTight) this.#onTight();
     else if (this.#waiting.length > 0) this.#scheduleRelease();
   }
@@ -266,8 +266,9 @@ export class ClientMemory {
   }
 
   /** Records that this many of the bytes in transit belong to a single response. */
-  sawAnswer(bytes: number): void {
-    if (bytes > this.#answerBytes) this.#answerBytes = Math.min(bytes, this.#transitBytes, this.#limits.answerBytesMax);
+  sawResponse(bytes: number): void {
+    if (bytes > this.#responseBytes)
+      this.#responseBytes = Math.min(bytes, this.#transitBytes, this.#limits.answerBytesMax);
   }
 
   closed(account: MemoryAccount): void {
@@ -318,22 +319,22 @@ export class ClientMemory {
   }
 
   /** Closes the connections that hold the most memory, until the bytes in transit are within `share` of their limit. */
-  #evict(accounts: readonly MemoryAccount[], share: number, whom: string): void {
+  #evict(accounts: readonly MemoryAccount[], share: number, victim: string): void {
     const weighed = accounts.map((account) => ({ account, weight: account.weigh() }));
     for (const { account } of weighed.sort((a, b) => b.weight - a.weight)) {
       if (!this.#isAbove(share)) break;
       this.evictions++;
-      this.#tell(account, whom);
+      this.#logEviction(account, victim);
       account.close();
       account.connection.evict();
     }
   }
 
-  #tell({ connection, bytes }: MemoryAccount, whom: string): void {
+  #logEviction({ connection, bytes }: MemoryAccount, victim: string): void {
     const nowMs = this.#clock.now();
-    if (nowMs < this.#evictionToldUntilMs) return;
-    this.#evictionToldUntilMs = nowMs + EVICTION_TOLD_EVERY_MS;
-    this.#logger.warn(`clients hold too much memory; closing ${whom}`, {
+    if (nowMs < this.#evictionLogMutedUntilMs) return;
+    this.#evictionLogMutedUntilMs = nowMs + EVICTION_LOG_INTERVAL_MS;
+    this.#logger.warn(`clients hold too much memory; closing ${victim}`, {
       "remote-addr": connection.remoteAddress,
       "connection-bytes": bytes,
       "all-connections-bytes": this.#transitBytes,

@@ -14,7 +14,7 @@ import {
   asksFilesThenDns,
   listedAddresses,
   listedNames,
-  resolverPatience,
+  resolverTimeouts,
   searchedNames,
   spelledAsListed,
 } from "./name-files.ts";
@@ -81,7 +81,8 @@ export class HostLookup {
     // An SRV target of "." means that the service is not available (RFC 2782).
     if (host === ".") throw lookupError(host, "ENOTFOUND");
     const [hosts = "", resolvConf, nsswitchConf = ""] = await nameFiles(this.#sources);
-    const addresses = host !== "" && asksFilesThenDns(nsswitchConf) ? await this.#known(host, hosts, resolvConf) : [];
+    const addresses =
+      host !== "" && asksFilesThenDns(nsswitchConf) ? await this.#fromHostsOrDns(host, hosts, resolvConf) : [];
     const found = addresses.map((address) => ({ address, family: isIP(address) }));
     // Fall back to getaddrinfo if nothing was found, since it has further sources, or if both IPv4 and IPv6 were found,
     // since it knows which to prefer.
@@ -96,18 +97,18 @@ export class HostLookup {
     this.#resolver?.cancel();
   }
 
-  async #known(host: string, hosts: string, resolvConf: string | undefined): Promise<string[]> {
+  async #fromHostsOrDns(host: string, hosts: string, resolvConf: string | undefined): Promise<string[]> {
     const listed = listedAddresses(hosts, host);
     if (listed.length > 0 || resolvConf === undefined) return listed;
-    const resolver = this.#sources.resolver(resolverPatience(resolvConf));
+    const resolver = this.#sources.resolver(resolverTimeouts(resolvConf));
     let hasTimedOut = false;
     this.#resolver = resolver;
     for (const name of searchedNames(resolvConf, host)) {
       if (this.#isCancelled) break;
-      const answers = await bothFamilies(resolver, name);
-      const found = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
+      const results = await bothFamilies(resolver, name);
+      const found = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []));
       if (found.length > 0) return found;
-      hasTimedOut ||= answers.some(isTimeout);
+      hasTimedOut ||= results.some(isTimeout);
     }
     if (this.#isCancelled) throw lookupError(host, "ECANCELLED");
     if (hasTimedOut) throw lookupError(host, "ETIMEOUT");
@@ -127,17 +128,17 @@ async function bothFamilies(
     if (found.length > 0) timer = setTimeout(() => resolver.cancel(), IPV6_DELAY_MS);
     return found;
   });
-  const answers = await Promise.allSettled([ipv4, resolver.resolve6(name)]);
+  const results = await Promise.allSettled([ipv4, resolver.resolve6(name)]);
   clearTimeout(timer);
-  return answers;
+  return results;
 }
 
 function nameFiles(sources: NameSources): Promise<(string | undefined)[]> {
   return Promise.all(["/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf"].map((path) => sources.file(path)));
 }
 
-function isTimeout(answer: PromiseSettledResult<unknown>): boolean {
-  return answer.status === "rejected" && (answer.reason as NodeJS.ErrnoException).code === "ETIMEOUT";
+function isTimeout(result: PromiseSettledResult<unknown>): boolean {
+  return result.status === "rejected" && (result.reason as NodeJS.ErrnoException).code === "ETIMEOUT";
 }
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -201,7 +202,7 @@ export async function hostAddresses(host: string): Promise<string[]> {
 export async function hostNames(address: string, sources: NameSources = MACHINE_SOURCES): Promise<string[]> {
   const [hosts = "", resolvConf = ""] = await nameFiles(sources);
   const listed = listedNames(hosts, address);
-  return listed.length > 0 ? listed : sources.resolver(resolverPatience(resolvConf)).reverse(address);
+  return listed.length > 0 ? listed : sources.resolver(resolverTimeouts(resolvConf)).reverse(address);
 }
 
 /**
@@ -210,7 +211,7 @@ export async function hostNames(address: string, sources: NameSources = MACHINE_
  */
 export async function srvRecords(name: string): Promise<SrvRecord[]> {
   const resolvConf = (await MACHINE_SOURCES.file("/etc/resolv.conf")) ?? "";
-  const resolver = MACHINE_SOURCES.resolver(resolverPatience(resolvConf));
+  const resolver = MACHINE_SOURCES.resolver(resolverTimeouts(resolvConf));
   let failure: unknown = lookupError(name, "ENODATA");
   for (const searched of searchedNames(resolvConf, name)) {
     try {

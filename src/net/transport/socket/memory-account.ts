@@ -53,15 +53,15 @@ export interface SharedMemory {
   readonly transitBytesMax: number;
   admits(newcomer: Newcomer, remoteAddress: string): boolean;
   refused(what: string, remoteAddress: string): void;
-  afterTightness(goOn: () => void): void;
+  whenNotTight(resume: () => void): void;
   addLasting(kind: LastingKind, bytes: number): void;
-  promise(bytes: number): void;
+  reserve(bytes: number): void;
   add(bytes: number): void;
   markArriving(bytes: number): void;
   addLargeTlsBuffers(bytes: number): void;
   retain(part: Uint8Array): void;
   release(part: Uint8Array): void;
-  sawAnswer(bytes: number): void;
+  sawResponse(bytes: number): void;
   closed(account: MemoryAccount): void;
 }
 
@@ -138,8 +138,8 @@ export class MemoryAccount {
     const { movedBytes, waitingBytes } = this.connection.progress();
     const awaitedBytes = this.bytes - waitingBytes;
     if (awaitedBytes < STALLED_BYTES_MIN) return false;
-    const standsStill = before !== undefined && movedBytes - before.movedBytes < PROGRESS_SHARE_MIN * awaitedBytes;
-    this.#lastProgress = standsStill ? before : { atMs: nowMs, movedBytes };
+    const isStalled = before !== undefined && movedBytes - before.movedBytes < PROGRESS_SHARE_MIN * awaitedBytes;
+    this.#lastProgress = isStalled ? before : { atMs: nowMs, movedBytes };
     return nowMs - this.#lastProgress.atMs >= STALL_MS;
   }
 
@@ -159,7 +159,7 @@ export class MemoryAccount {
     if (this.#isClosed || bytes === 0) return;
     const usedBytes = Math.min(this.#lastingBytes, FIRST_BYTES);
     this.#lastingBytes += bytes;
-    this.memory.promise(usedBytes - Math.min(this.#lastingBytes, FIRST_BYTES));
+    this.memory.reserve(usedBytes - Math.min(this.#lastingBytes, FIRST_BYTES));
     if (kind === "watches") this.#watchBytes += bytes;
     this.memory.addLasting(kind, bytes);
   }
@@ -179,13 +179,13 @@ export class MemoryAccount {
   }
 
   /**
-   * Charges a buffer that is queued for sending. `answerBytes` is the size of its queue, including the buffer. Each
+   * Charges a buffer that is queued for sending. `responseBytes` is the size of its queue, including the buffer. Each
    * buffer must be released, even after the account has closed.
    */
-  retain(part: Uint8Array, answerBytes: number): void {
+  retain(part: Uint8Array, responseBytes: number): void {
     this.#partBytes += partBytes(part);
     this.memory.retain(part);
-    this.memory.sawAnswer(answerBytes);
+    this.memory.sawResponse(responseBytes);
   }
 
   release(part: Uint8Array): void {
@@ -197,10 +197,10 @@ export class MemoryAccount {
    * Retains the parts of a message that is queued outside a stream, until {@link unshare} is called with the same array
    * or the account closes.
    */
-  share(parts: readonly Uint8Array[], answerBytes: number): void {
+  share(parts: readonly Uint8Array[], responseBytes: number): void {
     if (this.#isClosed) return;
     (this.#shared ??= new Set()).add(parts);
-    for (const part of parts) this.retain(part, answerBytes);
+    for (const part of parts) this.retain(part, responseBytes);
   }
 
   unshare(parts: readonly Uint8Array[]): void {

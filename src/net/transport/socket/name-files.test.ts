@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { asksFilesThenDns, listedAddresses, resolverPatience, searchedNames } from "./name-files.ts";
+import { asksFilesThenDns, listedAddresses, resolverTimeouts, searchedNames } from "./name-files.ts";
 
 test("a hosts file yields all addresses of a name or an alias, ignoring case and a trailing dot", () => {
   const hosts = [
@@ -29,12 +29,12 @@ test("search domains are tried first for a name with fewer dots than ndots, and 
 });
 
 test("the DNS timeout and attempts come from resolv.conf", () => {
-  assert.deepEqual(resolverPatience("options timeout: attempts:x"), { timeout: 5000, tries: 2 });
-  assert.deepEqual(resolverPatience("options timeout:9 rotate\noptions timeout:1 attempts:3"), {
+  assert.deepEqual(resolverTimeouts("options timeout: attempts:x"), { timeout: 5000, tries: 2 });
+  assert.deepEqual(resolverTimeouts("options timeout:9 rotate\noptions timeout:1 attempts:3"), {
     timeout: 1000,
     tries: 3,
   });
-  assert.deepEqual(resolverPatience("options timeout:99 attempts:0"), { timeout: 30_000, tries: 1 });
+  assert.deepEqual(resolverTimeouts("options timeout:99 attempts:0"), { timeout: 30_000, tries: 1 });
 });
 
 test("nsswitch.conf may put DNS first, or omit DNS or the hosts file", () => {

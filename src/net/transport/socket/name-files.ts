@@ -46,7 +46,7 @@ function optionOf(resolvConf: string, name: string): number | undefined {
 /**
  * The DNS timeout in milliseconds and the attempts per name server, from resolv.conf, with glibc's defaults and limits.
  */
-export function resolverPatience(resolvConf: string): { readonly timeout: number; readonly tries: number } {
+export function resolverTimeouts(resolvConf: string): { readonly timeout: number; readonly tries: number } {
   const within = (value: number, max: number): number => Math.min(Math.max(value, 1), max);
   return {
     timeout: within(optionOf(resolvConf, "timeout") ?? 5, 30) * 1000,

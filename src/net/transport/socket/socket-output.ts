@@ -19,7 +19,7 @@ export const BY_REFERENCE_BYTES = 4096;
  */
 const DIRECT_BYTES_MAX = 16384;
 /** The largest chunk that is copied when memory is tight. Several such chunks fit the small buffer. */
-const SPARING_COPY_BYTES_MAX = 512;
+const LOW_MEMORY_COPY_BYTES_MAX = 512;
 /** With more unsent bytes than this in the socket, DATA frames wait for the "drain" event. */
 const BLOCKED_BYTES = 262144;
 
@@ -73,7 +73,7 @@ export class SocketOutput {
   /** True if the socket buffers so much that DATA frames should wait for its "drain" event. */
   blocked: boolean;
   /** True while memory is tight and output is sent in small chunks, none of which justifies a large buffer. */
-  isSparing: boolean;
+  isLowOnMemory: boolean;
   #chunkStart: number;
   #hasBuffer: boolean;
   #sealed: Uint8Array[];
@@ -88,7 +88,7 @@ export class SocketOutput {
     this.at = 0;
     this.sentBytes = 0;
     this.blocked = false;
-    this.isSparing = false;
+    this.isLowOnMemory = false;
     this.#chunkStart = 0;
     this.#hasBuffer = false;
     this.#sealed = [];
@@ -107,7 +107,9 @@ export class SocketOutput {
   append(bytes: Uint8Array): void {
     const { length } = bytes;
     if (
-      this.isSparing ? length > SPARING_COPY_BYTES_MAX : length >= BY_REFERENCE_BYTES && !this.#leavesAtOnce(length)
+      this.isLowOnMemory
+        ? length > LOW_MEMORY_COPY_BYTES_MAX
+        : length >= BY_REFERENCE_BYTES && !this.#canWriteDirectly(length)
     ) {
       this.#seal();
       this.#sealed.push(bytes);
@@ -122,7 +124,7 @@ export class SocketOutput {
    * Whether a medium-sized chunk should be copied. Not if the socket has a backlog, because a slow peer would then pin
    * a whole buffer.
    */
-  #leavesAtOnce(bytes: number): boolean {
+  #canWriteDirectly(bytes: number): boolean {
     return bytes < DIRECT_BYTES_MAX && this.#socket.writableLength === 0;
   }
 

@@ -30,7 +30,7 @@ const UNKNOWN_AUTHORITY = "certificate signed by unknown authority";
 const NO_HANDSHAKE = "first record does not look like a TLS handshake";
 
 /** Go's texts for certificate verification errors, by OpenSSL's error code. */
-const DISBELIEFS: Readonly<Record<string, string>> = {
+const VERIFY_ERRORS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "certificate has expired or is not yet valid",
   CERT_NOT_YET_VALID: "certificate has expired or is not yet valid",
   INVALID_PURPOSE: "certificate specifies an incompatible key usage",
@@ -44,7 +44,8 @@ const DISBELIEFS: Readonly<Record<string, string>> = {
 };
 
 /** The text for all other verification errors, which Node reports to a server only as "UNSPECIFIED". */
-const UNNAMED_DISBELIEF = "key or signature too weak, or something in it that its authority or OpenSSL does not allow";
+const UNSPECIFIED_VERIFY_ERROR =
+  "key or signature too weak, or something in it that its authority or OpenSSL does not allow";
 
 /** Go's texts for handshakes that this side aborted, by Node's error code. */
 const FAILURES: Readonly<Record<string, string>> = {
@@ -68,10 +69,10 @@ export function tlsErrorText(error: NodeJS.ErrnoException & { readonly reason?: 
   const { code = "", message, reason } = error;
   const alert = /^ERR_SSL_[\w/]+?_ALERT_(\w+)$/.exec(code)?.[1];
   if (alert !== undefined) return `remote error: tls: ${ALERTS[alert] ?? alert.toLowerCase().replaceAll("_", " ")}`;
-  const disbelief = DISBELIEFS[code];
-  if (disbelief !== undefined) return `tls: failed to verify certificate: x509: ${disbelief} (${code})`;
+  const verifyError = VERIFY_ERRORS[code];
+  if (verifyError !== undefined) return `tls: failed to verify certificate: x509: ${verifyError} (${code})`;
   if (code === "UNSPECIFIED")
-    return `tls: failed to verify certificate: x509: ${message === code ? UNNAMED_DISBELIEF : message}`;
+    return `tls: failed to verify certificate: x509: ${message === code ? UNSPECIFIED_VERIFY_ERROR : message}`;
   // Prefer `reason`, because OpenSSL's full message includes a thread ID and a source location.
   const failure = FAILURES[code] ?? (code.startsWith("ERR_SSL_") ? reason : undefined);
   return failure === undefined ? message : `tls: ${failure}`;

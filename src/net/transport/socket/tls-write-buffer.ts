@@ -25,7 +25,7 @@ export class TlsWriteBuffer {
   }
 
   /** The most DATA bytes allowed in one write. Infinite while there is memory for a larger buffer. */
-  get pieceBytesMax(): number {
+  get chunkBytesMax(): number {
     return Math.max(this.#account.memory.tlsWriteBytesMax, this.#largestBytes) - FRAMING_BYTES;
   }
 
