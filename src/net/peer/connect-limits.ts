@@ -7,7 +7,10 @@ import type { Clock } from "../../io/clock.ts";
  * slow name server would keep members from ever connecting.
  */
 const LOOKUP_TIMEOUT_MS = 10_000;
-/** As in Go. On an overloaded machine a handshake takes seconds, and aborting it wastes the work of both sides. */
+/**
+ * The TLS handshake timeout, as in Go. On an overloaded machine a handshake takes seconds, and aborting it wastes the
+ * work of both sides.
+ */
 const TLS_HANDSHAKE_TIMEOUT_MS = 10_000;
 
 /**

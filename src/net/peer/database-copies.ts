@@ -14,7 +14,7 @@ import { StallWatch } from "./stall-watch.ts";
 
 export const DATABASE_PATH = "/raft/database";
 /**
- * This header is in every response from that endpoint. It holds the database size without the checksum, or
+ * This header is in every response from `/raft/database`. It holds the database size without the checksum, or
  * `DATABASE_REFUSED`.
  */
 export const DATABASE_BYTES_HEADER = "x-etcd-ts-database-bytes";
@@ -45,7 +45,7 @@ export class DatabaseCopies {
     for (const exchange of this.#transfers.values()) exchange.abort();
   }
 
-  /** Aborts the transfer to this member, if there is one. */
+  /** Aborts the transfer to member `id`, if there is one. */
   abort(id: bigint): void {
     this.#transfers.get(id)?.abort();
   }

@@ -10,7 +10,7 @@ import type { Dialed, PeerDialer } from "./dialer.ts";
 import type { PeerCounters } from "./peer-metrics.ts";
 import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
 
-/** Larger than a jumbo frame, and below Node's limit on header size. */
+/** The padding is larger than a jumbo frame, and below Node's limit on header size. */
 const PADDING_BYTES = 10_000;
 const PADDING = { "X-Etcd-Ts-Padding": "0".repeat(PADDING_BYTES) };
 const INTERVAL_MS = 30_000;

@@ -231,7 +231,7 @@ function hasNewTlsConnection(request: ClientRequest | undefined): boolean {
 }
 
 function ignore(): void {
-  // A caller that awaits the `response` promise still sees the error.
+  // Deliberately empty: a caller that awaits the `response` promise still sees the error.
 }
 
 /**

@@ -37,7 +37,7 @@ export interface PeerRequestsOptions {
   readonly logger: Logger;
   /** The timeout of each request (in etcd, 5 s plus two election timeouts). */
   readonly timeoutMs: number;
-  /** See `PeerNetwork.isStreaming`. Omit it if there are no Raft streams. */
+  /** Whether a peer's Raft stream is connected at this URL. Omit it if there are no Raft streams. */
   readonly isStreaming?: (url: string) => boolean;
 }
 
@@ -157,8 +157,8 @@ export class PeerRequests {
       if (result.status === 412 && text === "cluster ID mismatch") throw etcdError("ClusterIDMismatch");
       const found = result.status === 200 ? hashOf(parseJson(result.body)) : undefined;
       if (found === undefined) throw new PeerResponseError(result.status, `unknown error: ${text}`);
-      // DIVERGES: check the hash's revision. The requested revision is in the body of a GET, so an HTTP cache may
-      // return the response to an earlier request. Older versions of etcd report no revision.
+      // DIVERGES: unlike etcd, check the hash's revision. The requested revision is in the body of a GET, so an HTTP
+      // cache may return the response to an earlier request. Older versions of etcd report no revision.
       if (revision !== 0 && found.hashRevision !== 0 && found.hashRevision !== revision)
         throw new PeerResponseError(200, `the hash is of revision ${found.hashRevision}, not of ${revision}`);
       return found;

@@ -6,7 +6,7 @@ import type { Message } from "../../core/raft/types.ts";
 export interface PeerServer {
   /** Passes a message to Raft. Its sender and recipient were already validated. */
   step(message: Message): void;
-  /** Reports that messages to this member were lost. Never called from inside `send`. */
+  /** Reports that messages to member `id` were lost. Never called from inside `send`. */
   reportUnreachable(id: bigint): void;
   /** Called when a peer reports that this member was permanently removed. May be called several times. */
   removedFromCluster(): void;
@@ -41,8 +41,8 @@ export interface PeerServer {
   /** Returns a lease's remaining TTL, with the same conditions and errors as {@link renewLease}. */
   leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseTime>;
   /**
-   * Renews the leases that can be renewed without waiting, and resolves to a TTL or NOT_RENEWED for each ID. Rejects
-   * with EtcdError: TimeoutWaitAppliedIndex, NotPrimaryLessor.
+   * Renews the leases that can be renewed without waiting, and resolves to the new TTL for each ID, or NOT_RENEWED.
+   * Rejects with EtcdError: TimeoutWaitAppliedIndex, NotPrimaryLessor.
    */
   renewLeases(ids: readonly bigint[]): Promise<readonly number[]>;
 }
@@ -78,6 +78,6 @@ export interface HashKv {
   readonly hashRevision: number;
   /** Revision of the store when it was hashed. */
   readonly revision: number;
-  /** See `KeyValueHash.isAmbiguous`. This field is not sent to peers. */
+  /** True if this revision has two valid hashes, so a mismatch is no corruption (`KeyValueHash`). Never sent. */
   readonly isAmbiguous?: boolean;
 }

@@ -29,7 +29,7 @@ export interface PeerParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly onMessage: (message: Message) => void;
-  /** Called when messages to this member were lost. */
+  /** Called when messages to member `id` were lost. */
   readonly onUnreachable: (id: bigint) => void;
   readonly onRemoved: () => void;
 }

@@ -97,8 +97,8 @@ export class Pipeline {
     } catch (error) {
       if (!this.#stopped) {
         picker.unreachable(base);
-        // Raft also forwards other members' messages. A "removed" response to one of those is about its original
-        // sender.
+        // Raft also forwards other members' messages. A "removed" response to a forwarded message concerns the member
+        // that first sent it.
         if (error instanceof MemberRemovedError && message.from === local.memberId) onRemoved();
         this.#lost(reasonOf(error));
       }

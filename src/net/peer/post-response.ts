@@ -22,8 +22,8 @@ export async function postFailure(
     case 204:
       return undefined;
     case 403: {
-      // DIVERGES: check the body. etcd stops on every 403, even one from a proxy, or from another member that now has
-      // the recipient's URL.
+      // DIVERGES: only a 403 whose body reports a removal stops this member. etcd stops on every 403, even one from a
+      // proxy, or from another member that has taken over the recipient's URL.
       const reason = utf8Text(body.subarray(0, REASON_BYTES_MAX)).trimEnd();
       if (reason.includes("from removed member")) return new MemberRemovedError();
       return new PeerResponseError(403, `the message was refused: ${reason}`);

@@ -13,8 +13,8 @@ import type { PeerCounters } from "./peer-metrics.ts";
 import { CONNECTION_TIMEOUT_MS, StallWatch } from "./stall-watch.ts";
 
 /**
- * Shorter than the idle timeout, so that the last probe's connection is reused. With a new handshake, a probe would
- * take two or three round trips.
+ * The probe interval is shorter than the idle timeout, so that the last probe's connection is reused. With a new
+ * handshake, a probe would take two or three round trips.
  */
 const PROBE_INTERVAL_MS = IDLE_CONNECTION_MS - 500;
 const HEALTH_CHECK_INTERVAL_MS = 30_000;

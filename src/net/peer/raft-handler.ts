@@ -153,8 +153,8 @@ export class RaftHandler {
       httpError(exchange, 410, "removed member", headers);
       return undefined;
     }
-    // DIVERGES: etcd logs an ID mismatch only for known senders. A member that was replaced before its first entry
-    // knows no peers, so it would never get a hint of its removal.
+    // DIVERGES: etcd logs a request for the wrong member ID only if it knows the sender. A member that was replaced
+    // before its first entry knows no peers, so it would never get a hint of its removal.
     const to = exchange.header("x-raft-to") ?? "";
     const isForOther = to !== idHex(local.memberId);
     if (isForOther) logger.warn("ignored streaming request; ID mismatch", { ...fields, "remote-peer-id-header": to });

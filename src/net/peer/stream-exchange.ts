@@ -32,7 +32,7 @@ export interface StreamTarget {
   readonly tls?: DialTls | undefined;
   /** The serialized HTTP request: request line and headers. */
   readonly head: string;
-  /** See `DialRequest.onStep`. */
+  /** Called after the name lookup, the TCP connection and the TLS handshake. */
   readonly onStep?: (() => void) | undefined;
 }
 
@@ -153,5 +153,5 @@ function hangUp(): Error {
 }
 
 function ignore(): void {
-  // A caller that awaits the `response` promise still sees the error.
+  // Deliberately empty: a caller that awaits the `response` promise still sees the error.
 }

@@ -24,7 +24,7 @@ export interface SpanEvent {
 
 /** The data that all spans of a trace share: its ID, its flags and its W3C tracestate. */
 export interface SpanTrace {
-  /** 32 lowercase hexadecimal digits. */
+  /** The trace ID, as 32 lowercase hexadecimal digits. */
   readonly traceId: string;
   readonly flags: number;
   readonly state: string;
@@ -47,7 +47,7 @@ export interface SpanStart {
   readonly isParentRemote: boolean;
 }
 
-/** The scope of the server's own spans, as etcd names it. */
+/** The instrumentation scope of the server's own spans, with etcd's name. */
 export const ETCD_SCOPE: SpanScope = { name: "go.etcd.io/etcd", version: "" };
 
 export class Span {

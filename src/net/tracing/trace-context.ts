@@ -29,7 +29,7 @@ const STATE_KEY = /^(?:[a-z][a-z0-9_\-*/]{0,255}|[a-z0-9][a-z0-9_\-*/]{0,240}@[a
 /** A tracestate value: printable ASCII except comma and equals sign, with no trailing space. */
 const STATE_VALUE = /^[\x20-\x2b\x2d-\x3c\x3e-\x7e]{0,255}[\x21-\x2b\x2d-\x3c\x3e-\x7e]$/;
 
-/** Returns undefined if the header is invalid. The call then starts a new trace. */
+/** Parses a `traceparent` header. Returns undefined if it is invalid; the call then starts a new trace. */
 export function parseTraceparent(header: string, tracestate: string | undefined): RemoteParent | undefined {
   const match = TRACEPARENT.exec(header);
   if (match === null) return undefined;
@@ -43,7 +43,8 @@ export function parseTraceparent(header: string, tracestate: string | undefined)
   ];
   const flags = Number.parseInt(flagsText, 16);
   if (version === "ff" || ZEROS.test(traceId) || ZEROS.test(spanId)) return undefined;
-  // Version 0 has no further fields (one empty field passes in Go) and no other flags; later versions may have both.
+  // A version 0 traceparent has no further fields (Go allows one empty field) and no other flags. Later versions may
+  // have both.
   if (version === "00" && ((rest ?? "-") !== "-" || flags > (TraceFlag.Sampled | TraceFlag.Random))) return undefined;
   return {
     traceId,

@@ -161,8 +161,7 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   }
 
   #openWaiting(): void {
-    // Streams freed by a closing connection are not reused. The waiting calls are failed separately, in
-    // `#startDraining`.
+    // A closing connection opens no more streams. Its waiting calls are failed in `#startDraining`.
     if (this.ended || this.draining) return;
     while (this.#waiting.size > 0 && this.#canOpenStream) {
       if (this.#nextToOpen.length === 0) this.#nextToOpen = [...this.#waiting].reverse();
@@ -213,8 +212,8 @@ export class ClientConnection extends Http2Connection implements KeepaliveTarget
   protected onStreamRemoved(): void {
     if (this.#waiting.size > 0 && !this.#willOpenWaiting) {
       this.#willOpenWaiting = true;
-      // Defer this, because the code that cancels one call may be about to cancel the waiting calls too. Each would be
-      // sent and then reset, which servers treat as a flood.
+      // Open waiting calls in a microtask, because the code that cancels one call may be about to cancel the waiting
+      // calls too. Each would be sent and then reset, which servers treat as a flood.
       queueMicrotask(() => {
         this.#willOpenWaiting = false;
         this.#openWaiting();

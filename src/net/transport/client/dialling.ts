@@ -48,7 +48,10 @@ const LIMITS: TransportLimits = {
   streamWindowBytes: 4 * 1024 * 1024,
 };
 const KEEPALIVE: KeepaliveOptions = { intervalMs: 0, timeoutMs: 20_000, minTimeMs: 0, permitWithoutStream: false };
-/** As in grpc-go, this covers the name lookup, the TCP connection, TLS and the first SETTINGS frame together. */
+/**
+ * The default dial timeout. As in grpc-go, it covers the name lookup, the TCP connection, TLS and the first SETTINGS
+ * frame together.
+ */
 export const GRPC_DIAL_TIMEOUT_MS = 20_000;
 /**
  * The idle time before TCP keepalive probes start. Without them, and with pings off, a watch would never notice that
@@ -91,7 +94,7 @@ export class Dialling {
     try {
       socket = withHostLookup((byName) => openSocket(this.#options, byName, tunnel));
     } catch (error) {
-      // For example, the certificate or key is not valid PEM.
+      // Node rejected the socket options, for example a certificate or key that is not valid PEM.
       this.#failWith(error as Error);
       return;
     }
@@ -106,7 +109,7 @@ export class Dialling {
     });
     const onConnected = (): void => {
       isConnected = true;
-      // Set by method calls, because node:tls ignores both as connect options.
+      // Set no-delay and keepalive by method calls, because node:tls ignores both as connect options.
       socket.setNoDelay(true);
       socket.setKeepAlive(true, IDLE_BEFORE_PROBES_MS);
       this.#startHttp2(socket);

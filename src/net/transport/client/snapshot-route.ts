@@ -66,7 +66,7 @@ export class SnapshotRoute {
         if (error instanceof StreamEnded) throw error;
         const status = [error, (error as Error).cause].find((each) => each instanceof GrpcError);
         const text = status?.details ?? reasonOf(error);
-        // A lost connection says nothing about the gateway.
+        // A lost connection does not count as a failure of the gateway.
         if (hasStarted && status?.code !== GrpcCode.Unavailable) this.#gatewayFailure = text;
         if (hasStarted) throw error;
         if (!ONLY_GRPC.test(text)) reason = text;

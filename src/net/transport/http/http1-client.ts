@@ -36,7 +36,7 @@ export class Http1Client {
   #exchange: Http1Exchange | undefined;
   #pendingRequests: number;
 
-  /** The socket must still be open. */
+  /** Opens the connection's memory account. The socket must still be open. */
   constructor(socket: Socket, memory: ClientMemory) {
     this.connection = socketInfo(socket);
     this.account = memory.open({

@@ -14,7 +14,7 @@
  */
 import type { Clock, Timer } from "../../../io/clock.ts";
 
-/** A Go client needs a few milliseconds to process this many events. */
+/** The number of repeated events between two PINGs. A Go client needs a few milliseconds to process them. */
 export const REPEATS_PER_PING = 4096;
 export const HOLD_MS_MAX = 1000;
 /** Added to the lateness threshold, because a short round-trip time varies by more than its own length. */

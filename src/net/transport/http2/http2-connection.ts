@@ -40,7 +40,7 @@ export abstract class Http2Connection extends Http2Receiver implements StreamCar
   #isReadExpensive: boolean;
   /** Received chunks that wait for a time slice. Later bytes must not overtake them. */
   #unread: Fifo<Uint8Array> | undefined;
-  /** The totals of received and sent bytes at the last sweep. */
+  /** The totals of received and sent bytes at the last periodic check (`sweep`). */
   #sweptReceivedBytes: number;
   #sweptSentBytes: number;
 

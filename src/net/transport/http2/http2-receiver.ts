@@ -21,7 +21,10 @@ import type { Http2Stream } from "./http2-stream.ts";
 import { ResetStreams } from "./reset-streams.ts";
 import type { UnfinishedState } from "./unfinished.ts";
 
-/** The flood-budget cost of a received PING or PING acknowledgement if we sent no HEADERS or DATA before it. */
+/**
+ * The flood-budget cost of a received PING or PING acknowledgement if we sent no HEADERS or DATA before it. The flood
+ * budget is the connection's token bucket for control frames (flood-budget.ts).
+ */
 export const PING_TOKENS_MAX = 10;
 
 export abstract class Http2Receiver extends Http2Sender implements FrameSink {
@@ -106,7 +109,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
   }
 
   onFrame(type: number, flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
-    // The previous frame may have closed the connection by exceeding the reset budget.
+    // The previous frame may have closed the connection by exceeding the rate limit on stream resets.
     if (this.ended) return false;
     if (this.#block !== undefined && (type !== FrameType.Continuation || streamId !== this.#block.streamId)) {
       return this.connectionError(Http2ErrorCode.ProtocolError, "header block interrupted");
@@ -143,7 +146,7 @@ export abstract class Http2Receiver extends Http2Sender implements FrameSink {
       case FrameType.Continuation:
         return this.#onContinuation(flags, streamId, bytes, start, end);
       default:
-        return this.spend(1); // Unknown types are ignored (section 5.5).
+        return this.spend(1); // Unknown frame types are ignored (RFC 9113 section 5.5).
     }
   }
 

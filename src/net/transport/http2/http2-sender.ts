@@ -73,7 +73,7 @@ export abstract class Http2Sender {
    * such frames.
    */
   protected readonly budget: FloodBudget;
-  /** Set only on a server's TLS connections. */
+  /** Accounts for Node's TLS write buffers. Set only on a server's TLS connections. */
   protected tlsBuffer: TlsWriteBuffer | undefined;
   /**
    * True while a size-limited chunk of DATA is being written to TLS. The next chunk must wait, or both would be merged

@@ -34,20 +34,20 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   /** The request message of a unary call, kept until END_STREAM arrives. */
   #request: Uint8Array | undefined;
   /**
-   * True if the unary request must be scheduled by request-turns.ts: it is not small, and it was either compressed or
-   * did not arrive whole in the call's last frame.
+   * True if the unary request may be deferred for fairness (request-turns.ts): it is not small, and it was either
+   * compressed or did not arrive whole in the call's last frame.
    */
   #takesTurn: boolean;
   #cancelTurn: (() => void) | undefined;
   /** For a server-streaming call: true once its single request message has arrived. */
   #requestSeen: boolean;
-  /** Created for the first message that is compressed or must wait to be scheduled. */
+  /** The queue of pending messages. It is created for the first message that is compressed or deferred. */
   #inflates: InflateQueue | undefined;
   #halfClosed: boolean;
   #endCounted: boolean;
   /** This call's share of the connection's buffered request bytes. */
   #gathered: number;
-  /** The part of `#gathered` that no handler has seen yet. */
+  /** The part of this call's buffered bytes that no handler has seen yet. */
   #arriving: number;
 
   constructor(server: ServerConnection, id: number, head: RequestHead) {
@@ -122,7 +122,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     if (route?.kind === "stream") this.invokeCallback(() => route.open(this));
   }
 
-  /** The checks that most calls skip; also starts the deadline. Returns false if the call was rejected. */
+  /** Runs the header checks that most calls skip, and starts the deadline. Returns false if the call was rejected. */
   #admit(): boolean {
     const head = this.head;
     const refusal = callRefusal(head, this.server.context.services);
@@ -166,8 +166,8 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   }
 
   /**
-   * True if a stream's message is large enough to be scheduled by request-turns.ts. A unary request is scheduled later,
-   * at END_STREAM.
+   * True if a streaming call's message is large enough to go through the fairness scheduler (request-turns.ts). A unary
+   * request goes through it later, at END_STREAM.
    */
   #takesTurnOnStream(bytes: number): boolean {
     return bytes > SMALL_REQUEST_BYTES_MAX && this.head.route!.kind === "stream";
@@ -242,7 +242,7 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
     if (this.finished) return;
     const isBeginning = this.#gathered < BEGINNING_BYTES;
     this.#gathered += bytes;
-    // The order of these updates keeps the count of arriving bytes from ever exceeding the total count.
+    // The order of these updates keeps the count of bytes that no handler has seen from ever exceeding the total count.
     if (isArriving && bytes < 0) this.#markArriving(bytes);
     this.server.held.gather(bytes);
     if (isArriving && bytes > 0) this.#markArriving(bytes);

@@ -50,7 +50,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   /** The trailers that end the call. Undefined means status OK. */
   #trailers: string[] | undefined;
   #lent: LentMemory | undefined;
-  /** True while the connection's `FanOutPace` is holding back this stream's watch events. */
+  /** True while this stream's watch events are held back because the client is overloaded (fan-out-pace.ts). */
   #isHeld: boolean;
   readonly #startedMs: number;
 
@@ -131,7 +131,8 @@ export abstract class GrpcServerReply extends Http2Stream {
     if (this.finished) return true;
     if (!this.#headersSent) this.#writeHeaders();
     this.#countSent(run.length - messages * ENVELOPE_BYTES, messages);
-    // The first batch is a watch's creation response. Reading `pace` creates the pacer, which sends its first PING.
+    // The first batch is a watch's creation response. Accessing `pace` then creates the connection's `FanOutPace`,
+    // which sends a PING to measure the round-trip time.
     const { pace } = this.server;
     if (repeatedEvents > 0 && !this.#isHeld) this.#isHeld = !pace.count(repeatedEvents, () => this.#resume());
     writeRun(this, run, messages);
@@ -213,7 +214,7 @@ export abstract class GrpcServerReply extends Http2Stream {
 
   /**
    * Fails the call because of what the client sent, or because of its deadline. Both free a stream slot without
-   * RST_STREAM, so they count against the client's reset budget.
+   * RST_STREAM, so they count against the client's rate limit on stream resets.
    */
   refuse(code: GrpcCode, message: string): void {
     if (this.finished) return;

@@ -17,7 +17,8 @@ const CALL_BYTES = 2048;
 /** Memory of a watch stream without watches, or of a lease keep-alive stream. */
 const STREAM_BYTES = 2560;
 /**
- * One watch stream and one keep-alive stream per connection: a client that cannot send keep-alives loses its leases.
+ * A connection may always open one watch stream and one keep-alive stream, because a client that cannot send
+ * keep-alives loses its leases.
  */
 const STREAMS_ALWAYS_ADMITTED = 2;
 /** A connection may have this many open calls however tight memory is. */

@@ -299,7 +299,7 @@ export class IncomingSockets {
 }
 
 function ignoreError(): void {
-  // The "close" event that follows does the cleanup.
+  // Ignore the error. The "close" event that follows does the cleanup.
 }
 
 /**

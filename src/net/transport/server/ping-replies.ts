@@ -26,7 +26,10 @@ export class PingReplies {
   /** The connection's total of sent bytes at the time of the last acknowledgement. */
   #acknowledgedAtBytes: number;
 
-  /** Without `keepalive`, no minimum PING interval is enforced. The connection's flood budget still applies. */
+  /**
+   * Without `keepalive`, no minimum PING interval is enforced. The connection's rate limit on control frames still
+   * applies.
+   */
   constructor(connection: Http2Connection, heldPings: HeldPings, keepalive: KeepaliveOptions | undefined) {
     this.#connection = connection;
     this.#enforcer = keepalive === undefined ? undefined : new PingEnforcer(keepalive);

@@ -4,7 +4,7 @@ import { CONNECTION_PREFACE, DEFAULT_WINDOW_BYTES, windowUpdateFrame } from "../
 import { SettingId, settingsFrame } from "../../../codec/http2/settings.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 
-/** SETTINGS, then a WINDOW_UPDATE that opens the connection's window. */
+/** The server's preface: SETTINGS, then a WINDOW_UPDATE that enlarges the connection's window. */
 export function serverPreface(limits: TransportLimits): Uint8Array {
   const settings: [number, number][] = [
     [SettingId.MaxFrameSize, 16384],

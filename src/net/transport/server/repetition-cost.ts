@@ -1,6 +1,7 @@
 /**
- * Charges HPACK amplification to the connection's flood budget. One byte of a header block can expand to a 4 KiB field,
- * which is validated each time. Without a charge, 60 KB of such blocks would block the event loop for seconds.
+ * Charges HPACK amplification to the connection's flood budget, a token bucket that closes the connection when it is
+ * empty. One byte of a header block can expand to a 4 KiB field, which is validated each time. Without a charge, 60 KB
+ * of such blocks would block the event loop for seconds.
  */
 import { FIELD_OVERHEAD_BYTES } from "../../../codec/http2/hpack-decoder.ts";
 import type { RequestHead } from "./request-head.ts";

@@ -281,10 +281,14 @@ export class ServerConnection extends Http2Connection implements DrainedConnecti
     this.#countBuffered();
   }
 
-  /** The pacer for watch events. It is created on first use, and sends a PING then. */
+  /**
+   * Slows down watch events for an overloaded client (fan-out-pace.ts). It is created on first use, and sends a PING
+   * then.
+   */
   get pace(): FanOutPace {
     this.#pace ??= new FanOutPace(this.clock, () => {
-      // Credit the flood budget with the tokens that this PING's acknowledgement will cost.
+      // Credit the rate limit on control frames (flood-budget.ts) with the tokens that this PING's acknowledgement will
+      // cost.
       this.budget.earn(PING_TOKENS_MAX);
       this.writeFrame(pingFrame(PACE_PING, false));
     });

@@ -110,7 +110,8 @@ export class TlsListener {
       this.#reject(socket, new Error(refusal));
       return;
     }
-    // Only for a peer is it an error to close without sending anything. Clients may connect just to probe the port.
+    // Log a connection that closes without sending anything only on a peer listener. Clients may connect just to probe
+    // the port.
     const isPeer = this.#tls.endpoint === "peer";
     this.#owner.accept(socket, isPeer ? () => this.#reject(socket, new Error(CLOSED_AFTER_HANDSHAKE)) : undefined);
   }

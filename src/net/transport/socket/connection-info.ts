@@ -2,7 +2,7 @@
 export interface ConnectionInfo {
   readonly remoteAddress: string;
   readonly localAddress: string;
-  /** Set on TLS connections. */
+  /** The peer's TLS identity. Undefined on plaintext connections. */
   readonly tls:
     | {
         /** Empty if the peer sent no certificate, or one without a common name. */

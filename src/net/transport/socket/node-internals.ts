@@ -10,8 +10,10 @@
  * | `_handle.getSession`               | certificates are read with `getPeerX509Certificate()`         |
  * | `_handle.verifyError`              | OpenSSL's rejection of a chain stands                         |
  * | `_sharedCreds`                     | OpenSSL requires a client's chain to end in a root            |
- * | `_parent`                          | TLS connections are cut, not drained; TLS guests get watches  |
+ * | `_parent`                          | TLS connections are aborted, not drained; see below           |
  * | `_httpMessage`, `parser`           | an HTTP upgrade that is pipelined or has a body may stall     |
+ *
+ * Without `_parent`, TLS connections beyond the memory budget (guests.ts) are also not prevented from opening watches.
  */
 import type { EventEmitter } from "node:events";
 import { Socket } from "node:net";
@@ -54,7 +56,7 @@ export function readControlOf(socket: Socket): ReadControl | undefined {
   return withMethods<ReadControl>(handleOf(socket), "readStart", "readStop");
 }
 
-/** The TLS session as OpenSSL encodes it. The public `getSession()` wraps it in later releases. */
+/** The TLS session in OpenSSL's encoding. In later Node releases, the public `getSession()` returns it in a wrapper. */
 export function rawSessionOf(socket: Socket): Uint8Array | undefined {
   return withMethods<{ getSession(): Uint8Array | undefined }>(handleOf(socket), "getSession")?.getSession();
 }

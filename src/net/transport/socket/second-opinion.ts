@@ -31,7 +31,7 @@ export interface WithSecondOpinion {
 
 export type DialTls = ConnectionOptions & WithSecondOpinion;
 
-/** Issuers beyond this number are ignored. */
+/** At most this many issuer certificates of a chain are verified. */
 const ISSUERS_MAX = 7;
 /**
  * The limit on the total size of issuers read for rejected chains, about a thousand typical certificates. The memory

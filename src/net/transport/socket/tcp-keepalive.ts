@@ -9,8 +9,8 @@ const IDLE_MS = 30_000;
 const INTERVAL_MS = 15_000;
 const PROBES = 9;
 /**
- * DIVERGES: the idle time if Node cannot set the probe interval. Probing this rarely makes it unlikely to coincide with
- * an outage, and still beats the four-minute idle timeout of some NATs.
+ * DIVERGES: the idle time to use if Node cannot set the probe interval. Such rare probes are unlikely to coincide with
+ * an outage, and still come before the four-minute idle timeout of some NATs.
  */
 const IDLE_WITHOUT_INTERVAL_MS = 150_000;
 
