@@ -1,4 +1,6 @@
 /** Plans of reverts, imports and copies. A plan stays here under an ID, so the page can confirm only what it showed. */
+
+import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { rawBytes, rawText } from "../../base/text/raw-text.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
@@ -14,8 +16,33 @@ import type { Backend } from "../backend.ts";
 import { oneOf } from "../http/params.ts";
 import { Refusal } from "../problem.ts";
 import type { ParamsOf, PlanAction, Preview, ResultOf, ValueDiff } from "../protocol.ts";
-import { Recent } from "./recent.ts";
 import { valueDiff } from "./values.ts";
+
+const KEPT_MAX = 4;
+
+/** Holds the newest uploads or plans between the calls of a dialog. */
+class Recent<T> {
+  readonly #noun: string;
+  readonly #values = new Map<string, T>();
+
+  constructor(noun: string) {
+    this.#noun = noun;
+  }
+
+  /** Returns the ID. */
+  add(value: T): string {
+    const id = randomUUID();
+    for (const old of [...this.#values.set(id, value).keys()].slice(0, -KEPT_MAX)) this.#values.delete(old);
+    return id;
+  }
+
+  get(id: string): T {
+    const value = this.#values.get(id);
+    if (value === undefined)
+      throw new Refusal("conflict", `the console no longer holds this ${this.#noun}; start again`);
+    return value;
+  }
+}
 
 interface Item extends Record<"before" | "after", Entry | undefined> {
   readonly action: PlanAction;

@@ -14,7 +14,6 @@ import { UndeleteButton } from "../keys/undelete.tsx";
 import { useRead, useSession } from "../state/calls.ts";
 import { href } from "../state/route.ts";
 import { Store, useStore } from "../state/store.ts";
-import { Candidates } from "./candidates.tsx";
 import { ComparisonCard } from "./comparison.tsx";
 import { restorableMs, Timeline } from "./timeline.tsx";
 
@@ -196,6 +195,46 @@ function MomentActions({
         </div>
       </Card>
       {comparedMs === moment.timeMs && <ComparisonCard moment={moment} />}
+    </>
+  );
+}
+
+interface CandidatesProps {
+  /** Each has a restorable period. */
+  histories: readonly BackupHistory[];
+  shown: string | undefined;
+  chooseCommand: readonly string[];
+  onShow: (id: string) => void;
+}
+
+/** The histories among which the user has to pick, because none of them continues the others. */
+function Candidates({ histories, shown, chooseCommand, onShow }: CandidatesProps): VNode {
+  return (
+    <>
+      <Notice tone="bad">
+        The archive has no single newest state. An empty restart, an old volume or a second cluster causes this.
+      </Notice>
+      {histories.map(({ id, periods, bytes, origin }) => {
+        const { from } = periods[0]!;
+        const { to } = periods.at(-1)!;
+        const show = (
+          <Button disabled={id === shown} onClick={() => onShow(id)}>
+            Show
+          </Button>
+        );
+        return (
+          <Card key={id} title={id} note={origin} actions={show}>
+            <div class="padded step">
+              <span>
+                Revision {from.revision} at {dateTimeText(from.timeMs)} to revision {to.revision} at{" "}
+                {dateTimeText(to.timeMs)}, {bytesText(bytes)}
+              </span>
+              <span class="muted">To make this the newest state for all restores:</span>
+              <Command words={changing`${chooseCommand} --history=${id}`} />
+            </div>
+          </Card>
+        );
+      })}
     </>
   );
 }

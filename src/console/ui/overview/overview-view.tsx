@@ -2,16 +2,15 @@
 
 import { HardDrive } from "lucide-preact";
 import type { VNode } from "preact";
-import type { Overview, Session } from "../../protocol.ts";
-import { Stat, type Tone } from "../components/layout.tsx";
+import { terminalText } from "../../../base/text/terminal-text.ts";
+import type { Follow, Overview, Session } from "../../protocol.ts";
+import { Badge, Card, Stat, Table, type Tone } from "../components/layout.tsx";
 import { Empty, Loaded } from "../components/states.tsx";
-import { bytesText, counted, memberName, numberText, percentText } from "../format.ts";
+import { bytesText, counted, dateTimeText, durationText, memberName, numberText, percentText } from "../format.ts";
 import { type Load, useRead, useSession } from "../state/calls.ts";
 import { href } from "../state/route.ts";
 import { Charts, quotaOf } from "./charts.tsx";
-import { Events } from "./events.tsx";
 import { Findings } from "./findings.tsx";
-import { Following } from "./following.tsx";
 import { Members } from "./members.tsx";
 
 export const SOURCE_NAMES: Readonly<Record<Session["kind"], string>> = {
@@ -140,5 +139,58 @@ function OfflineOverview(): VNode {
         </>
       )}
     </Loaded>
+  );
+}
+
+/** The elections, alarms and repairs that this console has seen. */
+function Events({ events }: Overview): VNode {
+  if (events.length === 0) return <Card title="Events" note="No election, alarm or repair seen so far" />;
+  return (
+    <Card title="Events" note="Seen while this console was open">
+      <Table
+        rows={events}
+        rowKey={({ timeMs, text }) => `${timeMs} ${text}`}
+        columns={[
+          { title: "Seen at", cell: ({ timeMs }) => dateTimeText(timeMs) },
+          { title: "Type", cell: ({ type, tone }) => <Badge tone={tone}>{type}</Badge> },
+          { title: "Event", kind: "wide", cell: ({ text }) => terminalText(text) },
+        ]}
+      />
+    </Card>
+  );
+}
+
+const STATES = {
+  following: { tone: "good", text: "Following" },
+  copying: { tone: "warn", text: "Copying" },
+  connecting: { tone: "warn", text: "Connecting" },
+  stopped: { tone: "bad", text: "Stopped" },
+} as const;
+
+/** The copy of a member with --follow. Doctor's findings say why it has stopped or lags. */
+function Following(follow: Follow): VNode {
+  const { lagSeconds, lastEqual: equal, snapshot } = follow;
+  const { tone, text } = STATES[follow.state];
+  return (
+    <div class="stats">
+      <Stat label="State" value={text} tone={tone}>
+        Source {terminalText(follow.endpoint || follow.source.join(", "))}
+      </Stat>
+      {snapshot === undefined ? (
+        <Stat label="Lag" value={lagSeconds < 10 ? `${lagSeconds.toFixed(1)} s` : durationText(lagSeconds)}>
+          Source last seen at revision {follow.sourceRevision}
+        </Stat>
+      ) : (
+        <Stat label="Snapshot" value={percentText(snapshot.receivedBytes / Math.max(1, snapshot.totalBytes))}>
+          {bytesText(snapshot.receivedBytes)} of {bytesText(snapshot.totalBytes)} received
+        </Stat>
+      )}
+      <Stat label="Revisions copied" value={numberText(follow.revisionsCopied)}>
+        Since the member started
+      </Stat>
+      <Stat label="Last equal hash" value={equal === undefined ? "None" : String(equal.hash ?? "Keys compared")}>
+        {equal ? `Revision ${equal.revision}, ${dateTimeText(equal.timeMs)}` : "Since the member started"}
+      </Stat>
+    </div>
   );
 }
