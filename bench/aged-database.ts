@@ -1,15 +1,15 @@
 /**
- * Maintenance of a database that has lived for a while: keys were overwritten and compacted, so leaves that follow each
- * other in the tree lie anywhere in the file. Ours beside real etcd in one run.
+ * Maintenance of a fragmented database, compared with etcd. Keys were overwritten and compacted, so neighbouring leaves
+ * of the tree are scattered over the file.
  *
  *   node --import tsx bench/aged-database.ts [--keys 100000] [--value 5000] [--rounds 3] [--readers 0] [--cpus 0.25]
- *   [--loop] [--ours dist/cli/etcd.js] [--etcd PATH]
+ *                                            [--loop] [--ours dist/cli/etcd.js] [--etcd PATH]
  *
- * With an empty --etcd, ours alone. Values have a half to one and a half times the given bytes. Prints medians of
- * seconds and of the server's CPU seconds. With --readers, so many clients of etcd's `benchmark` get one key as fast as
- * they can during each step, and the CPU includes their requests. With --cpus, each server has that quota; this needs
- * root, and control groups of version 1. With --loop, it also prints how long each step holds our event loop. The probe
- * for that costs CPU. Needs dist/ (npm run build). Linux.
+ * An empty --etcd measures only etcd-ts. Value sizes range from 0.5 to 1.5 times --value. Prints the median seconds and
+ * server CPU seconds. With --readers, that many clients of etcd's `benchmark` get one key as fast as they can during
+ * each step, and the CPU time includes their requests. With --cpus, each server has that CPU quota; this needs root and
+ * cgroup v1. With --loop, it also prints how long each step blocks our event loop. That probe costs CPU time. Needs
+ * dist/ (npm run build). Linux.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";

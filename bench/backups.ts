@@ -1,11 +1,11 @@
 /**
- * What a steady writer feels while a backup is saved and restored on the member's own disk, as on a control plane's
- * host. Each server is measured with its own programs, and ours also with etcd's.
+ * Put latency while a backup is saved and restored on the member's own disk. Control plane hosts do that. Each server
+ * is measured with its own tools, and etcd-ts also with etcd's.
  *
  *   node --import tsx bench/backups.ts [--megabytes 1000] [--rounds 5] [--ours DIST]...
  *
- * Needs dist/ (npm run build), the reference programs, and room for a database of each server and two more. Prints the
- * median and the range of the rounds. Linux.
+ * Needs dist/ (npm run build), the reference programs, and disk space for one database per server and two more. Prints
+ * the median and the range of the rounds. Linux.
  */
 import { execFile } from "node:child_process";
 import { rmSync, statSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * What single requests take while other clients ask as fast as they can (floods.ts), as API servers do after a restart.
- * Ours beside real etcd in one run.
+ * Latency of single requests while other clients flood the server, compared with etcd. API servers cause such floods
+ * after a restart; floods.ts defines them.
  *
  *   node --import tsx bench/beside-floods.ts [--ours dist/cli/etcd.js]... [--etcd PATH] [--only PART-OF-A-NAME]
  *

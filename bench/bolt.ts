@@ -1,7 +1,10 @@
 /**
- * Numbers of the storage engine alone: node --import tsx bench/bolt.ts [values=300] [count=200000] [directory] Keys are
- * 17 bytes like etcd's revisions; commits hold 2000 puts and are durable each. CPU per operation: of the main thread,
- * of the process.
+ * Throughput and CPU time of the storage engine alone.
+ *
+ *   node --import tsx bench/bolt.ts [values=300] [count=200000] [directory]
+ *
+ * Keys are 17 bytes, like etcd's revisions. Each commit holds 2000 puts and is durable. CPU time per operation is
+ * printed for the main thread and for the process.
  */
 import * as fs from "node:fs";
 import * as os from "node:os";

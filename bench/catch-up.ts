@@ -1,5 +1,6 @@
 /**
- * A member of a busy cluster returns over a slow link, after 20 s away and then wiped: ours and etcd as that member.
+ * How a member of a busy cluster catches up over a slow link, compared with etcd. The member returns once after 20 s,
+ * and once with its data wiped.
  *
  *   npm run bench -- catch-up [--pods 40000] [--pod-bytes 20000] [--rate 500] [--megabytes 512] [--link-megabytes 20]
  *                             [--away-seconds 20] [--patience-seconds 240] [--only etcd|etcd-ts] [--others etcd]

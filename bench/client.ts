@@ -1,6 +1,7 @@
 /**
- * Calls per second with 100 callers at once: our client beside a client on @grpc/grpc-js with the same message codecs,
- * and npm `etcd3` where it is, in turns, against one server in a process of its own. Run:
+ * Calls per second of our client with 100 concurrent callers, compared with other clients. These are @grpc/grpc-js with
+ * the same message codecs, and npm `etcd3` if it is installed. The clients take turns against one server in a separate
+ * process.
  *
  *     node --import tsx bench/client.ts [--endpoint HOST:PORT] [--seconds S] [--callers N] [--etcd3 FOLDER]
  *

@@ -1,13 +1,13 @@
-// Side-by-side benchmark: the same etcd `benchmark` client drives real etcd and a candidate server in turn, in one run.
-// usage: npm run bench -- compare [--ours "CMD ARGS"] [--members N] [--rounds N] [--only REGEX] [--scale F] [--json
-// FILE] [--dir DIR]
+// Side-by-side benchmark of etcd and a candidate server under etcd's `benchmark` client. The servers take turns in one
+// run.
+// usage: npm run bench -- compare [--ours "CMD ARGS"] [--members N] [--rounds N] [--only REGEX] [--scale F]
+//                                 [--json FILE] [--dir DIR]
 //   --ours    command that starts the candidate; etcd's own flags are appended (default: "node dist/cli/etcd.js")
 //   --members size of each cluster (default 1); the client spreads over all members
 //   --rounds  alternated rounds per workload, medians are printed (default 3)
 //   --scale   multiplies the number of requests (default 1)
-// Prints one row per workload:
-// requests/s and server CPU per request of both, and the ratios (ours / etcd; above 1 is faster, CPU below 1 is
-// cheaper).
+// Prints one row per workload: requests/s and server CPU per request of both, and the ratios ours / etcd. A rate above
+// 1 is faster, and CPU below 1 is cheaper.
 import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

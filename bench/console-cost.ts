@@ -1,5 +1,5 @@
 /**
- * The CPU time that each view of the console costs stock etcd, at a quarter of the keys and at all. Linear is 4.
+ * The CPU time that each console view costs stock etcd, as its keys grow fourfold. A ratio of 4 means linear cost.
  * Usage: npm run bench -- console-cost [--keys 100000] [--etcd PATH]
  */
 

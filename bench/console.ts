@@ -1,5 +1,6 @@
 /**
- * The console in Chromium: first view and folders on a large store, memory under live changes, and asset size.
+ * Load time, memory and asset size of the console in Chromium. Times the first view and folders on a large store, and
+ * measures memory under live changes.
  * Usage: npm run bench -- console [--keys 1000000] [--seconds 30] [--rate 1000]
  * Needs chromium-headless-shell in the PATH.
  */

@@ -1,9 +1,9 @@
 /**
- * Members in containers with little memory, ours beside real etcd: which step takes how much, and at which one the
+ * Memory use of members in small containers, compared with etcd. Shows how much each step needs, and at which step the
  * kernel kills a member.
  *
- *   node --import tsx bench/containers.ts [--megabytes 256] [--cpus 0.25] [--members 1] [--kinds ours,real] [--keys
- *   100000]
+ *   node --import tsx bench/containers.ts [--megabytes 256] [--cpus 0.25] [--members 1] [--kinds ours,real]
+ *                                         [--keys 100000]
  *
  * Prints the most memory of any member in each step, in MiB, without the pages of files, then the step's seconds and
  * Raft's term after it. A member that was killed is started again. Without --cpus, only memory is limited.

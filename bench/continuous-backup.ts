@@ -1,5 +1,6 @@
 /**
- * Continuous backup: its cost in puts, the writes that a kill loses, and the speed and memory of a restore.
+ * The cost of continuous backup. Measures the put rate, the writes that a kill loses, and the speed and memory of a
+ * restore.
  *
  *   npm run bench -- continuous-backup [--puts 20000] [--rounds 3] [--recipient age1... --identity FILE]
  *

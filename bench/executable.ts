@@ -1,5 +1,6 @@
 /**
- * The single executable against the npm install on the same Node: start, etcdctl, puts and ranges. Builds both first.
+ * The single executable compared with the npm install on the same Node. Measures the start, etcdctl, puts and ranges.
+ * Builds both first.
  *
  *     npm run bench -- executable [--rounds 7] [--requests 30000]
  *

@@ -1,4 +1,4 @@
-/** Figures that benchmarks print, worked out alike in each. */
+/** Statistics and formatting that the benchmarks share. */
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 

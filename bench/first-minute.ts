@@ -1,10 +1,11 @@
 /**
- * Steady puts after a start on a data directory that etcd wrote, while our member rewrites it to add checksums.
+ * Put latency after a start on a data directory that etcd wrote. During that time our member rewrites the database to
+ * add checksums.
  *
  *   npm run bench -- first-minute [--keys 3000000] [--seconds 60] [--ours DIST]...
  *
- * Each server starts on its own copy. Ours is measured for `--seconds`, or until its rewrite has ended if that is
- * later. The longest sync is that of another file, and tells a stalled disk from a stalled server. Linux.
+ * Each server starts on its own copy. etcd-ts is measured for `--seconds`, or until its rewrite has finished if that is
+ * later. The longest sync is measured on an unrelated file, to distinguish a stalled disk from a stalled server. Linux.
  */
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";

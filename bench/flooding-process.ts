@@ -1,6 +1,6 @@
 /**
- * Runs the flood that its argument names (floods.ts). Answers each message of its parent with the number of rounds so
- * far.
+ * A child process that runs the flood named by its argument (floods.ts). It replies to each message from its parent
+ * with the number of rounds so far.
  */
 import { FLOODS } from "./floods.ts";
 

@@ -1,4 +1,7 @@
-/** Clients that ask as fast as they can (beside-floods.ts). They decode no answer, so that the server is the limit. */
+/**
+ * Clients that send requests as fast as they can (beside-floods.ts). They do not decode responses, so that the server
+ * is the bottleneck.
+ */
 import { Agent, type IncomingMessage, request } from "node:http";
 import { finished } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";

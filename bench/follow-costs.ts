@@ -1,10 +1,10 @@
 /**
- * What stock etcd spends on a watch that catches up, on a snapshot and on a hash: the figures behind a standby's
- * choice.
+ * What a catching-up watch, a snapshot and a hash each cost stock etcd. A standby's choice between them is based on
+ * these figures.
  *
  *     npm run bench -- follow-costs [--revisions 60000] [--value-bytes 1000] [--port 24860]
  *
- * One member gets so many puts on 1,000 keys. Beside each operation, one client puts every 20 ms. Linux.
+ * One member gets --revisions puts on 1,000 keys. During each operation, one client puts every 20 ms. Linux.
  *
  * Programs: etcd
  */

@@ -1,6 +1,6 @@
 /**
- * A follower of stock etcd: its lag under the Kubernetes load, its cost to the source, and its memory in a mass
- * deletion.
+ * Lag, memory and cost to the source of a standby that follows stock etcd. Lag is measured under the Kubernetes load,
+ * and memory during a mass deletion.
  *
  *     npm run bench -- follow [--pods 30000] [--rate 200] [--seconds 30] [--keys 1000000] [--start-seconds 60]
  *                             [--only load|range|lease|ordinary] [--port 24850] [--node PATH]

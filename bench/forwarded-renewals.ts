@@ -1,11 +1,11 @@
 /**
- * How many leases a follower renews per second, alone and while 100 clients put 100 kB at the leader. Ours after real
- * etcd, in one run (ADR 0051).
+ * Lease renewals per second through a follower, compared with etcd. Measured on an idle cluster, and while 100 clients
+ * put 100 kB values at the leader (ADR 0051).
  *
  *   node --import tsx bench/forwarded-renewals.ts [--ours dist/cli/etcd.js]...
  *
- * Each of 1000 leases is renewed again as soon as its answer comes, on one stream for all, or on one for each. Needs
- * dist/ and the reference programs.
+ * Each of 1000 leases is renewed again as soon as its response arrives, on one shared stream or on one stream per
+ * lease. Needs dist/ and the reference programs.
  */
 import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,11 +1,11 @@
 /**
- * Whether work in the background ends while writers send all they can. Ours beside real etcd in one run.
+ * Whether background jobs finish under full write load, compared with etcd.
  *
  *   node --import tsx bench/full-load.ts [--ours dist/cli/etcd.js] [--etcd PATH] [PART-OF-A-NAME]
  *
- * Each job begins after 300,000 puts to a new member. Prints its seconds, and the puts per second and the longest wait
- * of one more writer meanwhile. With an empty --etcd, ours alone. Needs dist/ (npm run build) and etcd's `benchmark`.
- * Linux.
+ * Each job starts after 300,000 puts to a new member. Prints the job's seconds, and meanwhile the puts per second and
+ * the longest wait of one more writer. An empty --etcd measures only etcd-ts. Needs dist/ (npm run build) and etcd's
+ * `benchmark`. Linux.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

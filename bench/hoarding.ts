@@ -1,6 +1,6 @@
 /**
- * A member in a container, beside clients that make it hold memory: how much it takes, and whether another client is
- * served. Ours after real etcd, in one run (ADR 0053).
+ * Memory use of a member whose clients make it hold memory, compared with etcd. The member runs in a container. Also
+ * shows whether another client is still served (ADR 0053).
  *
  *   node --import tsx bench/hoarding.ts [--ours dist/cli/etcd.js]... [--megabytes 1024] [--only REGEX] [--no-etcd]
  *

@@ -1,5 +1,5 @@
 /**
- * Time and peak memory of `etcdctl du` as the store grows tenfold, and the start of a plain `etcdctl get`.
+ * Time and peak memory of `etcdctl du` as the store grows tenfold. Also times the start of a plain `etcdctl get`.
  *
  *     npm run bench -- inspect [--keys 1000000] [--value-bytes 200] [--rounds 31] [--baseline OTHER_DIST]
  *

@@ -1,5 +1,6 @@
 /**
- * Kubernetes at its supported maximum through a rolling restart, maintenance and a wiped member, beside etcd.
+ * The load of the largest supported Kubernetes cluster, compared with etcd. The run includes a rolling restart,
+ * maintenance and a wiped member.
  *
  *   npm run bench -- kubernetes-maximum [--pods 150000] [--pod-bytes 20000] [--rate 1000] [--megabytes 1024]
  *                                       [--seconds 20] [--away-seconds 5] [--patience-seconds 240]

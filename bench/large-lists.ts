@@ -1,12 +1,11 @@
 /**
- * A member's memory while five clients each list 200 MB at once, for values of different sizes and lists of different
- * kinds.
+ * A member's memory while five clients each list 200 MB at once. Covers several value sizes and kinds of list.
  *
  *   node --import tsx bench/large-lists.ts [--only REGEX] [--ours DIST]...
  *
  * Needs dist/ (npm run build) and the reference programs; etcd alone takes 4 GiB. Each server writes its own data, with
- * scattered keys, and answers the first kind. It is started anew for each other kind. The clients are the official
- * etcdctl. Bar: a peak below a third of etcd's. Linux.
+ * scattered keys, and serves the first kind of list. It is restarted for each other kind. The clients are the official
+ * etcdctl. Target: a peak below a third of etcd's. Linux.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

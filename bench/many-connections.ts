@@ -1,5 +1,5 @@
 /**
- * How long clients wait that connect to a busy member at the same moment. Ours beside real etcd in one run.
+ * How long clients wait when many connect to a busy member at once, compared with etcd.
  *
  *   node --import tsx bench/many-connections.ts [--ours dist/cli/etcd.js]... [--etcd PATH]
  *

@@ -1,12 +1,12 @@
 /**
- * One member with millions of keys, and one just after a bulk load: the latency of steady puts, memory and restarts.
+ * Put latency, memory and restart time with millions of keys, and just after a bulk load. Uses one member.
  *
- *   npm run bench -- many-keys [--keys 3000000] [--seconds 60] [--bulk-keys 200000] [--bulk-seconds 10] [--ours
- *   DIST]...
+ *   npm run bench -- many-keys [--keys 3000000] [--seconds 60] [--bulk-keys 200000] [--bulk-seconds 10]
+ *                              [--ours DIST]...
  *
  * Keys have 64 bytes and arrive in a scattered order. A count of 0 skips its scenario. The servers run one after the
- * other, and each figure of ours is followed by its ratio to etcd's. The longest sync is that of another file, and
- * tells a stalled disk from a stalled server. etcd's restart includes its wait for an election. Linux.
+ * other, and each figure of etcd-ts is followed by its ratio to etcd's. The longest sync is measured on an unrelated
+ * file, to distinguish a stalled disk from a stalled server. etcd's restart includes its wait for an election. Linux.
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";

@@ -1,6 +1,4 @@
-/**
- * A server to be measured, ours or etcd, and for ours a probe of its event loop. Linux.
- */
+/** Starts etcd-ts or etcd for a benchmark. For etcd-ts it can also measure event-loop delays. Linux. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,8 +1,9 @@
 /**
- * The heaviest requests on a member whose data fills its container to 60%, each also with a kill in its middle.
+ * Peak memory of the heaviest requests on a member whose data fills 60% of its container. Each request is also run with
+ * a kill halfway through.
  *
- *   npm run bench -- memory-limit [--megabytes 512] [--keys N] [--only deletion,snapshot] [--without-etcd] [--ours
- *   DIST]
+ *   npm run bench -- memory-limit [--megabytes 512] [--keys N] [--only deletion,snapshot] [--without-etcd]
+ *                                 [--ours DIST]
  *
  * Prints the most anonymous memory during each request and during the start after the kill. Fails if a member is killed
  * by the kernel, ends with other data than without the kill, or differs from what real etcd makes of the same

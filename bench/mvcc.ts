@@ -1,5 +1,5 @@
 /**
- * What the store and the execution of requests cost without disk and network: a backend that is a Map. Run:
+ * CPU time of the MVCC store and request execution, without disk or network. The backend is a Map.
  *
  *     node --import tsx bench/mvcc.ts [keys]
  *

@@ -1,6 +1,9 @@
 /**
- * Microseconds per message of the generated codecs: `node --import tsx bench/proto.ts`. The bar is 0.8 us for decoding
- * and encoding a PutRequest with a key of 16 and a value of 256 bytes.
+ * Microseconds per message of the generated protobuf codecs.
+ *
+ *   node --import tsx bench/proto.ts
+ *
+ * The target is 0.8 us to decode and encode a PutRequest with a 16-byte key and a 256-byte value.
  */
 import { KeyValue } from "../src/proto/generated/kv.ts";
 import { Entry, Message, MessageType } from "../src/proto/generated/raft.ts";

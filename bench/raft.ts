@@ -1,6 +1,8 @@
 /**
- * What raft itself costs per batch of 50 proposals of 100 bytes: from the proposal to committed entries handed out,
- * with MemoryStorage and no disk or network. Usage: node --import tsx bench/raft.ts [seconds per case]
+ * The cost of Raft alone per batch of 50 proposals of 100 bytes. Measured from the proposal until the committed entries
+ * are returned, with MemoryStorage and no disk or network.
+ *
+ *   node --import tsx bench/raft.ts [seconds per case]
  */
 import {
   type Config,

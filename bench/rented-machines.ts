@@ -1,5 +1,6 @@
 /**
- * Three members on the machines that people rent: 500 IOPS each, a quarter of a core each, or 30 ms between them.
+ * Three members with typical cloud limits: 500 IOPS, a quarter of a core, or 30 ms of latency. The disk and CPU limits
+ * apply to each member, and the latency between members.
  *
  *   npm run bench -- rented-machines [--machines iops,cpu,distance] [--seconds 15] [--keys 50000]
  *

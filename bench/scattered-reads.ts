@@ -1,13 +1,12 @@
 /**
- * Reads of a database that is larger than our page cache, and whose keys were not written in their order: neighbours in
- * a list lie far apart in the file, as in any store that has lived for a while. Ours beside real etcd in one run.
+ * Reads of a fragmented database that is larger than our page cache, compared with etcd. Keys are not written in key
+ * order, so neighbours in a list lie far apart in the file, as in any long-lived store.
  *
  *   node --import tsx bench/scattered-reads.ts [--keys 1000000] [--value 200] [--rounds 3] [--ours dist/cli/etcd.js]
- *   [--etcd PATH]
+ *                                              [--etcd PATH]
  *
- * With an empty --etcd, ours alone.
- * Values have a half to one and a half times the given bytes. Prints medians of seconds and of the server's CPU
- * seconds. Needs dist/ (npm run build). Linux.
+ * An empty --etcd measures only etcd-ts. Value sizes range from 0.5 to 1.5 times --value. Prints the median seconds and
+ * server CPU seconds. Needs dist/ (npm run build). Linux.
  */
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";

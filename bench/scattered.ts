@@ -1,6 +1,6 @@
 /**
- * Eight hexadecimal digits, others for each number, and far from those of the next one: for keys that are not written
- * in their order.
+ * Maps each number to eight distinct hexadecimal digits, far from those of the next number. Benchmarks use them to
+ * write keys out of key order.
  */
 export function scattered(i: number): string {
   return (Math.imul(i, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");

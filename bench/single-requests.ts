@@ -1,6 +1,6 @@
 /**
- * Measures requests one at a time, each on a new member, ours beside real etcd. Prints a request's seconds, how far it
- * raises the resident memory at the peak, and the longest that it holds our event loop. Linux.
+ * Measures requests one at a time, each on a new member, on etcd-ts and etcd. Prints a request's seconds, its peak
+ * increase in resident memory, and the longest time for which it blocks our event loop. Linux.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

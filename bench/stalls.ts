@@ -1,9 +1,9 @@
 /**
- * How long the event loop is held, and what a steady writer feels, while 1,000,000 keys are listed, compacted, hashed,
- * snapshotted, defragmented and deleted; ours beside real etcd in one run.
+ * Event-loop delay and put latency during operations on 1,000,000 keys, compared with etcd. The keys are listed,
+ * compacted, hashed, snapshotted, defragmented and deleted.
  *
- *   node --import tsx bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcdctl] [--etcd
- *   PATH] [--only REGEX]
+ *   node --import tsx bench/stalls.ts [--keys 1000000] [--value 200] [--rate 200] [--scattered] [--etcdctl]
+ *                                     [--etcd PATH] [--only REGEX]
  *
  * With --scattered the keys are not written in their order, and all end alike. With --etcdctl the lists and the
  * snapshot are fetched by the official etcdctl, not by this process, whose garbage collector has four threads that

@@ -1,6 +1,5 @@
 /**
- * How long a member takes to start inside a program: `startEtcd()` of the built package, each round in a process of its
- * own. Run:
+ * The start time of an embedded member. Calls `startEtcd()` of the built package, each round in a new process.
  *
  *     npm run build && node --import tsx bench/start.ts [--rounds 7]
  *

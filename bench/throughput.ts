@@ -1,5 +1,6 @@
 /**
- * Rates and CPU of one member under etcd's own `benchmark`, as ratios to the first server, with their error.
+ * Request rate and CPU time of one member under etcd's `benchmark`. Prints them as ratios to the first server, with
+ * their error.
  *
  *   node --import tsx bench/throughput.ts [--ours dist/cli/etcd.js]... [--starts 5] [--only REGEX] [--no-etcd]
  *

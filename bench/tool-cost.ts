@@ -1,5 +1,6 @@
 /**
- * The CPU time that each inspection command and console view costs a stock etcd member, as its keys grow fourfold.
+ * The CPU time that each inspection command and console view costs stock etcd. Measured on one member, as its keys grow
+ * fourfold.
  * Programs: etcd etcd-3.6
  *
  *     npm run bench -- tool-cost [--keys 100000] [--servers etcd,etcd-3.6,etcd-ts] [--only REGEX]

@@ -1,13 +1,12 @@
 /**
- * How fast the command-line tools are beside the originals, each command in turns with its twin: one `etcdctl get`, and
- * a snapshot of a large database saved and restored. Needs real etcd's programs (see test/real/reference.ts) and a
- * build. Run:
+ * Speed of our command-line tools compared with etcd's. The two take turns at one `etcdctl get`, and at saving and
+ * restoring a snapshot of a large database. Needs etcd's programs (see test/real/reference.ts) and a build.
  *
  *     node --import tsx bench/tools.ts [--megabytes 1024] [--rounds 3] [--server real|ours] [--folder DIR]
  *
- * Prints a table: median wall seconds, the ratio to the original's, peak resident memory (the kernel's high-water mark,
- * asked for every 20 ms). The bars: a get in at most 0.15 s; save and restore at no less than half the original's
- * speed, in less than 200 MB.
+ * Prints a table: median wall seconds, the ratio to etcd's, and peak resident memory (the kernel's high-water mark,
+ * polled every 20 ms). Targets: a get in at most 0.15 s; save and restore at no less than half of etcd's speed, in less
+ * than 200 MB.
  */
 import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";

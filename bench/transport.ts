@@ -1,6 +1,9 @@
 /**
- * CPU time and throughput of unary calls through the transport: `node --import tsx bench/transport.ts [seconds]`. The
- * server runs in this process, the client in a child, so that the CPU time counted is the server's alone. The handler
+ * CPU time and throughput of unary calls through the transport.
+ *
+ *   node --import tsx bench/transport.ts [seconds]
+ *
+ * The server runs in this process and the client in a child, so that only the server's CPU time is counted. The handler
  * echoes 150 bytes.
  */
 import { type ChildProcess, fork } from "node:child_process";

@@ -1,4 +1,4 @@
-/** What a steady writer feels while something else is done. */
+/** Measures the latency of a steady writer while another operation runs. */
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";

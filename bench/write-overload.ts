@@ -1,6 +1,6 @@
 /**
- * More large puts than a cluster can take: how many succeed, and how long another client of the same member waits. Ours
- * after real etcd, in one run (ADR 0052).
+ * A cluster overloaded with large puts, compared with etcd. Shows how many succeed, and how long another client of the
+ * same member waits (ADR 0052).
  *
  *   node --import tsx bench/write-overload.ts [--ours dist/cli/etcd.js]... [--only REGEX] [--no-etcd]
  *

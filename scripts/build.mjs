@@ -1,6 +1,6 @@
-// Builds what the package ships, dist/, from src/. Type errors are printed and fail the build.
-// With --quick it only bundles: no type check, no declarations, no code compiled in advance.
-// With --no-types it leaves out only the first two.
+// Builds dist/, which the package ships, from src/. Type errors are printed and fail the build.
+//   --quick     only bundles: no type check, no declarations, no code compiled in advance
+//   --no-types  skips only the type check and the declarations
 import { execFile } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

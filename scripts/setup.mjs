@@ -1,4 +1,4 @@
-// Installs the pinned dependencies when package-lock.json names others than are installed. A second call costs nothing.
+// Installs the pinned dependencies if the installed ones differ from package-lock.json. A second call costs nothing.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,4 +1,4 @@
-// Long runs of the simulation (test/sim/run.ts), on the sources as one file: that starts at once and runs a fifth
+// Runs long simulations (test/sim/run.ts). The sources are bundled into one file, which starts at once and runs a fifth
 // faster than through tsx.
 //   npm run sim -- --seed N --hours H --members 3
 import { spawnSync } from "node:child_process";

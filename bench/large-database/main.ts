@@ -1,5 +1,6 @@
 /**
- * One member with a database many times its container's memory, through writes, a relist and maintenance, beside etcd.
+ * One member with a database many times its container's memory, compared with etcd. The run includes writes, a relist
+ * and maintenance.
  *
  *   npm run bench -- large-database [--gib 16] [--megabytes 2048] [--seconds 60] [--only etcd|etcd-ts]
  *

@@ -1,9 +1,9 @@
 /**
- * What stock etcd feels while its standby is frozen, killed in a loop, starved of disk and cut off.
+ * How stock etcd is affected while its standby is frozen, killed, starved of disk or cut off.
  *
  *     npm run bench -- standby-faults [--copy-seconds 30] [--cut-seconds 300] [--recover-seconds 100]
- *                                     [--defrag-seconds 60] [--compact-seconds 300] [--pods 10000] [--rate 200] [--port
- *                                     24870]
+ *                                     [--defrag-seconds 60] [--compact-seconds 300] [--pods 10000] [--rate 200]
+ *                                     [--port 24870]
  *
  * The source is three members under kubeload's steady traffic, with mutual TLS as kubeadm sets it up. They are
  * compacted as Kubernetes does it, and every --defrag-seconds each is defragmented in turn. That runs twice: without a

@@ -1,5 +1,6 @@
 /**
- * Looks for cliffs: runs etcd and etcd-ts along several axes, and prints where etcd-ts is worse by half or fails.
+ * Looks for workloads in which etcd-ts is much slower than etcd. Runs both along several axes, and prints where etcd-ts
+ * is worse by half or fails.
  *
  *     npm run bench -- sweep [AXIS or POINT]... [--works gets,watch] [--all] [--list] [--dist DIST] [--node PATH]
  *

@@ -7,7 +7,9 @@
  *   firstKeys  ["a",            "k",            "t"]
  *   blocks     [[a c d e h j]   [k l o p r s]   [t u x y]]
  *   live        6               5 (p deleted)   4
- *   changedAt   812             934             77          count at revision 900: block 1 is walked, once; 0 and 2 are not
+ *   changedAt   812             934             77
+ *
+ * In this example, a count at revision 900 walks block 1 once, and does not walk blocks 0 and 2.
  *
  * Ranges: key <= k < end, and with {@link FROM_KEY} as their end everything from the key on. Walks that are cut into
  * slices go on from a key; what is put or deleted between slices does not disturb them.
