@@ -5,10 +5,12 @@
  * flags; a signal ends the process as that signal does.
  */
 
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { reasonOf } from "../base/errors/failure-reason.ts";
+import { MARKERS, SET_ASIDE_FOLDER } from "../core/start/markers.ts";
 import type { FileSystem } from "../io/file-system.ts";
 import { NodeClock } from "../io/node/clock.ts";
+import { codeOf, fileErrorText } from "../io/node/file-error.ts";
 import { NodeFileSystem } from "../io/node/file-system.ts";
 import { reopenLogFiles } from "../io/node/log-reopening.ts";
 import { NodeRandom } from "../io/node/random.ts";
@@ -21,11 +23,11 @@ import { fatalDamage, foreignDatabaseStep, nextStep } from "../server/start/next
 import { ForeignDatabaseError, UnusableFilesError } from "../server/start/refusal.ts";
 import { dataDir } from "../storage/data-dir.ts";
 import { walExists } from "../storage/wal/wal-reader.ts";
-import { inspectDataDir } from "./config/data-dir-kind.ts";
-import { readDefaultHost } from "./config/machine-host.ts";
+import { readDefaultHost } from "./config/default-host.ts";
 import { serverCommand } from "./config/server-command.ts";
 import { startFields } from "./config/start-fields.ts";
 import { failureAdvice, removalStep } from "./failure/failure-advice.ts";
+import { diskAdvice } from "./failure/system-advice.ts";
 import { beginWithLargerHeap } from "./larger-heap.ts";
 import { logProcessWarnings } from "./log/process-warnings.ts";
 import { openLogger, type ServerLogger } from "./log/zap-logger.ts";
@@ -184,4 +186,42 @@ function endAfterFailedStart(error: unknown, config: ServerConfig, logger: Serve
 function warnOfRemoval(config: ServerConfig, logger: ServerLogger): void {
   logger.warn("server error", { error: new MemberRemovedError().message });
   logger.warn("data-dir used by this member must be removed", { "next-step": removalStep(config) });
+}
+
+/**
+ * Says whether the directory is new and which files in it are none of etcd's. False, with a fatal line, when no member
+ * can start there: it cannot be listed, or the proxy of etcd's releases before 3.6 lived in it.
+ */
+function inspectDataDir(dir: string, logger: ServerLogger): boolean {
+  let names: string[] = [];
+  try {
+    names = readdirSync(dir).sort();
+  } catch (error) {
+    if (codeOf(error) !== "ENOENT") {
+      logger.fatal("failed to list data directory", {
+        dir,
+        error: `open ${dir}: ${fileErrorText(error)}`,
+        "next-step": diskAdvice(codeOf(error), { flag: "--data-dir", path: dir }).step,
+      });
+      return false;
+    }
+  }
+  for (const filename of names)
+    if (!["member", "proxy", MARKERS.bootstrap.path, MARKERS.rejoin.path, SET_ASIDE_FOLDER].includes(filename))
+      logger.warn("found invalid file under data directory", { filename, "data-dir": dir });
+  const [hasMember, hasProxy] = [names.includes("member"), names.includes("proxy")];
+  if (hasProxy) {
+    const step = { "next-step": "move the directory proxy out of --data-dir. `etcd grpc-proxy` replaces the v2 proxy" };
+    if (hasMember) logger.fatal("invalid datadir; both member and proxy directories exist", step);
+    else
+      logger.fatal("v2 http proxy has already been deprecated in 3.6", {
+        "data-dir": dir,
+        "dir-type": "proxy",
+        ...step,
+      });
+    return false;
+  }
+  if (hasMember) logger.info("server has already been initialized", { "data-dir": dir, "dir-type": "member" });
+  else logger.info("Initialize and start etcd server", { "data-dir": dir, "dir-type": "empty" });
+  return true;
 }

@@ -1,5 +1,12 @@
 /** The sub-commands `gateway` and `grpc-proxy` as a program of their own, which needs nothing of the server. */
-import { proxyMain } from "./proxy/proxy-main.ts";
+
+import { NodeClock } from "../io/node/clock.ts";
+import { NodeRandom } from "../io/node/random.ts";
+import { logProcessWarnings } from "./log/process-warnings.ts";
+import { openLogger } from "./log/zap-logger.ts";
+import { writeError, writeOut } from "./print/output.ts";
+import { MACHINE_NAMES } from "./proxy/proxy-surroundings.ts";
+import { runProxy } from "./proxy/run-proxy.ts";
 import { prepareProcess } from "./server-process.ts";
 import { takeSignals } from "./signals.ts";
 
@@ -8,3 +15,21 @@ takeSignals();
 void proxyMain(process.argv.slice(2)).then((status) => {
   if (status !== 0) process.exit(status);
 });
+
+/** Resolves to the exit status; what was started goes on. */
+function proxyMain(args: readonly string[]): Promise<number> {
+  return runProxy(args, {
+    commandLine: ["etcd", ...args],
+    clock: new NodeClock(),
+    random: new NodeRandom(),
+    openLogger: (level) => {
+      const opened = openLogger({ level, format: "json", outputs: ["stderr"], rotation: undefined });
+      if (!opened.ok) throw new Error(opened.reason);
+      logProcessWarnings(opened.logger);
+      return opened.logger;
+    },
+    stdout: writeOut,
+    stderr: writeError,
+    ...MACHINE_NAMES,
+  });
+}

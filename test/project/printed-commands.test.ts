@@ -24,7 +24,7 @@ const REVIEWED = join(repository, "test/golden/changing-commands.txt");
 const NOT_COMMANDS: readonly string[] = [
   "src/cli/etcd.ts",
   "src/cli/etcdctl/connection/pasted-etcdctl.ts",
-  "src/cli/proxy/proxy-main.ts",
+  "src/cli/proxy.ts",
   "src/console/ui/keys/export.tsx",
   "src/doctor/report.ts",
   "src/server/cluster/join/printed-commands.ts",

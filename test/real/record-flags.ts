@@ -10,7 +10,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
-import { readDefaultHost } from "../../src/cli/config/machine-host.ts";
+import { readDefaultHost } from "../../src/cli/config/default-host.ts";
 import { ACCEPTED_CASES, type FlagCase, REFUSED_CASES } from "../cli/flag-cases.ts";
 import { repository } from "../support/repository.ts";
 

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defaultHost } from "./default-host.ts";
-import { readDefaultHost } from "./machine-host.ts";
+import { defaultHost, readDefaultHost } from "./default-host.ts";
 
 const ROUTES4 = `Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT
 eth1\t000AA8C0\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0

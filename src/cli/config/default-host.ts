@@ -3,6 +3,9 @@
  * advertised by name.
  * Source of behaviour: etcd pkg/netutil.GetDefaultHost (which asks netlink; here the same tables are read from /proc).
  */
+import { networkInterfaces } from "node:os";
+import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { systemText } from "../../io/node/system-text.ts";
 
 export type DefaultHost =
   | { readonly ok: true; readonly host: string }
@@ -51,4 +54,20 @@ function device6(text: string): string | undefined {
     if (/^0{32}$/.test(fields[0] ?? "") && fields[1] === "00" && fields[9] !== "lo") return fields[9];
   }
   return undefined;
+}
+
+/** The default host of this machine, from the tables of its network. */
+export function readDefaultHost(readInterfaces: typeof networkInterfaces = networkInterfaces): DefaultHost {
+  let interfaces: HostSources["interfaces"];
+  try {
+    interfaces = readInterfaces();
+  } catch (error) {
+    // It takes a netlink socket, which systemd's RestrictAddressFamilies may forbid.
+    return { ok: false, reason: reasonOf(error) };
+  }
+  return defaultHost({
+    routes4: systemText("/proc/net/route"),
+    routes6: systemText("/proc/net/ipv6_route"),
+    interfaces,
+  });
 }

@@ -10,7 +10,7 @@ import { changing, inlineCommand, reading } from "../../base/text/printed-comman
 import { shellQuote } from "../../base/text/shell-quote.ts";
 import { StaleLeaderLogError } from "../../core/raft/lost-entries-error.ts";
 import { FileError } from "../../io/file-system.ts";
-import { codeOf } from "../../io/node/file-error.ts";
+import { codeOf, NoInodesError } from "../../io/node/file-error.ts";
 import { MemberRemovedError } from "../../net/peer/peer-error.ts";
 import { ListenError } from "../../server/cluster/listeners.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
@@ -18,7 +18,6 @@ import { RecordedRemovalError } from "../../server/start/refusal.ts";
 import { dataDir } from "../../storage/data-dir.ts";
 import { TlsFileError } from "../../tls/followed-files.ts";
 import { TlsSettingsError } from "../../tls/tls-settings.ts";
-import { limitAdvice } from "./file-system-limits.ts";
 import { type Advice, diskAdvice, listenAdvice } from "./system-advice.ts";
 
 const JOIN = "--join=CLIENT_URL_OF_ANOTHER_MEMBER";
@@ -165,4 +164,42 @@ function refusals(config: ServerConfig): (Advice & { readonly text: RegExp })[] 
       step: "check --backup-url, its credentials and the other --backup-* flags. `etcdutl backup list BACKUP_URL` tries the archive",
     },
   ];
+}
+
+/** Undefined for other errors. `path` is the directory that `flag` names. */
+function limitAdvice(error: FileError, { flag, path }: Record<"flag" | "path", string>): Advice | undefined {
+  const { code, operation } = error;
+  const move = `move the member's files to a local file system such as ext4 or XFS, and set ${flag} to it`;
+  if (error instanceof NoInodesError)
+    return {
+      cause: "the file system has no free inodes",
+      step: `delete other programs' files on that volume, or enlarge it, and start again. ${inlineCommand(reading`df -i ${path}`)} shows its inodes. Delete none of the member's files`,
+    };
+  if (code === "EFBIG")
+    return {
+      cause: "a file has reached the limit on its size",
+      step: `lift the limit of the process with \`ulimit -f unlimited\`, or with LimitFSIZE in the systemd unit. If it has none, the limit is the file system's: ${move}`,
+    };
+  if (
+    operation === "lock" &&
+    (error.cause as NodeJS.ErrnoException | undefined)?.syscall === "link" &&
+    /^(EPERM|ENOTSUP|ENOSYS)$/.test(code)
+  )
+    return {
+      cause: "the program flock is missing, and the file system has no hard links for a lock file",
+      step: `install flock, which is in the package util-linux. Or ${move}`,
+    };
+  if (operation === "lock" && /^flock ended with status (65|71)\b/.test(code))
+    return {
+      cause: "the file system does not grant file locks",
+      step: `${move}. On NFS, check the lock service and the mount's options`,
+    };
+  if (code === "ENOTSUP" || code === "ENOSYS" || (code === "EINVAL" && operation === "datasync"))
+    return { cause: `the file system does not support the operation ${operation}`, step: move };
+  if (code === "EXDEV")
+    return {
+      cause: "a file cannot be renamed from one file system to another",
+      step: `keep everything below ${path} on one volume. For a WAL on a disk of its own, use --wal-dir`,
+    };
+  return undefined;
 }

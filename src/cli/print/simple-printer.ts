@@ -10,7 +10,6 @@ import { EventType, type KeyValue } from "../../proto/generated/kv.ts";
 import type * as rpc from "../../proto/generated/rpc.ts";
 import { AlarmTypeInfo } from "../../proto/generated/rpc.ts";
 import { hexEscapes, leaseHex } from "./go-text.ts";
-import { Lines } from "./lines.ts";
 import { type Write, writeError } from "./output.ts";
 import type { Printer } from "./printer.ts";
 import type { EndpointHashKV, EndpointHealth, EndpointStatus, WatchResult } from "./results.ts";
@@ -255,4 +254,43 @@ function permissionLine(perm: Permission): string {
   const isOpen = end.length === 1 && end[0] === 0;
   const isPrefix = perm.key.length > 0 && equalBytes(prefixRangeEnd(perm.key), end);
   return `\t[${key}, ${isOpen ? "<open ended>" : `${rawText(end)})`}${isPrefix ? ` (prefix ${key})` : ""}\n`;
+}
+
+/** Gathers lines so that a long list leaves in few writes. */
+const FLUSH_BYTES = 1 << 16;
+const NEWLINE = Uint8Array.of(10);
+
+class Lines {
+  readonly #write: Write;
+  #parts: Uint8Array[];
+  #bytes: number;
+
+  constructor(write: Write) {
+    this.#write = write;
+    this.#parts = [];
+    this.#bytes = 0;
+  }
+
+  text(line: string): void {
+    this.bytes(rawBytes(line));
+  }
+
+  bytes(line: Uint8Array): void {
+    this.#parts.push(line);
+    this.#bytes += line.length;
+    this.part(NEWLINE);
+  }
+
+  /** Of a line that goes on. */
+  part(bytes: Uint8Array): void {
+    this.#parts.push(bytes);
+    this.#bytes += bytes.length;
+    if (this.#bytes >= FLUSH_BYTES) this.flush();
+  }
+
+  flush(): void {
+    if (this.#bytes > 0) this.#write(Buffer.concat(this.#parts));
+    this.#parts = [];
+    this.#bytes = 0;
+  }
 }

@@ -17,6 +17,7 @@ import type { ListenAddress } from "../../net/transport/server/incoming-sockets.
 import { bindHost, LISTENING, listenErrorText, socketErrorText } from "../../net/transport/socket/bind-host.ts";
 import { listenTarget } from "../../proxy/gateway/tcp-gateway.ts";
 import { GrpcProxy, type GrpcProxyOptions } from "../../proxy/grpc/grpc-proxy.ts";
+import { TLS_VERSIONS, type TlsVersion } from "../../server/config/config.ts";
 import { CERTIFICATE_OPTIONS } from "../../server/config/options/certificates.ts";
 import { SecondOpinionPolicy } from "../../tls/second-opinion-policy.ts";
 import type { TlsOutside } from "../../tls/tls-settings.ts";
@@ -24,7 +25,6 @@ import type { CommandSpec } from "../cobra/command.ts";
 import type { FlagSet } from "../cobra/flag-set.ts";
 import { CommandExit } from "../cobra/program.ts";
 import type { ServerLogger } from "../log/zap-logger.ts";
-import { grpcProxyRefusal } from "./grpc-proxy-checks.ts";
 import { GRPC_PROXY_FLAGS } from "./grpc-proxy-flags.ts";
 import { clusterTls, type OwnTls, ownDialTls, ownListenerTls, ownTlsSettings, schemeTls } from "./grpc-proxy-tls.ts";
 import { announceReady, type ProxySurroundings } from "./proxy-surroundings.ts";
@@ -230,4 +230,31 @@ function goLogTime(wallMs: number): string {
   const two = (value: number): string => String(value).padStart(2, "0");
   const date = `${at.getFullYear()}/${two(at.getMonth() + 1)}/${two(at.getDate())}`;
   return `${date} ${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}`;
+}
+
+/** The reason, or undefined when the flags can be used. */
+function grpcProxyRefusal(flags: FlagSet): string | undefined {
+  const prefix = flags.text("resolver-prefix");
+  const ttl = flags.number("resolver-ttl");
+  if (prefix !== "" && ttl < 1) return `invalid resolver-ttl ${ttl}`;
+  if (prefix === "" && ttl > 0) return `invalid resolver-prefix ${goQuote(prefix)}`;
+  if (prefix !== "" && flags.text("advertise-client-url") === "") return `invalid advertise-client-url ""`;
+  if (flags.bool("auto-tls") && flags.number("self-signed-cert-validity") === 0)
+    return "selfSignedCertValidity is invalid,it should be greater than 0";
+  const least = flags.text("tls-min-version");
+  const most = flags.text("tls-max-version");
+  for (const [flag, version] of [
+    ["tls-min-version", least],
+    ["tls-max-version", most],
+  ] as const)
+    if (!isTlsVersion(version))
+      return `${flag} is invalid: unexpected TLS version ${goQuote(version)} (must be one of: TLS1.2, TLS1.3)`;
+  if (most !== "" && least > most) return `min version (${least}) is greater than max version (${most})`;
+  if (least === "TLS1.3" && flags.list("listen-cipher-suites").length > 0)
+    return "cipher suites cannot be configured when only TLS1.3 is enabled";
+  return undefined;
+}
+
+function isTlsVersion(text: string): text is TlsVersion {
+  return TLS_VERSIONS.includes(text);
 }

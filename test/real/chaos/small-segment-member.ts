@@ -3,7 +3,7 @@
  * seconds. Flags as etcd's.
  */
 import { readFileSync } from "node:fs";
-import { readDefaultHost } from "../../../src/cli/config/machine-host.ts";
+import { readDefaultHost } from "../../../src/cli/config/default-host.ts";
 import { serverCommand } from "../../../src/cli/config/server-command.ts";
 import { openLogger } from "../../../src/cli/log/zap-logger.ts";
 import { programVersions } from "../../../src/cli/program-versions.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stringifyBigJson } from "../../base/text/big-json.ts";
 import { StatusResponse } from "../../proto/generated/rpc.ts";
-import { goStruct } from "./go-json.ts";
+import { goStruct } from "./json-printer.ts";
 
 test("a huge quota is printed with all its digits, and as an int64", () => {
   for (const quota of [2n ** 62n, 2n ** 63n - 1n]) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { permissionStep } from "./permission-advice.ts";
+import { permissionStep } from "./system-advice.ts";
 
 test("chown is recursive only on what belongs to a member", () => {
   const commands = (entries: string[] | undefined): string[] =>
